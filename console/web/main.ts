@@ -8,7 +8,6 @@ import { Application } from "./app/application";
 import { h } from "./ui/dom";
 import { empty, failure } from "./ui/states";
 import { startTheme } from "./ui/theme";
-import { loadSchema } from "./views/keys/inspect";
 
 function reload(): void {
   location.reload();
@@ -27,8 +26,6 @@ async function main(root: HTMLElement): Promise<void> {
   addEventListener("hashchange", () => {
     if (location.hash.startsWith("#token=")) reload();
   });
-  // Only the page's own member can serve the descriptors, and it may fail before they are needed.
-  loadSchema().catch(() => undefined);
   try {
     startTheme();
     await new Application(root, new Client(await connectToHost())).start();

@@ -12,6 +12,8 @@ const VIEWS = {
   overview: "overview",
   keys: "keys?key=/config/gateway/routes.yaml",
   history: "keys?key=/config/checkout/settings.json&tab=history",
+  search: "keys?word=checkout&key=/flags/one-click-checkout",
+  changes: "changes?prefix=/config/",
   kubernetes: "keys?key=/registry/deployments/shop/checkout",
   secret: "keys?key=/registry/secrets/shop/checkout-database",
   usage: "usage",
@@ -19,8 +21,8 @@ const VIEWS = {
   leases: "leases",
   access: "access",
 };
-// The charts of the overview are saved when they have this many points.
-const CHART_POINTS = 20;
+// The overview is saved when the members have recorded this many intervals for its charts.
+const CHART_POINTS = Number(process.env.CHART_POINTS ?? 12);
 
 const directory = process.argv[2] ?? "build/screenshots";
 
@@ -35,14 +37,13 @@ async function save(page, name) {
 
 async function saveViews(browser, cluster, theme) {
   const options = { colorScheme: theme, viewport: { width: 1440, height: 900 } };
-  const { page, close } = await newPage(browser, cluster.origins, options);
+  const { page, close } = await newPage(browser, new URL(cluster.consoleUrl).origin, options);
   await page.goto(cluster.consoleUrl);
   await page.getByLabel("User", { exact: true }).fill("root");
   await save(page, `login-${theme}`);
   await page.getByLabel("Password").fill(passwordOf("root"));
   await page.getByRole("button", { name: "Log in" }).click();
-  for (let i = 0; i < CHART_POINTS; i++)
-    await page.waitForResponse(`${cluster.origins[0]}/metrics`);
+  await page.getByRole("img", { name: /^Chart: Requests\. The highest/ }).waitFor();
   for (const [name, route] of Object.entries(VIEWS)) {
     // The page's own listener runs first, so the view has been replaced when this one is called.
     await page.evaluate(
@@ -60,6 +61,10 @@ async function saveViews(browser, cluster, theme) {
 }
 
 const { cluster, stop } = await startDemo({ load: true });
+const client = cluster.client();
+const hasPoints = async () =>
+  (await client.call("kvorum/traffic")).intervals?.length >= CHART_POINTS;
+await waitFor("the charts' points", hasPoints, Infinity);
 const browser = await launchBrowser();
 await Promise.all(["light", "dark"].map((theme) => saveViews(browser, cluster, theme)));
 await browser.close();

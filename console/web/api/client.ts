@@ -1,9 +1,18 @@
-// Client calls the cluster's public API as the user. It renews an expired token, and fails over to
-// another member when the current one cannot serve.
+// Client calls the cluster's public API as the user, and renews an expired token. A member's page
+// has one endpoint. With `kvorumctl console`, it fails over when the current one cannot serve.
 
 import { sleep } from "../lib/async";
+import { ClusterGuard } from "./cluster_guard";
 import { Credentials } from "./credentials";
-import { ApiError, Code, hasCode, isEtcdError, isTemporary, needsLogin } from "./errors";
+import {
+  ApiError,
+  Code,
+  OtherClusterError,
+  hasCode,
+  isEtcdError,
+  isTemporary,
+  needsLogin,
+} from "./errors";
 import type { Host } from "./host";
 import type { Responses, Rpc, WatchResponse } from "./messages";
 import { type RequestOptions, readJson, readStream, sendTo } from "./transport";
@@ -12,7 +21,7 @@ import { type RequestOptions, readJson, readStream, sendTo } from "./transport";
 const MIN_RENEWAL_INTERVAL_MS = 1000;
 
 export class Client {
-  readonly credentials = new Credentials();
+  readonly credentials: Credentials;
   /** Without a quorum, range reads return a member's local state. */
   hasQuorum = true;
   /** Called when a request needs a login that only the user can perform. */
@@ -20,14 +29,14 @@ export class Client {
 
   /** The endpoints to try, the best first. */
   private endpoints: readonly string[];
-  /** The endpoints that the user has chosen, or at which a member of this cluster has responded. */
-  private readonly verified: Set<string>;
+  private readonly guard: ClusterGuard;
   private renewal: Promise<void> | undefined;
   private renewedAt = -Infinity;
 
   constructor(readonly host: Host) {
-    this.endpoints = [...new Set([...host.endpoints, ...host.peers])];
-    this.verified = new Set(host.endpoints);
+    this.credentials = new Credentials(host.cluster);
+    this.guard = new ClusterGuard(host);
+    this.endpoints = host.endpoints;
   }
 
   /** The endpoint that serves the next request. */
@@ -35,14 +44,9 @@ export class Client {
     return this.endpoints[0] ?? "";
   }
 
-  /**
-   * Moves endpoints of this cluster to the front of the failover order, and drops the unverified
-   * ones. From the browser's host, an advertised URL such as localhost can lead to another cluster.
-   */
-  useVerified(endpoints: readonly string[]): void {
-    for (const endpoint of endpoints) this.verified.add(endpoint);
-    this.prefer(endpoints);
-    this.endpoints = this.endpoints.filter((endpoint) => this.verified.has(endpoint));
+  /** Moves endpoints to the front of the failover order. They must belong to this cluster. */
+  prefer(endpoints: readonly string[]): void {
+    this.endpoints = [...new Set([...endpoints, ...this.endpoints])];
   }
 
   async logIn(name: string, password: string): Promise<void> {
@@ -56,9 +60,10 @@ export class Client {
 
   /** Runs an RPC at most once, because a failed attempt may have taken effect. */
   async write<R extends Rpc>(rpc: R, body: object): Promise<Responses[R]> {
-    // This read selects a member that works, and waits for a running election.
+    // This read confirms the cluster, selects a member that works, and waits for an election.
     await this.call("cluster/member/list", { linearizable: true }, { requireLeader: true }).catch(
       (error: unknown) => {
+        if (error instanceof OtherClusterError) throw new Error(error.message);
         throw isTemporary(error) ? new Error("No member with a quorum can be reached.") : error;
       },
     );
@@ -72,8 +77,13 @@ export class Client {
     options: RequestOptions = {},
     read: (response: Response) => Promise<Responses[R]> = readJson,
   ): Promise<Responses[R]> {
+    const readChecked = async (response: Response) => {
+      const message = await read(response);
+      this.guard.check(message);
+      return message;
+    };
     return this.withToken((token) =>
-      sendTo(this.host, endpoint, `/v3/${rpc}`, { ...options, body, token }, read),
+      this.send(endpoint, `/v3/${rpc}`, { ...options, body, token }, readChecked),
     );
   }
 
@@ -86,12 +96,13 @@ export class Client {
     const options = { body: { create_request: request }, signal, timeoutMs: Infinity };
     const onMessage = (message: unknown) => {
       const response = message as WatchResponse;
+      this.guard.check(response);
       if (response.cancel_reason) throw new ApiError(Code.unknown, response.cancel_reason);
       return receive(response);
     };
     return this.withFailover((endpoint) =>
       this.withToken((token) =>
-        sendTo(this.host, endpoint, "/v3/watch", { ...options, token }, (response) =>
+        this.send(endpoint, "/v3/watch", { ...options, token }, (response) =>
           readStream(response, onMessage),
         ),
       ),
@@ -100,9 +111,10 @@ export class Client {
 
   /** Returns the body of an endpoint that needs no login, such as /metrics, whatever its status. */
   fetchText(endpoint: string, path: string, options: RequestOptions): Promise<string> {
-    return sendTo(this.host, endpoint, path, options, async (response) => {
+    return this.send(endpoint, path, options, async (response) => {
       // /health reports a failure with status 503.
-      if (!response.ok && response.status !== 503) await readJson(response);
+      if (!response.ok && !(response.status === 503 && path === "/health"))
+        await readJson(response);
       return response.text();
     });
   }
@@ -133,19 +145,26 @@ export class Client {
     throw errors.find(needsLogin) ?? errors.find((error) => !isTemporary(error)) ?? errors[0];
   }
 
-  private prefer(endpoints: readonly string[]): void {
-    this.endpoints = [...new Set([...endpoints, ...this.endpoints])];
+  private send<T>(
+    endpoint: string,
+    path: string,
+    options: RequestOptions & { body?: object; token?: string },
+    read: (response: Response) => Promise<T>,
+  ): Promise<T> {
+    const request = () => sendTo(this.host, endpoint, path, options, read);
+    return this.guard.run(endpoint, options.signal, request);
   }
 
   /** Returns a new token. */
-  private async authenticate(name: string, password: string): Promise<string> {
+  private authenticate(name: string, password: string): Promise<string> {
     const options = { body: { name, password }, requireLeader: true };
-    const { token } = await this.withFailover((endpoint) =>
-      sendTo(this.host, endpoint, "/v3/auth/authenticate", options, (response) =>
-        readJson<Responses["auth/authenticate"]>(response),
-      ),
-    );
-    return token;
+    const read = readJson<Responses["auth/authenticate"]>;
+    return this.withFailover(async (endpoint) => {
+      await this.guard.confirm(endpoint);
+      const response = await this.send(endpoint, "/v3/auth/authenticate", options, read);
+      this.guard.check(response);
+      return response.token;
+    });
   }
 
   private async withToken<T>(attempt: (token: string) => Promise<T>): Promise<T> {

@@ -9,6 +9,7 @@ const LOGIN_ITEM = "kvorum.login";
 interface Stored {
   user: string;
   token: string;
+  cluster: string | undefined;
 }
 
 export class Credentials {
@@ -16,14 +17,16 @@ export class Credentials {
   token = "";
   password: string | undefined;
 
-  constructor() {
-    const stored = sessionStorage.getItem(LOGIN_ITEM);
-    if (stored !== null) ({ user: this.user, token: this.token } = JSON.parse(stored) as Stored);
+  /** Ignores a stored login of another cluster, which this origin may have served before. */
+  constructor(private readonly cluster: string | undefined) {
+    const stored = JSON.parse(sessionStorage.getItem(LOGIN_ITEM) ?? "null") as Stored | null;
+    if (stored && stored.cluster === cluster) ({ user: this.user, token: this.token } = stored);
   }
 
   set(user: string, password: string, token: string): void {
     [this.user, this.password, this.token] = [user, password, token];
-    sessionStorage.setItem(LOGIN_ITEM, JSON.stringify({ user, token } satisfies Stored));
+    const stored: Stored = { user, token, cluster: this.cluster };
+    sessionStorage.setItem(LOGIN_ITEM, JSON.stringify(stored));
   }
 
   clear(): void {

@@ -6,6 +6,7 @@ export const Code = {
   deadlineExceeded: 4,
   notFound: 5,
   permissionDenied: 7,
+  resourceExhausted: 8,
   unimplemented: 12,
   unavailable: 14,
 } as const;
@@ -17,6 +18,28 @@ export class ApiError extends Error {
   ) {
     super(message);
   }
+}
+
+/** The request did not reach a member, or its response was lost. */
+export class ConnectionError extends ApiError {
+  constructor(message: string) {
+    super(Code.unavailable, message);
+  }
+}
+
+/** The address leads to something other than the cluster for which the page was opened. */
+export class OtherClusterError extends ApiError {
+  constructor(message: string) {
+    super(Code.unavailable, message);
+  }
+}
+
+const RELAY_PREFIX = "kvorum: relay: ";
+
+/** Returns the cause of an error of the relay itself, and undefined for any other error. */
+export function relayCause(error: unknown): string | undefined {
+  const message = messageOf(error);
+  return message.startsWith(RELAY_PREFIX) ? message.slice(RELAY_PREFIX.length) : undefined;
 }
 
 export function hasCode(error: unknown, code: number): boolean {
@@ -42,6 +65,11 @@ export function needsLogin(error: unknown): boolean {
 
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
+}
+
+/** Like messageOf, but without the prefix of the relay's errors. */
+export function causeOf(error: unknown): string {
+  return relayCause(error) ?? messageOf(error);
 }
 
 /** Returns a rejection handler that maps one status code to `fallback`. */

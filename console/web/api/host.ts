@@ -1,24 +1,30 @@
 // The host is the program that served the page: a member, or the proxy of `kvorumctl console`.
-// It determines how a request reaches an endpoint, which is the client URL of a member.
+// Every request goes to the page's own origin. A member serves it itself, and the proxy forwards it
+// to an endpoint, which is the client URL of a member.
+
+import { readJson, send } from "./transport";
 
 export interface Host {
   readonly kind: "member" | "proxy";
   readonly version: string;
   /** The user as whom the proxy acts, or "". */
   readonly user: string;
-  /** The endpoints that the user has chosen. */
+  /** The decimal ID of the member's cluster. The proxy does not report one. */
+  readonly cluster: string | undefined;
+  /** The endpoints that the user has chosen. A member's page has only its own address. */
   readonly endpoints: readonly string[];
-  /** The other members' endpoints, as far as the host knew them when the page was loaded. */
-  readonly peers: readonly string[];
-  /** Returns false if the Content-Security-Policy would block requests to the endpoint. */
-  allows(endpoint: string): boolean;
-  route(endpoint: string, path: string): { url: string; headers: Record<string, string> };
+  /** `token` is empty without a login. */
+  route(
+    endpoint: string,
+    path: string,
+    token: string,
+  ): { url: string; headers: Record<string, string> };
 }
 
 interface Config {
   host: Host["kind"];
   version: string;
-  origins: string[];
+  cluster_id?: string;
 }
 
 interface ProxySession {
@@ -32,26 +38,22 @@ const SESSION_ITEM = "kvorum.session";
 /** The link of `kvorumctl console` was missing, or has been used already. */
 export class NoProxySession extends Error {}
 
-function originOf(url: string): string {
-  try {
-    return new URL(url).origin;
-  } catch {
-    return "";
-  }
-}
-
-function memberHost({ version, origins }: Config): Host {
+function memberHost({ version, cluster_id }: Config): Host {
   // A reverse proxy may serve the member under a path.
-  const self = new URL("..", location.href).href.slice(0, -1);
-  const peers = origins.map(originOf).filter((origin) => origin !== "");
+  const self = new URL("..", location.origin + location.pathname).href.slice(0, -1);
+  // The proxy may also use Basic authentication. That occupies the Authorization header, and the
+  // browser forgets the proxy's password when it receives status 401.
+  const headers = (token: string) => ({
+    "X-Console-Avoid-401": "true",
+    ...(token && { "Grpc-Metadata-Token": token }),
+  });
   return {
     kind: "member",
     version,
     user: "",
+    cluster: cluster_id,
     endpoints: [self],
-    peers,
-    allows: (endpoint) => endpoint === self || peers.includes(originOf(endpoint)),
-    route: (endpoint, path) => ({ url: endpoint + path, headers: {} }),
+    route: (_, path, token) => ({ url: self + path, headers: headers(token) }),
   };
 }
 
@@ -60,12 +62,15 @@ function proxyHost({ version }: Config, { session, user, endpoints }: ProxySessi
     kind: "proxy",
     version,
     user,
+    cluster: undefined,
     endpoints,
-    peers: [],
-    allows: () => true,
-    route: (endpoint, path) => ({
+    route: (endpoint, path, token) => ({
       url: path,
-      headers: { "X-Console-Session": session, "X-Console-Endpoint": endpoint },
+      headers: {
+        "X-Console-Session": session,
+        "X-Console-Endpoint": endpoint,
+        ...(token && { Authorization: token }),
+      },
     }),
   };
 }
@@ -92,11 +97,13 @@ async function openProxySession(token: string | undefined): Promise<ProxySession
   throw new NoProxySession();
 }
 
+export function readConfig(signal?: AbortSignal): Promise<Config> {
+  return send({ url: "config", signal }, readJson<Config>);
+}
+
 export async function connectToHost(): Promise<Host> {
   const token = takeLinkToken();
-  const response = await fetch("config");
-  if (!response.ok) throw new Error(`The host responded with status ${String(response.status)}.`);
-  const config = (await response.json()) as Config;
+  const config = await readConfig();
   return config.host === "member"
     ? memberHost(config)
     : proxyHost(config, await openProxySession(token));

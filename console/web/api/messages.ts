@@ -31,6 +31,7 @@ export interface RangeResponse {
 }
 
 export interface WatchResponse {
+  header?: Header;
   canceled?: boolean;
   cancel_reason?: string;
   compact_revision?: Int64;
@@ -116,10 +117,44 @@ export interface AuditChange {
   user?: Base64;
   certificate_name?: Base64;
   address?: string;
+  range_key?: Base64;
+  range_end?: Base64;
+  lease?: Int64;
+  key?: Base64;
 }
 
-/** The response of each RPC, by its path under /v3/. */
-export interface Responses {
+export interface AuditGap {
+  reason?: string;
+  from_unix_micros?: Int64;
+  to_unix_micros?: Int64;
+  first_revision?: Int64;
+  last_revision?: Int64;
+}
+
+export interface RestoreDrill {
+  age_milliseconds?: Int64;
+  revision?: Int64;
+  error?: string;
+}
+
+export interface DescribeResponse {
+  backup?: { last_drill?: RestoreDrill; last_verified_drill?: RestoreDrill };
+}
+
+export interface TrafficResponse {
+  intervals?: {
+    age_milliseconds?: Int64;
+    duration_milliseconds?: Int64;
+    reads?: Int64;
+    writes?: Int64;
+    latency_counts?: Int64[];
+    fsync_counts?: Int64[];
+  }[];
+  latency_bounds?: number[];
+  fsync_bounds?: number[];
+}
+
+interface Messages {
   "auth/authenticate": { token: string };
   "auth/role/get": { perm?: Permission[] };
   "auth/role/list": { roles?: string[] };
@@ -138,14 +173,21 @@ export interface Responses {
     enabled?: boolean;
     excluded?: boolean;
     changes?: AuditChange[];
+    gaps?: AuditGap[];
     next_cursor?: Base64;
+    supports_filters?: boolean;
   };
-  "kvorum/describe": object;
+  "kvorum/describe": DescribeResponse;
   "kvorum/lease/keys": { count?: Int64; keys?: Base64[]; more?: boolean };
+  "kvorum/relay": Partial<Record<string, { header?: Header }>>;
+  "kvorum/traffic": TrafficResponse;
   "kvorum/usage": UsageResponse;
   "lease/leases": { leases?: { ID: Int64 }[] };
   "lease/timetolive": { TTL?: Int64; grantedTTL?: Int64; keys?: Base64[] };
   "maintenance/status": StatusResponse;
 }
 
-export type Rpc = keyof Responses;
+export type Rpc = keyof Messages;
+
+/** The response of each RPC, by its path under /v3/. */
+export type Responses = { [R in Rpc]: Messages[R] & { header?: Header } };

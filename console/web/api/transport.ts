@@ -2,19 +2,33 @@
 // whose signal is aborted rejects with the browser's AbortError.
 
 import { childController } from "../lib/async";
-import { ApiError, Code } from "./errors";
+import { ApiError, Code, ConnectionError } from "./errors";
 import type { Host } from "./host";
 
 export interface RequestOptions {
   readonly signal?: AbortSignal;
   /** Infinity disables the timeout. */
   readonly timeoutMs?: number;
-  readonly token?: string;
   /** Makes a member without a leader fail at once, instead of waiting for an election. */
   readonly requireLeader?: boolean;
 }
 
 const DEFAULT_TIMEOUT_MS = 10_000;
+
+/** Describes a response that is not the gateway's, such as the error page of a reverse proxy. */
+function foreignError(status: number, body: string): ApiError {
+  const text = body.trim();
+  const detail = text.startsWith("<") ? (/<title>(?:\d+ )?([^<]*)/i.exec(text)?.[1] ?? "") : text;
+  const message = `HTTP status ${String(status)}${detail && ": "}${detail.slice(0, 300)}`;
+  if (status === 404) return new ApiError(Code.unimplemented, message);
+  if (status >= 502) return new ConnectionError(`a proxy cannot reach the member (${message})`);
+  const causes: Partial<Record<number, string>> = {
+    401: "a proxy in front of the member requires its own login; reload the page",
+    413: "the request is too large for a proxy in front of the member",
+  };
+  const cause = causes[status];
+  return new ApiError(Code.unknown, cause === undefined ? message : `${cause} (${message})`);
+}
 
 function errorOf(status: number, body: string): ApiError {
   try {
@@ -30,16 +44,14 @@ function errorOf(status: number, body: string): ApiError {
   } catch {
     // The body is not the gateway's. The status decides below.
   }
-  const message = `HTTP status ${String(status)}: ${body.trim().slice(0, 300)}`;
-  if (status === 404) return new ApiError(Code.unimplemented, message);
-  return new ApiError(status >= 502 ? Code.unavailable : Code.unknown, message);
+  return foreignError(status, body);
 }
 
 /** Returns the JSON body of a successful response, and throws the error of any other. */
 export async function readJson<T>(response: Response): Promise<T> {
   const body = await response.text();
   // A member without the route responds with status 404, and an error that names no object.
-  if (response.status === 404 && !body.includes("etcdserver: ")) {
+  if (response.status === 404 && !/(etcdserver|kvorum): /.test(body)) {
     throw new ApiError(Code.unimplemented, "this member does not have the RPC");
   }
   if (!response.ok) throw errorOf(response.status, body);
@@ -79,20 +91,18 @@ export async function send<T>(
   request: HttpRequest,
   read: (response: Response) => Promise<T>,
 ): Promise<T> {
-  const { url, body, signal, token, timeoutMs = DEFAULT_TIMEOUT_MS } = request;
+  const { url, body, signal, timeoutMs = DEFAULT_TIMEOUT_MS } = request;
   const headers = new Headers(request.headers);
-  if (token) headers.set("Authorization", token);
-  // The members' CORS policy allows only etcd's short list of headers.
-  if (request.requireLeader && new URL(url, location.href).origin === location.origin) {
-    headers.set("Grpc-Metadata-Hasleader", "true");
-  }
+  if (request.requireLeader) headers.set("Grpc-Metadata-Hasleader", "true");
+  // The page's own URL may contain a user and a password, which fetch rejects.
+  const target = new URL(url, location.origin + location.pathname);
   const controller = childController(signal);
   const abort = () => {
     controller.abort();
   };
   const timer = Number.isFinite(timeoutMs) ? setTimeout(abort, timeoutMs) : undefined;
   try {
-    const response = await fetch(url, {
+    const response = await fetch(target, {
       method: body ? "POST" : "GET",
       body: body && JSON.stringify(body),
       headers,
@@ -107,7 +117,7 @@ export async function send<T>(
     if (error instanceof SyntaxError) throw new ApiError(Code.unknown, "the response is not JSON");
     throw controller.signal.aborted
       ? new ApiError(Code.deadlineExceeded, "no response in time")
-      : new ApiError(Code.unavailable, "this browser cannot connect");
+      : new ConnectionError("this browser cannot connect");
   } finally {
     clearTimeout(timer);
     abort();
@@ -119,8 +129,8 @@ export function sendTo<T>(
   host: Host,
   endpoint: string,
   path: string,
-  options: RequestOptions & { body?: object },
+  options: RequestOptions & { body?: object; token?: string },
   read: (response: Response) => Promise<T>,
 ): Promise<T> {
-  return send({ ...options, ...host.route(endpoint, path) }, read);
+  return send({ ...options, ...host.route(endpoint, path, options.token ?? "") }, read);
 }

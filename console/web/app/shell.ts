@@ -12,6 +12,7 @@ import { toggleTheme } from "../ui/theme";
 import { link, nameText, notice } from "../ui/widgets";
 import { openAccess } from "../views/access";
 import { openActivity } from "../views/activity";
+import { openChanges } from "../views/changes/changes";
 import { openKeys } from "../views/keys/keys";
 import { openLeases } from "../views/leases/leases";
 import { healthOf } from "../views/overview/health";
@@ -32,6 +33,7 @@ interface Page {
 const PAGES: readonly Page[] = [
   { name: "overview", title: "Overview", glyph: "overview", open: openOverview },
   { name: "keys", title: "Keys", glyph: "key", open: openKeys },
+  { name: "changes", title: "Changes", glyph: "history", open: openChanges, needsKvorum: true },
   { name: "usage", title: "Usage", glyph: "usage", open: openUsage, needsKvorum: true },
   { name: "activity", title: "Activity", glyph: "activity", open: openActivity, needsKvorum: true },
   { name: "leases", title: "Leases", glyph: "lease", open: openLeases },

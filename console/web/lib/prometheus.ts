@@ -43,6 +43,11 @@ export class Metrics {
       .reduce((total, sample) => total + sample.value, 0);
   }
 
+  /** Returns the hexadecimal ID of the member that exported the metrics. */
+  get memberId(): string | undefined {
+    return this.series("etcd_server_id")[0]?.labels.server_id;
+  }
+
   /** Merges the accepted series of a histogram. */
   histogram(name: string, accept: (sample: Sample) => boolean = () => true): Histogram {
     const buckets = this.series(`${name}_bucket`).filter(accept);

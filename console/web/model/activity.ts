@@ -1,7 +1,7 @@
 // Samples the traffic of all members, and adds it up as `kvorumctl top` does.
 
 import type { Client } from "../api/client";
-import { Code, hasCode, messageOf } from "../api/errors";
+import { Code, causeOf, hasCode } from "../api/errors";
 import {
   type ActivityClient,
   type ActivityCounts,
@@ -10,8 +10,9 @@ import {
   type SlowWatcher,
   int,
 } from "../api/messages";
+import { mapConcurrently } from "../lib/async";
 import { type Bytes, fromBase64 } from "../lib/bytes";
-import type { Peer } from "./cluster";
+import { type Peer, callPeer } from "./peers";
 
 const SAMPLE_MS = 2000;
 const ROWS = 12;
@@ -120,19 +121,20 @@ export async function sampleActivity(
   const samples: MemberSample[] = [];
   const missing: string[] = [];
   const errors: unknown[] = [];
-  await Promise.all(
-    peers.map(async ({ name, endpoint }) => {
-      try {
-        if (endpoint === undefined) throw new Error("it is unreachable");
-        const response = await client.callMember(endpoint, "kvorum/activity", request, { signal });
-        samples.push({ name, response });
-      } catch (error) {
-        const lacksRpc = hasCode(error, Code.unimplemented);
-        missing.push(`${name} (${lacksRpc ? "it does not report activity" : messageOf(error)})`);
-        if (endpoint !== undefined) errors.push(error);
-      }
-    }),
-  );
+  // Each sample holds one of the browser's connections, which the survey needs too.
+  await mapConcurrently(peers, async (peer) => {
+    const { name } = peer;
+    try {
+      samples.push({
+        name,
+        response: await callPeer(client, peer, "activity", request, { signal }),
+      });
+    } catch (error) {
+      const lacksRpc = hasCode(error, Code.unimplemented);
+      missing.push(`${name} (${lacksRpc ? "it does not report activity" : causeOf(error)})`);
+      if (peer.target !== undefined) errors.push(error);
+    }
+  });
   if (samples.length === 0) throw errors.length > 0 ? errors[0] : new Error("no member responds");
   return { activity: mergeSamples(samples, order), missing: missing.sort() };
 }

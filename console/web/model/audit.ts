@@ -2,10 +2,10 @@
 // searches the audit logs of all members.
 
 import type { Client } from "../api/client";
-import { Code, hasCode, isTemporary, messageOf } from "../api/errors";
+import { Code, causeOf, hasCode, isTemporary } from "../api/errors";
 import { type AuditChange, int } from "../api/messages";
 import type { Bytes } from "../lib/bytes";
-import type { Peer } from "./cluster";
+import { type Peer, callPeer } from "./peers";
 
 /** A member searches for about a second in each request. */
 const MAX_REQUESTS = 5;
@@ -37,7 +37,7 @@ export interface AuthorQuery {
 /** Returns false if the member does not log the key. */
 async function searchMember(
   client: Client,
-  endpoint: string,
+  peer: Peer,
   { key, minRevision, olderChanges, signal }: AuthorQuery,
   add: (change: AuditChange) => void,
 ): Promise<boolean> {
@@ -47,7 +47,7 @@ async function searchMember(
   let cursor: string | undefined;
   for (let i = 0; i < MAX_REQUESTS; i++) {
     const body = { ...request, cursor };
-    const page = await client.callMember(endpoint, "kvorum/audit/search", body, { signal });
+    const page = await callPeer(client, peer, "audit_search", body, { signal });
     if (!page.enabled || page.excluded) return false;
     page.changes?.forEach(add);
     cursor = page.next_cursor;
@@ -74,14 +74,13 @@ export async function findAuthors(
     }
   };
   await Promise.all(
-    peers.map(async ({ name, endpoint }) => {
+    peers.map(async (peer) => {
+      const { name } = peer;
       try {
-        if (endpoint === undefined)
-          failures.push({ name, cause: "it is unreachable", isTemporary: true });
-        else if (!(await searchMember(client, endpoint, query, add))) unlogged.push(name);
+        if (!(await searchMember(client, peer, query, add))) unlogged.push(name);
       } catch (error) {
         if (hasCode(error, Code.unimplemented)) unlogged.push(name);
-        else failures.push({ name, cause: messageOf(error), isTemporary: isTemporary(error) });
+        else failures.push({ name, cause: causeOf(error), isTemporary: isTemporary(error) });
       }
     }),
   );

@@ -2,27 +2,21 @@
 
 import type { Client } from "../api/client";
 import { poll } from "../lib/async";
-import { type Report, hasQuorum, nameOf } from "./report";
-import { Survey } from "./survey";
+import type { Peer } from "./peers";
+import { type Report, hasQuorum } from "./report";
+import { type Drills, Survey } from "./survey";
 
 const PAUSE_MS = 2500;
-
-/** A member to which the console can send requests. */
-export interface Peer {
-  readonly id: string;
-  readonly name: string;
-  /** Undefined if the member did not respond in the last survey. */
-  readonly endpoint: string | undefined;
-  readonly isEtcd: boolean;
-}
 
 export class Cluster {
   /** The last successful survey, if there has been one. */
   report: Report | undefined;
   revision = 0;
+  drills: Drills = {};
   /** Set if the last survey failed. */
   error: unknown;
 
+  private members: readonly Peer[] = [];
   private readonly events = new EventTarget();
   private readonly firstSurvey: Promise<unknown>;
 
@@ -36,8 +30,9 @@ export class Cluster {
       this.events.dispatchEvent(new Event("change"));
     };
     const step = async () => {
-      ({ report: this.report, revision: this.revision } = await survey.run(signal));
-      client.hasQuorum = hasQuorum(this.report);
+      const { report, revision, drills, peers } = await survey.run(signal);
+      [this.report, this.revision, this.drills, this.members] = [report, revision, drills, peers];
+      client.hasQuorum = hasQuorum(report);
       publish();
     };
     poll(step, { signal, pauseMs: PAUSE_MS, onError: publish });
@@ -50,14 +45,9 @@ export class Cluster {
   }
 
   /** Waits for the first survey, and rejects if none has succeeded. */
-  async peers(): Promise<Peer[]> {
+  async peers(): Promise<readonly Peer[]> {
     await this.firstSurvey;
     if (this.report === undefined) throw this.error;
-    return this.report.members.map((member) => ({
-      id: member.id,
-      name: nameOf(member),
-      endpoint: member.status?.endpoint,
-      isEtcd: member.status?.program === "etcd",
-    }));
+    return this.members;
   }
 }

@@ -63,17 +63,34 @@ export interface Change {
   readonly base: Entry | undefined;
   /** Undefined deletes the key. */
   readonly value: Bytes | undefined;
+  /**
+   * The lease that the key had before it was deleted. It gets this lease again if the change creates
+   * it, because a key that should expire, such as a lock, must not become permanent.
+   */
+  readonly formerLease?: string;
+}
+
+/** Returns the lease with which the change creates the key, if it does. */
+export function leaseToRestore({ base, value, formerLease }: Change): string | undefined {
+  return base === undefined && value !== undefined ? formerLease : undefined;
+}
+
+export async function leaseExists(client: Client, id: string): Promise<boolean> {
+  const { TTL } = await client.call("lease/timetolive", { ID: id }, { requireLeader: true });
+  return int(TTL) >= 0;
 }
 
 export type Outcome = { applied: true } | { applied: false; current: Entry | undefined };
 
 /** Applies the change unless the key differs from its base. The key keeps its lease. */
-export async function applyChange(client: Client, { key, base, value }: Change): Promise<Outcome> {
+export async function applyChange(client: Client, change: Change): Promise<Outcome> {
+  const { key, base, value } = change;
   const target = { key: btoa(key) };
+  const lease = { lease: leaseToRestore(change), ignore_lease: base?.lease !== undefined };
   const operation =
     value === undefined
       ? { request_delete_range: target }
-      : { request_put: { ...target, value: btoa(value), ignore_lease: base?.lease !== undefined } };
+      : { request_put: { ...target, value: btoa(value), ...lease } };
   const { succeeded, responses } = await client.write("kv/txn", {
     compare: [{ ...target, target: "MOD", result: "EQUAL", mod_revision: base?.modRevision ?? 0 }],
     success: [operation],

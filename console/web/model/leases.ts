@@ -8,9 +8,10 @@ import { Code, hasCode, onCode } from "../api/errors";
 import { int } from "../api/messages";
 import type { RequestOptions } from "../api/transport";
 import { mapConcurrently } from "../lib/async";
-import { type Bytes, fromBase64 } from "../lib/bytes";
+import { type Bytes, fromBase64, toArray } from "../lib/bytes";
 import { hexId } from "../lib/format";
 import { type RangeSet, prefixRange, rangeFields } from "../lib/ranges";
+import { mayBeSecret } from "../values/value";
 import { type Entry, entryOf } from "./keys";
 
 const MAX_QUEUES = 25;
@@ -34,11 +35,15 @@ export interface Lease {
   readonly keys: LeaseKeys | undefined;
 }
 
+export interface Contender extends Entry {
+  readonly isSecret: boolean;
+}
+
 export interface Queue {
   readonly name: Bytes;
   readonly length: number;
   /** The first contenders, the holder first. Empty if the queue is too long to sort. */
-  readonly contenders: readonly Entry[];
+  readonly contenders: readonly Contender[];
 }
 
 export interface KeyPage {
@@ -147,6 +152,10 @@ export class Leases {
     const length = int((await read({ count_only: true })).count);
     if (length > MAX_SORTED_KEYS) return { name, length, contenders: [] };
     const queue = await read({ sort_target: "CREATE", sort_order: "ASCEND", limit: QUEUE_LIMIT });
-    return { name, length: int(queue.count), contenders: queue.kvs?.map(entryOf) ?? [] };
+    const contenders = (queue.kvs ?? []).map(entryOf).map(async (entry) => ({
+      ...entry,
+      isSecret: await mayBeSecret(toArray(entry.key), toArray(entry.value)),
+    }));
+    return { name, length: int(queue.count), contenders: await Promise.all(contenders) };
   }
 }

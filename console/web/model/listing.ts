@@ -128,13 +128,13 @@ export class Lister {
     const whole = prefixRange(prefix);
     const start = after ? endOf(after) : whole.start;
     const scan = new Scan(prefix, limit, this.readable.within({ start, end: whole.end }));
-    for (let isFirst = true; scan.unread.length > 0; isFirst = false) {
+    while (scan.unread.length > 0) {
       if (this.canBatch) scan.split();
       const ranges = scan.unread.slice(0, this.canBatch ? BATCH_RANGES : 1);
       const options = {
         limit: Math.min(limit + 1, Math.floor(BATCH_KEYS / ranges.length)),
-        // After one linearizable read, the member's local state is current enough.
-        serializable: !isFirst || !this.client.hasQuorum,
+        // Behind a load balancer, any request can reach a member that lags.
+        serializable: !this.client.hasQuorum,
       };
       const requests = ranges.map((range) => ({
         ...rangeFields(range),
@@ -189,7 +189,7 @@ export class Lister {
   }
 
   private async count(ranges: readonly KeyRange[], signal: AbortSignal): Promise<number[]> {
-    const options = { count_only: true, serializable: true };
+    const options = { count_only: true, serializable: !this.client.hasQuorum };
     const requests = ranges.map((range) => ({ ...rangeFields(range), ...options }));
     return (await this.readAll(requests, signal)).map(({ count }) => int(count));
   }

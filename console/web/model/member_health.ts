@@ -24,18 +24,27 @@ async function readProblem(client: Client, endpoint: string, signal: AbortSignal
   }
 }
 
-/** Reads a member that has a leader, since a login would fail over to it, or else any member. */
+/** Of several endpoints, it prefers one that has a leader, since a login would fail over to it. */
 export async function readMemberHealth(client: Client, signal: AbortSignal): Promise<MemberHealth> {
   const scrape = async (endpoint: string) => {
     const text = await client.fetchText(endpoint, "/metrics", { signal, timeoutMs: TIMEOUT_MS });
     const metrics = new Metrics(text);
-    return { endpoint, metrics, hasLeader: metrics.sum("etcd_server_has_leader") === 1 };
+    const hasLeader = metrics.sum("etcd_server_has_leader");
+    // A reverse proxy may have routed the path to another application.
+    if (hasLeader === undefined)
+      throw new ApiError(Code.unimplemented, "these are not its metrics");
+    return { endpoint, metrics, hasLeader: hasLeader === 1 };
   };
+  let leaderless: Awaited<ReturnType<typeof scrape>> | undefined;
   const scrapeIfLed = async (endpoint: string) => {
     const member = await scrape(endpoint);
-    if (!member.hasLeader) throw new ApiError(Code.unavailable, "no leader");
-    return member;
+    if (member.hasLeader) return member;
+    leaderless ??= member;
+    throw new ApiError(Code.unavailable, "no leader");
   };
-  const member = await client.withFailover(scrapeIfLed).catch(() => client.withFailover(scrape));
+  const member = await client.withFailover(scrapeIfLed).catch((error: unknown) => {
+    if (leaderless === undefined) throw error;
+    return leaderless;
+  });
   return { ...member, problem: await readProblem(client, member.endpoint, signal) };
 }

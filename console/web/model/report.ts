@@ -1,7 +1,8 @@
 // The report of `kvorumctl status -w json`, which the host derives from the console's survey.
 // docs/kvorumctl.md describes the fields.
 
-export type Role = "leader" | "follower" | "learner" | "leaderless" | "unreachable" | "unstarted";
+export type Role =
+  "leader" | "follower" | "learner" | "leaderless" | "running" | "unreachable" | "unstarted";
 
 export interface Certificate {
   flag: string;
@@ -15,6 +16,7 @@ export interface MemberStatus {
   program: "etcd" | "kvorum" | null;
   etcdVersion: string;
   kvorumVersion: string | null;
+  leader: string | null;
   raftTerm: number;
   lag: number;
   dbSize: number;
@@ -52,6 +54,15 @@ export interface Report {
 
 export function nameOf(member: ReportedMember): string {
   return member.name || member.id;
+}
+
+/** Also finds a leader whose own state is unknown, from the reports of its followers. */
+export function leaderOf({ members }: Report): ReportedMember | undefined {
+  const isFollowed = (id: string) => members.some(({ status }) => status?.leader === id);
+  return (
+    members.find(({ role }) => role === "leader") ??
+    members.find(({ role, id }) => role === "running" && isFollowed(id))
+  );
 }
 
 export function hasQuorum(report: Report): boolean {

@@ -1,75 +1,103 @@
 // Reads the state of every member, and has the host diagnose it with the rules of
-// `kvorumctl status`. Members are identified by the IDs in their responses, so a tunnel or a wrong
-// advertised URL cannot attribute a state to another member.
+// `kvorumctl status`.
 
 import type { Client } from "../api/client";
-import { Code, hasCode, isEtcdError, messageOf, needsLogin } from "../api/errors";
-import { type Member, type StatusResponse, int } from "../api/messages";
-import { readJson, send } from "../api/transport";
-import type { Report } from "./report";
+import { Code, ConnectionError, hasCode, isEtcdError, messageOf } from "../api/errors";
+import { type Target, requestFrom } from "../api/member_requests";
+import {
+  type DescribeResponse,
+  type Member,
+  type RestoreDrill,
+  type StatusResponse,
+  int,
+} from "../api/messages";
+import { type RequestOptions, readJson, send } from "../api/transport";
+import { hexId } from "../lib/format";
+import { type Contact, Contacts, type Failure } from "./contacts";
+import type { Peer } from "./peers";
+import { type Report, nameOf } from "./report";
 
 const TIMEOUT_MS = 3000;
 const IDENTIFY_INTERVAL_MS = 60_000;
 
-/** The outcome of asking one endpoint for its status. */
-interface Contact {
-  endpoint: string;
-  status?: StatusResponse;
-  servedCertificate?: unknown;
-  cause?: string;
-}
-
 /** A member's entry in the request of /ui/diagnose, as proto/console.proto defines it. */
 interface Observation {
   member: Member;
-  endpoint: string;
+  endpoint?: string;
   status?: StatusResponse;
-  describe?: object;
+  describe?: DescribeResponse;
   describe_error?: string;
   program?: string;
   served_certificate?: unknown;
   read_error?: string;
-  failures?: { endpoint: string; cause: string }[];
+  failures?: readonly Failure[];
+}
+
+/** The latest restore drill that any member knows, and the latest that succeeded. */
+export interface Drills {
+  readonly last?: RestoreDrill;
+  readonly lastVerified?: RestoreDrill;
+}
+
+export interface SurveyResult {
+  readonly report: Report;
+  readonly revision: number;
+  readonly peers: readonly Peer[];
+  readonly drills: Drills;
+}
+
+/** Returns true for a voter that has a leader. */
+function isVoting(status: StatusResponse | undefined): boolean {
+  return status?.leader !== undefined && !status.isLearner;
+}
+
+function drillsOf(members: readonly Observation[]): Drills {
+  const latest = (field: "last_drill" | "last_verified_drill") =>
+    members
+      .flatMap(({ describe }) => describe?.backup?.[field] ?? [])
+      .sort((a, b) => int(a.age_milliseconds) - int(b.age_milliseconds))[0];
+  return { last: latest("last_drill"), lastVerified: latest("last_verified_drill") };
+}
+
+function peersOf({ members }: Report, contacts: readonly Contact[]): Peer[] {
+  return members.map((reported) => {
+    const contact = contacts.find(({ member }) => hexId(member.ID) === reported.id);
+    const refusal = contact?.failures.find(({ running }) => running)?.cause;
+    return { id: reported.id, name: nameOf(reported), target: contact?.reached?.target, refusal };
+  });
 }
 
 export class Survey {
   private members: Member[] = [];
-  /** The endpoints that responded in the last round. */
-  private known: string[] = [];
-  /** The index in `diagnoseUrls` of the host that diagnosed the last round. */
-  private diagnoser = 0;
-  private readonly diagnoseUrls: string[];
+  private readonly contacts: Contacts;
   private readonly programs = new Map<string, { program: string; checkedAt: number }>();
 
   constructor(private readonly client: Client) {
-    const peers = client.host.peers.map((peer) => `${peer}/ui/diagnose`);
-    this.diagnoseUrls = ["diagnose", ...peers];
+    this.contacts = new Contacts(client);
   }
 
-  /** Rejects if no member responds. */
-  async run(signal: AbortSignal): Promise<{ report: Report; revision: number }> {
+  /** Rejects if no member reports its state. */
+  async run(signal: AbortSignal): Promise<SurveyResult> {
     const options = { signal, timeoutMs: TIMEOUT_MS };
     // A lag that is measured against an earlier commit index is never overstated.
     const first = await this.client.call("maintenance/status", {}, options);
-    const listError = await this.updateMembers(signal);
-    const contacts = await this.contactMembers(first.header.cluster_id, signal);
-    const members = await Promise.all(
-      this.members.map((member) => this.observe(member, contacts, signal)),
-    );
-    const responded = members.filter((member) => member.status !== undefined);
-    this.known = responded.map(({ endpoint }) => endpoint);
-    const serving = responded.filter(({ status, read_error }) => isVoting(status) && !read_error);
-    const isChosen = ({ endpoint }: Observation) => this.client.host.endpoints.includes(endpoint);
-    const order = [...serving.filter(isChosen), ...serving, ...responded];
-    this.client.useVerified(order.map(({ endpoint }) => endpoint));
+    const listError = await this.updateMembers(options);
+    const contacts = await this.contacts.reach(this.members, options);
+    const cause = contacts.flatMap(({ failures }) => failures)[0]?.cause;
+    if (cause !== undefined && !contacts.some(({ reached }) => reached)) {
+      throw new Error(`no member reported its status: ${cause}`);
+    }
+    const members = await Promise.all(contacts.map((contact) => this.observe(contact, options)));
+    this.orderEndpoints(members.filter((_, i) => contacts[i]?.reached?.target.isRelayed === false));
     const body = { members, list_error: listError, committed: first.raftIndex };
-    return { report: await this.diagnose(body, signal), revision: int(first.header.revision) };
+    const report = await send({ url: "diagnose", body, ...options }, readJson<Report>);
+    const revision = int(first.header.revision);
+    return { report, revision, peers: peersOf(report, contacts), drills: drillsOf(members) };
   }
 
   /** Keeps the last list if none can be read. Returns the error if there is no list at all. */
-  private async updateMembers(signal: AbortSignal): Promise<string> {
+  private async updateMembers(options: RequestOptions): Promise<string> {
     try {
-      const options = { signal, timeoutMs: TIMEOUT_MS };
       this.members = (await this.client.call("cluster/member/list", {}, options)).members ?? [];
     } catch (error) {
       if (this.members.length === 0) return messageOf(error);
@@ -77,90 +105,47 @@ export class Survey {
     return "";
   }
 
-  /** Sends the token to a member's advertised URLs only if no other endpoint leads to it. */
-  private async contactMembers(cluster: string | undefined, signal: AbortSignal) {
-    const contactAll = (endpoints: string[]) =>
-      Promise.all([...new Set(endpoints)].map((url) => this.contact(url, cluster, signal)));
-    const contacts = await contactAll([...this.client.host.endpoints, ...this.known]);
-    const untried = this.members
-      .filter((member) => contactOf(member, contacts) === undefined)
-      .flatMap(({ clientURLs = [] }) => clientURLs)
-      .filter((url) => !contacts.some(({ endpoint }) => endpoint === url));
-    return [...contacts, ...(await contactAll(untried))];
+  /** Lets `kvorumctl console` fail over to the members that it has reached directly. */
+  private orderEndpoints(direct: readonly Observation[]): void {
+    const serving = direct.filter(({ status, read_error }) => isVoting(status) && !read_error);
+    const isChosen = ({ endpoint = "" }: Observation) =>
+      this.client.host.endpoints.includes(endpoint);
+    const order = [...serving.filter(isChosen), ...serving, ...direct];
+    this.client.prefer(order.flatMap(({ endpoint }) => endpoint ?? []));
   }
 
-  private async contact(
-    endpoint: string,
-    cluster: string | undefined,
-    signal: AbortSignal,
-  ): Promise<Contact> {
-    if (!this.client.host.allows(endpoint)) {
-      return { endpoint, cause: "this page may not connect to it; reload it if the URL is new" };
-    }
-    let servedCertificate: unknown;
-    const read = (response: Response) => {
-      const header = response.headers.get("X-Console-Certificate");
-      if (header !== null) servedCertificate = JSON.parse(atob(header));
-      return readJson<StatusResponse>(response);
-    };
-    try {
-      const options = { signal, timeoutMs: TIMEOUT_MS };
-      const status = await this.client.callMember(
-        endpoint,
-        "maintenance/status",
-        {},
-        options,
-        read,
-      );
-      return status.header.cluster_id === cluster
-        ? { endpoint, status, servedCertificate }
-        : { endpoint, cause: "it belongs to another cluster" };
-    } catch (error) {
-      const cause = needsLogin(error) ? "it rejects your token; log in again" : messageOf(error);
-      return { endpoint, cause };
-    }
-  }
-
-  private async observe(
-    member: Member,
-    contacts: Contact[],
-    signal: AbortSignal,
-  ): Promise<Observation> {
-    const contact = contactOf(member, contacts);
-    if (contact === undefined) {
-      const failures = contacts
-        .filter(({ endpoint }) => member.clientURLs?.includes(endpoint))
-        .map(({ endpoint, cause = "another member responds there" }) => ({ endpoint, cause }));
-      return { member, endpoint: "", failures };
-    }
-    const { endpoint, status, servedCertificate } = contact;
+  private async observe(contact: Contact, options: RequestOptions): Promise<Observation> {
+    const { member, reached, failures } = contact;
+    if (reached === undefined) return { member, failures };
+    const { target, status, servedCertificate } = reached;
     return {
       member,
-      endpoint,
+      endpoint: target.endpoint,
       status,
       served_certificate: servedCertificate,
-      ...(await this.describe(endpoint, signal)),
-      read_error: isVoting(status) ? await this.testLinearizableRead(endpoint, signal) : "",
+      ...(await this.describe(target, options)),
+      read_error: isVoting(status) ? await this.testLinearizableRead(target, options) : "",
     };
   }
 
-  private async describe(endpoint: string, signal: AbortSignal) {
+  private async describe(target: Target, options: RequestOptions) {
     try {
-      const options = { signal, timeoutMs: TIMEOUT_MS };
-      return { describe: await this.client.callMember(endpoint, "kvorum/describe", {}, options) };
+      return { describe: await requestFrom(this.client, target, "describe", {}, options) };
     } catch (error) {
-      if (!hasCode(error, Code.unimplemented)) return { describe_error: messageOf(error) };
-      return { program: await this.identify(endpoint, signal) };
+      if (hasCode(error, Code.unimplemented) && !target.isRelayed) {
+        return { program: await this.identify(target.endpoint, options) };
+      }
+      return { describe_error: faultOf(error) };
     }
   }
 
   /** Tells etcd from the releases of kvorum that predate Describe, by their metrics. */
-  private async identify(endpoint: string, signal: AbortSignal): Promise<string> {
+  private async identify(endpoint: string, options: RequestOptions): Promise<string> {
     const cached = this.programs.get(endpoint);
     if (cached && performance.now() - cached.checkedAt < IDENTIFY_INTERVAL_MS)
       return cached.program;
     const program = await this.client
-      .fetchText(endpoint, "/metrics", { signal, timeoutMs: TIMEOUT_MS })
+      .fetchText(endpoint, "/metrics", options)
       .then((text) => (text.includes("\nkvorum_build_info") ? "kvorum" : "etcd"))
       .catch(() => "etcd");
     this.programs.set(endpoint, { program, checkedAt: performance.now() });
@@ -168,10 +153,9 @@ export class Survey {
   }
 
   /** Returns the error, or "". */
-  private async testLinearizableRead(endpoint: string, signal: AbortSignal): Promise<string> {
-    const options = { signal, timeoutMs: TIMEOUT_MS, requireLeader: true };
-    const read = () =>
-      this.client.callMember(endpoint, "cluster/member/list", { linearizable: true }, options);
+  private async testLinearizableRead(target: Target, options: RequestOptions): Promise<string> {
+    const [body, strict] = [{ linearizable: true }, { ...options, requireLeader: true }];
+    const read = () => requestFrom(this.client, target, "member_list", body, strict);
     try {
       await read().catch((error: unknown) => {
         if (isEtcdError(error, "leader changed")) return read();
@@ -179,29 +163,13 @@ export class Survey {
       });
       return "";
     } catch (error) {
-      return messageOf(error);
-    }
-  }
-
-  /** Uses another member if the one that served the page is down. */
-  private async diagnose(body: object, signal: AbortSignal): Promise<Report> {
-    for (let remaining = this.diagnoseUrls.length; ; remaining--) {
-      try {
-        const url = this.diagnoseUrls[this.diagnoser] ?? "";
-        return await send({ url, body, signal, timeoutMs: TIMEOUT_MS }, readJson<Report>);
-      } catch (error) {
-        this.diagnoser = (this.diagnoser + 1) % this.diagnoseUrls.length;
-        if (remaining === 1) throw error;
-      }
+      return faultOf(error);
     }
   }
 }
 
-function contactOf(member: Member, contacts: Contact[]): Contact | undefined {
-  return contacts.find(({ status }) => status?.header.member_id === member.ID);
-}
-
-/** Returns true for a voter that has a leader. */
-function isVoting(status: StatusResponse | undefined): boolean {
-  return status?.leader !== undefined && !status.isLearner;
+/** Returns the text of a member's error. A lost connection to the host is not the member's fault. */
+function faultOf(error: unknown): string {
+  if (error instanceof ConnectionError) throw error;
+  return messageOf(error);
 }

@@ -2,14 +2,16 @@
 
 import { Chart, LineController, LineElement, LinearScale, PointElement, Tooltip } from "chart.js";
 
+import { dateTime } from "../lib/format";
 import { h, render } from "./dom";
 import { onThemeChange, seriesColor, themeColor } from "./theme";
 import { card, nameText } from "./widgets";
 
 Chart.register(LineController, LineElement, LinearScale, PointElement, Tooltip);
 
-/** The time axis shows the shortest of these spans that holds all points. */
-const SPANS_SECONDS = [60, 120, 300];
+/** The time axis has the shortest of these steps that yields at most MAX_STEPS of them. */
+const STEPS_SECONDS = [60, 300, 900, 3600, 7200, 10_800];
+const MAX_STEPS = 5;
 
 export interface Series {
   readonly label: string;
@@ -27,7 +29,7 @@ export interface ChartOptions {
 
 function agoText(seconds: number): string {
   if (seconds === 0) return "now";
-  return seconds % 60 === 0 ? `${String(seconds / 60)} min` : `${String(seconds)} s`;
+  return seconds % 3600 === 0 ? `${String(seconds / 3600)} h` : `${String(seconds / 60)} min`;
 }
 
 export class LiveChart {
@@ -35,6 +37,7 @@ export class LiveChart {
   private readonly legend = h("div.legend");
   private readonly chart: Chart<"line">;
   private series: readonly Series[] = [];
+  private spanSeconds = 0;
 
   constructor(
     private readonly options: ChartOptions,
@@ -52,9 +55,13 @@ export class LiveChart {
     });
   }
 
-  show(series: readonly Series[]): void {
-    this.series = series;
+  show(series: readonly Series[], spanSeconds: number): void {
+    [this.series, this.spanSeconds] = [series, spanSeconds];
     this.draw();
+    const values = series.flatMap(({ points }) => points.flatMap(({ value }) => value ?? []));
+    const { title, format } = this.options;
+    const peak = values.length > 0 ? `. The highest value is ${format(Math.max(...values))}` : "";
+    this.chart.canvas.ariaLabel = `Chart: ${title}${peak}`;
     const items = series.map(({ label, points }, i) => {
       const latest = points[points.length - 1]?.value;
       return h(
@@ -70,8 +77,7 @@ export class LiveChart {
 
   private draw(): void {
     const now = Math.max(0, ...this.series.flatMap(({ points }) => points.map((p) => p.timeMs)));
-    const ageSeconds = (now - (this.series[0]?.points[0]?.timeMs ?? now)) / 1000;
-    this.chart.options = this.chartOptions(SPANS_SECONDS.find((s) => s >= ageSeconds) ?? 300);
+    this.chart.options = this.chartOptions(now);
     this.chart.data.datasets = this.series.map(({ label, points }, i) => ({
       label,
       data: points.map(({ timeMs, value }) => ({ x: (now - timeMs) / 1000, y: value ?? NaN })),
@@ -87,7 +93,8 @@ export class LiveChart {
     this.chart.update();
   }
 
-  private chartOptions(spanSeconds: number): Chart<"line">["options"] {
+  private chartOptions(nowMs: number): Chart<"line">["options"] {
+    const { spanSeconds } = this;
     const { format, minScale } = this.options;
     const font = { size: 11, family: getComputedStyle(document.body).fontFamily };
     const ticks = { color: themeColor("text-muted"), font, maxRotation: 0 };
@@ -104,7 +111,7 @@ export class LiveChart {
           grid: { display: false, drawBorder: false },
           ticks: {
             ...ticks,
-            stepSize: Math.min(spanSeconds / 2, 60),
+            stepSize: STEPS_SECONDS.find((step) => spanSeconds <= step * MAX_STEPS),
             callback: (value) => agoText(Number(value)),
           },
         },
@@ -118,7 +125,7 @@ export class LiveChart {
       plugins: {
         tooltip: {
           callbacks: {
-            title: ([item]) => `${String(Math.round(item?.parsed.x ?? 0))} s ago`,
+            title: ([item]) => dateTime(nowMs - (item?.parsed.x ?? 0) * 1000),
             label: ({ dataset, parsed }) =>
               ` ${dataset.label ?? ""}: ${Number.isNaN(parsed.y) ? "–" : format(parsed.y)}`,
           },

@@ -62,6 +62,15 @@ export class CodeBox {
     });
   }
 
+  /** Replaces the text as the user's own edit would, so that it can be undone. */
+  replace(text: string): void {
+    this.editor.setValue(text);
+  }
+
+  onChange(listener: () => void): void {
+    this.editor.on("changes", listener);
+  }
+
   focus(): void {
     this.editor.focus();
   }

@@ -5,6 +5,7 @@ const CIRCLE = "M12 3a9 9 0 1 0 0 18a9 9 0 1 0 0-18";
 const PATHS = {
   overview: "M4 18a9 9 0 1 1 16 0M12 14l4-5M11.5 14h1",
   key: "M8 12a4 4 0 1 0 0 8a4 4 0 1 0 0-8M11 13l9-9M17 7l3 3M14 10l2 2",
+  history: "M4 5v4h4M4.5 9A8 8 0 1 1 4 13M12 8v4.5l3 1.5",
   usage: "M4 4h16v16H4zM13 4v16M13 13h7M4 15h9",
   activity: "M3 12h4l3-7l4 14l3-7h4",
   lease: `${CIRCLE}M12 7v5l3 2`,

@@ -174,3 +174,17 @@ export function toast(text: string): void {
     element.remove();
   }, 4000);
 }
+
+export function copyButton(text: string): HTMLElement | false {
+  const copy = () =>
+    void navigator.clipboard.writeText(text).then(
+      () => {
+        toast("Copied to the clipboard.");
+      },
+      () => {
+        toast("The browser denied access to the clipboard.");
+      },
+    );
+  // Browsers offer the clipboard only over HTTPS and on localhost.
+  return isSecureContext && button("Copy", copy, { glyph: "copy" });
+}

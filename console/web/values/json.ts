@@ -5,8 +5,11 @@ import { Budget, DecodeError, type Entry, Mapping, NumberLiteral, type Tree } fr
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const KEYWORDS = [true, false, null];
 
-function invalid(): DecodeError {
-  return new DecodeError("it contains invalid JSON");
+export class InvalidJson extends DecodeError {
+  /** `position` is the index of the first character that does not fit. */
+  constructor(readonly position: number) {
+    super("it contains invalid JSON");
+  }
 }
 
 class Parser {
@@ -19,7 +22,7 @@ class Parser {
 
   document(depth: number): Tree {
     const tree = this.value(depth);
-    if (this.peek() !== "") throw invalid();
+    if (this.peek() !== "") throw new InvalidJson(this.position);
     return tree;
   }
 
@@ -36,18 +39,18 @@ class Parser {
     if (this.accept(end)) return items;
     do items.push(item());
     while (this.accept(","));
-    if (!this.accept(end)) throw invalid();
+    if (!this.accept(end)) throw new InvalidJson(this.position);
     return items;
   }
 
   private entry(depth: number): Entry {
     const key = this.string();
-    if (!this.accept(":")) throw invalid();
+    if (!this.accept(":")) throw new InvalidJson(this.position);
     return [key, this.value(depth)];
   }
 
   private string(): string {
-    if (!this.accept('"')) throw invalid();
+    if (!this.accept('"')) throw new InvalidJson(this.position);
     const start = this.position - 1;
     while (this.position < this.text.length && this.text[this.position] !== '"') {
       this.position += this.text[this.position] === "\\" ? 2 : 1;
@@ -55,7 +58,7 @@ class Parser {
     try {
       return JSON.parse(this.text.slice(start, ++this.position)) as string;
     } catch {
-      throw invalid();
+      throw new InvalidJson(start);
     }
   }
 
@@ -69,7 +72,7 @@ class Parser {
 
   private keyword(): boolean | null {
     const keyword = KEYWORDS.find((word) => this.text.startsWith(String(word), this.position));
-    if (keyword === undefined) throw invalid();
+    if (keyword === undefined) throw new InvalidJson(this.position);
     this.position += String(keyword).length;
     return keyword;
   }

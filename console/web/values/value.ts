@@ -1,6 +1,5 @@
-// Classifies a stored value and renders it as text, JSON, YAML or hex. This is the only module of
-// values/ and kubernetes/ that the views import. A value that is damaged or exceeds a limit falls
-// back to a simpler format. Nothing here uses the DOM.
+// Classifies a stored value and renders it as text, JSON, YAML or hex. A value that is damaged or
+// exceeds a limit falls back to a simpler format. Nothing here uses the DOM.
 
 import { decodeCbor, isCbor } from "../kubernetes/cbor";
 import { encryptionProvider, isProtobuf, openEnvelope } from "../kubernetes/envelope";
@@ -13,6 +12,8 @@ import { parseJson, printJson } from "./json";
 import { DecodeError, isCollection, type Tree } from "./tree";
 import { parseYaml } from "./yaml_parser";
 import { printYaml } from "./yaml_printer";
+
+export { foldManagedFields } from "../kubernetes/managed_fields";
 
 export type Format = "text" | "json" | "yaml" | "hex";
 
@@ -41,7 +42,7 @@ interface Content {
 }
 
 const BYTE_ORDER_MARK = "\ufeff";
-const HIDDEN = "(hidden until the Secret is revealed)";
+export const HIDDEN = "(hidden until the Secret is revealed)";
 
 /** Returns undefined instead of throwing a DecodeError. */
 function attempt<T>(decode: () => T): T | undefined {
@@ -138,13 +139,18 @@ function maskedRenderer(
     return (format) => (format === "hex" ? HIDDEN : renderDocuments(masked, asJson(format)));
   }
   if (bytes.length === 0 || objectType(documents[0]) !== undefined) return undefined;
-  const mayBeSecret = isSecretKey(key) || (documents.length === 0 && resemblesSecret(bytes));
-  return mayBeSecret ? () => HIDDEN : undefined;
+  const isSuspect = isSecretKey(key) || (documents.length === 0 && resemblesSecret(bytes));
+  return isSuspect ? () => HIDDEN : undefined;
 }
 
 async function read(bytes: Uint8Array, loadSchema: () => Promise<unknown>): Promise<Content> {
   if (isProtobuf(bytes)) return readProtobuf(bytes, loadSchema);
   return isCbor(bytes) ? readCbor(bytes) : readText(bytes);
+}
+
+/** Returns true if the value must not be shown as it is. Unlike inspectValue, it needs no schema. */
+export async function mayBeSecret(key: Uint8Array, bytes: Uint8Array): Promise<boolean> {
+  return (await inspectValue(key, bytes, () => Promise.reject(new Error("no schema")))).secret;
 }
 
 /**

@@ -1,7 +1,7 @@
 // Parses YAML with js-yaml, within limits. The trees serve to classify and mask a value. They are
 // not lossless, so YAML is otherwise displayed as it was written.
 
-import { CORE_SCHEMA, type EventType, loadAll, type State, Type } from "js-yaml";
+import { CORE_SCHEMA, type EventType, loadAll, type State, Type, YAMLException } from "js-yaml";
 
 import { Budget, DecodeError, Mapping, NumberLiteral, type Tree } from "./tree";
 
@@ -44,19 +44,33 @@ function toTree(value: unknown, budget: Budget, depth: number): Tree {
   );
 }
 
-function load(text: string): unknown[] {
+export class InvalidYaml extends DecodeError {
+  /** `position` is an index into the text. */
+  constructor(
+    readonly position: number,
+    readonly reason: string,
+  ) {
+    super("it contains invalid YAML");
+  }
+}
+
+function load(text: string, allowsDuplicates: boolean): unknown[] {
   try {
-    return loadAll(text, null, { schema: SCHEMA, json: true, listener: limiter() });
+    return loadAll(text, null, { schema: SCHEMA, json: allowsDuplicates, listener: limiter() });
   } catch (error) {
-    throw error instanceof DecodeError ? error : new DecodeError("it contains invalid YAML");
+    if (error instanceof DecodeError) throw error;
+    if (!(error instanceof YAMLException)) throw new DecodeError("it contains invalid YAML");
+    const { mark, reason } = error as { mark?: { position: number }; reason: string };
+    // A reason can end with a part of the text, such as the name of an alias.
+    throw new InvalidYaml(mark?.position ?? 0, reason.replace(/(: | ["!]).*/s, ""));
   }
 }
 
 /** Returns the documents that are not empty, with aliases expanded, or throws a DecodeError. */
-export function parseYaml(text: string): Tree[] {
+export function parseYaml(text: string, { allowsDuplicates = true } = {}): Tree[] {
   if (text.length > MAX_LENGTH) throw new DecodeError("it is too large");
   const budget = new Budget();
-  return load(text)
+  return load(text, allowsDuplicates)
     .map((document) => toTree(document, budget, 0))
     .filter((tree) => tree !== null);
 }

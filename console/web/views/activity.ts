@@ -234,7 +234,7 @@ class ActivityView implements View {
 }
 
 function activityHeader(action?: Content): HTMLElement {
-  return pageHeader("Activity", "The traffic of all members, sampled every 2 seconds", action);
+  return pageHeader("Activity", "The traffic of all members, in samples of 2 seconds", action);
 }
 
 export function openActivity(context: Context, params: Params): View {

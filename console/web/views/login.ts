@@ -84,7 +84,11 @@ export function loginPage(client: Client, signal: AbortSignal, done: () => void)
     );
   };
   const onError = (error: unknown) => {
-    render(outage, notice("critical", `No member responds. ${explain(error)}`));
+    // A reverse proxy may withhold /metrics, which does not affect the login.
+    render(
+      outage,
+      isTemporary(error) && notice("critical", `No member responds. ${explain(error)}`),
+    );
   };
   poll(step, { signal, pauseMs: HEALTH_PAUSE_MS, onError });
   queueMicrotask(() => form.querySelector("input")?.focus());

@@ -11,6 +11,7 @@ export function memberHealthCard({ endpoint, problem, metrics, hasLeader }: Memb
     return value === undefined ? dash() : format(value);
   };
   const body = facts(
+    metrics.memberId !== undefined && ["Member", h("span.mono", {}, nameText(metrics.memberId))],
     ["Health check", problem ? nameText(problem) : "passing"],
     ["Leader", hasLeader ? badge("known", "ok") : badge("none", "critical")],
     ["Connected peers", figure("etcd_network_active_peers", count)],

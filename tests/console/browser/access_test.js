@@ -42,7 +42,7 @@ describe("the view of users and roles", () => {
         worker: [LONG_NAME],
       },
     };
-    cluster = await startCluster({ auth });
+    cluster = await startCluster({ auth, front: "port" });
     const perm = { key: base64("a"), range_end: base64("m") };
     await cluster.client().call("auth/role/grant", { name: "range", perm });
     browser = await launchBrowser();

@@ -30,6 +30,7 @@ describe("the activity view", () => {
     const roles = { all: [{ type: "READWRITE", prefix: "" }] };
     cluster = await startCluster({
       auth: { roles, users: { [HOSTILE.text]: ["all"], bob: ["all"] } },
+      front: "balancer",
     });
     browser = await launchBrowser();
   });

@@ -43,7 +43,10 @@ describe("the page guard", () => {
     ["a request to another origin", "/good", false, /request to a foreign origin/],
   ]) {
     test(`reports ${what}`, async () => {
-      const { page, problems, close } = await newPage(browser, allowed ? [origin] : []);
+      const { page, problems, close } = await newPage(
+        browser,
+        allowed ? origin : "http://localhost",
+      );
       await page.goto(origin + path);
       await waitFor(what, () => problems.length > 0);
       await assert.rejects(close, expected);

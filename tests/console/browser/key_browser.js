@@ -31,10 +31,10 @@ export function changedLines(scope) {
     .evaluateAll((lines) => lines.map((l) => (l.tagName === "DEL" ? "-" : "+") + l.textContent));
 }
 
-class KeyBrowser {
+export class KeyBrowser {
   constructor(page) {
     this.page = page;
-    this.search = page.getByRole("searchbox", { name: "Search by prefix" });
+    this.search = page.getByRole("searchbox");
     this.pane = page.getByRole("region", { name: "Selected key" });
     this.dialog = page.getByRole("dialog");
     this.changes = page.locator(".timeline > li");
@@ -108,15 +108,15 @@ class KeyBrowser {
   }
 }
 
-// Call this inside describe(). It starts three members with audit logs and the users of `auth`.
+// Call this inside describe(). It starts three members with audit logs and the users of `auth`,
+// behind the front with this name.
 // Returns an object with `cluster`, root's `client`, and `open`, which logs in at a deep link.
-export function useKeyBrowser(auth = {}) {
+export function useKeyBrowser(auth, front) {
   let browser;
   const fixture = {
     async open(t, params, { user = "root", ...options } = {}) {
-      const { consoleUrl, origins } = fixture.cluster;
-      const url = consoleUrl + keysRoute(params);
-      const page = await openPage(t, browser, url, { origins, ...options });
+      const url = fixture.cluster.consoleUrl + keysRoute(params);
+      const page = await openPage(t, browser, url, options);
       const { violations } = observeListings(page);
       t.after(() => assert.deepEqual(violations, []));
       await submitLogin(page, user);
@@ -126,7 +126,7 @@ export function useKeyBrowser(auth = {}) {
   };
   before(async () => {
     browser = await launchBrowser();
-    fixture.cluster = await startCluster({ audit: true, auth });
+    fixture.cluster = await startCluster({ audit: true, auth, front });
     fixture.client = fixture.cluster.client();
   });
   after(async () => {

@@ -6,7 +6,7 @@ const writer = [{ type: "READWRITE", prefix: "/" }];
 const AUTH = { roles: { writer }, users: { alice: ["writer"], bob: ["writer"] } };
 
 describe("changes of keys", () => {
-  const fixture = useKeyBrowser(AUTH);
+  const fixture = useKeyBrowser(AUTH, "nginx-basic");
   const stored = async (key) => (await fixture.client.get(key))?.value.toString("latin1");
   const assertDiff = (scope, ...lines) => eventually(() => changedLines(scope), lines);
   const clientOf = (user, member) => fixture.cluster.client(user, fixture.cluster.members[member]);
@@ -134,6 +134,68 @@ describe("changes of keys", () => {
     assert.equal(await stored("/bytes/mixed"), "a\r1\n2\nb\nc\rd");
   });
 
+  test("give a deleted key its lease again, and never make it permanent", async (t) => {
+    const key = "/leased/lock";
+    const { client } = fixture;
+    const lease = await client.grant(3600);
+    await client.put(key, "holder", lease);
+    await client.delete(key);
+    const keys = await fixture.open(t, { key, tab: "history" });
+    const assertRefused = async () => {
+      await keys.dialog.getByText("has expired or was revoked").waitFor();
+      assert.equal(await keys.dialog.getByRole("button", { name: /^(Save|Revert)/ }).count(), 0);
+      await keys.click("Cancel");
+      assert.equal(await stored(key), undefined);
+    };
+    await keys.click("Restore the deleted value");
+    await keys.dialog.getByText(`gets its lease ${BigInt(lease).toString(16)} again`).waitFor();
+    await keys.confirm("Revert");
+    assert.equal((await client.get(key)).lease, lease);
+
+    await keys.pane.getByRole("link", { name: "Value" }).click();
+    await keys.click("Edit", "Review");
+    await client.delete(key);
+    await keys.click("Save");
+    await keys.confirm("Save anyway");
+    const { lease: attached, mod_revision } = await client.get(key);
+    assert.equal(attached, lease);
+
+    await keys.pane.getByText(mod_revision, { exact: true }).first().waitFor();
+    await keys.click("Edit", "Review");
+    await client.call("lease/revoke", { ID: lease });
+    await keys.click("Save");
+    await assertRefused();
+    await keys.pane.getByRole("link", { name: "History", exact: true }).click();
+    await keys.click("Restore the deleted value");
+    await assertRefused();
+  });
+
+  test("are checked as JSON or YAML, and can be formatted", async (t) => {
+    await fixture.client.put("/syntax/a", '{"a":1}');
+    const keys = await fixture.open(t, { key: "/syntax/a" });
+    await keys.click("Edit");
+    await keys.enterValue('{"a":1.0,}');
+    const problem = "Invalid JSON: trailing comma at line 1, column 9.";
+    await keys.dialog.getByRole("status").getByText(problem).waitFor();
+    await keys.click("Review");
+    await keys.dialog.locator(".notice", { hasText: problem }).waitFor();
+    await keys.button("Save anyway").waitFor();
+    await keys.click("Back");
+    await keys.enterValue('{"a":1.0}');
+    await keys.click("Format JSON", "Review");
+    await keys.confirm("Save");
+    assert.equal(await stored("/syntax/a"), '{\n  "a": 1.0\n}');
+
+    await keys.go({ key: "/syntax/b.yaml" });
+    await keys.click("Create");
+    await keys.enterValue("a: 1\na: 2\n");
+    await keys.dialog.getByText("Invalid YAML: duplicated mapping key at line 2").waitFor();
+    await keys.enterValue("a:\n     b: 0755 # mode\n");
+    await keys.click("Format YAML", "Review");
+    await keys.confirm("Create");
+    assert.equal(await stored("/syntax/b.yaml"), "a:\n  b: 0755 # mode\n");
+  });
+
   test("accept binary keys and values, and reject bad input", async (t) => {
     const key = Buffer.from([0x2f, 0xff, 0x00]);
     const keys = await fixture.open(t, {});
@@ -212,6 +274,7 @@ describe("changes of keys", () => {
     const key = "/history/outage";
     const { cluster } = fixture;
     const leader = await cluster.leader();
+    // The first member serves the page.
     const member = cluster.members.findLast((candidate) => candidate !== leader);
     const revision = await cluster.client("alice", member).put(key, "value");
     // A clean stop writes the audit record.

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, test } from "node:test";
 import { waitFor } from "../harness/wait.js";
+import { assertUsable } from "../harness/console_page.js";
 import { eventually, useKeyBrowser } from "./key_browser.js";
 
 const AUTH = {
@@ -30,7 +31,7 @@ async function deniedRequests(cluster, user) {
 }
 
 describe("the key tree", () => {
-  const fixture = useKeyBrowser(AUTH);
+  const fixture = useKeyBrowser(AUTH, "balancer");
   const putKeys = (keys) => fixture.client.putAll(keys.map((key) => [key, `value of ${key}`]));
 
   test("opens and closes folders, and follows the history of the tab", async (t) => {
@@ -79,6 +80,32 @@ describe("the key tree", () => {
     await keys.page.getByText("No key starts with this prefix.").waitFor();
     await keys.go({ prefix: "/many/00" });
     assert.equal(await keys.search.inputValue(), "/many/00");
+  });
+
+  test("finds a word anywhere in a key, and says where it has stopped", async (t) => {
+    await putKeys(numbered(120).map((name) => `/words/${name}/Needle-x`));
+    const keys = await fixture.open(t, {});
+    const matches = keys.page.getByRole("list", { name: "Matches" }).getByRole("link");
+    await keys.search.fill("needle");
+    await keys.click("Search anywhere in keys");
+    // On a slow host, a run can also stop at its time limit.
+    const status = keys.page.locator(".search-footer");
+    const stops = [];
+    for (;;) {
+      await status.getByText(/The search (stopped at \/|is complete)/).waitFor();
+      if (!(await keys.button("Continue").isVisible())) break;
+      stops.push(await matches.count());
+      await keys.click("Continue");
+    }
+    assert.ok(stops.length > 0 && stops[0] <= 100);
+    assert.match(await status.textContent(), /^120 results in /);
+    assert.equal(await matches.first().locator("mark").textContent(), "Needle");
+    await matches.last().click();
+    await eventually(keys.value, "value of /words/0119/Needle-x");
+    assert.equal(await matches.count(), 120);
+    await assertUsable(keys.page);
+    await keys.click("Prefix");
+    await keys.page.getByText("No key starts with this prefix.").waitFor();
   });
 
   test("keeps what the user types while a search starts", async (t) => {

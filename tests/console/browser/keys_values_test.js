@@ -33,7 +33,7 @@ async function assertFits(page) {
 }
 
 describe("values", () => {
-  const fixture = useKeyBrowser(AUTH);
+  const fixture = useKeyBrowser(AUTH, "port");
   const formats = (keys) => keys.pane.locator(".segmented button").allTextContents();
 
   test("are shown as text, JSON, YAML and hex", async (t) => {
@@ -74,6 +74,9 @@ describe("values", () => {
     const keys = await fixture.open(t, { key: deployment }, TALL);
     await keys.pane.getByText("Kubernetes apps/v1 Deployment").waitFor();
     await eventually(keys.value, /^kind: Deployment$/m);
+    await eventually(keys.value, /^ {2}managedFields: \[…\]$/m);
+    await keys.click("Show managedFields");
+    await eventually(keys.value, /^ {2}- manager: kubectl$/m);
     await keys.pane.getByText("Change them with kubectl.").waitFor();
     await keys.go({ key: deployment, tab: "history" });
     await eventually(
@@ -148,6 +151,17 @@ describe("values", () => {
     assert.equal(await keys.button("Edit").count(), 0);
     await keys.click("Reveal secret", "Edit");
     await keys.dialog.getByText("6b 38 73 00").first().waitFor();
+  });
+
+  test("of a Secret stay masked in a diff with a version that is not one", async (t) => {
+    const key = "/manifests/database";
+    for (const kind of ["Secret", "Secrte"]) {
+      const object = { apiVersion: "v1", kind, stringData: { password: SECRET_PASSWORD } };
+      await fixture.client.put(key, JSON.stringify(object));
+    }
+    const keys = await fixture.open(t, { key, tab: "history" }, TALL);
+    await keys.pane.locator(".diff").waitFor();
+    await assertMasked(keys.page);
   });
 
   test("keys and authors with markup, control characters and invalid UTF-8 stay text", async (t) => {
@@ -245,7 +259,7 @@ describe("values", () => {
       await check(keys.pane.locator(".author"));
       await keys.click("Edit");
       await check(keys.dialog.locator(".cm-number"));
-      await keys.enterValue("mine");
+      await keys.enterValue('{"mine":1}');
       await author.put(key, "theirs");
       await keys.click("Review", "Save");
       await check(keys.button("Save anyway"));

@@ -32,7 +32,7 @@ describe("the leases view", () => {
   let cluster, browser;
   before(async () => {
     const roles = { locks: [{ type: "READ", prefix: "/locks/" }] };
-    cluster = await startCluster({ auth: { roles, users: { bob: ["locks"] } } });
+    cluster = await startCluster({ auth: { roles, users: { bob: ["locks"] } }, front: "port" });
     const client = cluster.client();
     const empty = Array.from({ length: EMPTY_LEASES }, (_, i) => (0x100 + i).toString(16));
     for (const id of [LARGE, ...CONTENDERS, ...empty, HIGHEST]) {
@@ -109,5 +109,16 @@ describe("the leases view", () => {
     );
     await goTo(page, "leases?id=b");
     await seeText(page, "This lease does not exist");
+  });
+
+  test("masks a secret in a queue", async (t) => {
+    const client = cluster.client();
+    const id = await client.grant(3600);
+    const name = BigInt(id).toString(16);
+    await client.put(`/vault/secrets/${name}`, "hunter2", id);
+    const route = `leases?id=${name}`;
+    const page = await openConsole(t, browser, cluster, { user: "root", route });
+    await eventually(() => tableRows(page, "Contenders", "Value"), [["masked secret"]]);
+    assert.doesNotMatch(await page.content(), /hunter2/);
   });
 });

@@ -37,7 +37,7 @@ describe("the login", { concurrency: 3 }, () => {
   let cluster, browser;
   before(async () => {
     const users = { [HOSTILE.text]: [], revoked: [], changed: [], promoted: [] };
-    cluster = await startCluster({ auth: { users } });
+    cluster = await startCluster({ auth: { users }, front: "nginx" });
     browser = await launchBrowser();
   });
   after(async () => {
@@ -50,7 +50,7 @@ describe("the login", { concurrency: 3 }, () => {
 
   test("rejects a wrong password, survives a reload, leaks nothing and ends", async (t) => {
     const url = `${cluster.consoleUrl}#/access`;
-    const page = await openPage(t, browser, url, { origins: cluster.origins });
+    const page = await openPage(t, browser, url);
     const urls = [];
     page.on("request", (request) => urls.push(request.url()));
     page.on("framenavigated", (frame) => urls.push(frame.url()));
@@ -130,7 +130,10 @@ describe("the login", { concurrency: 3 }, () => {
     await once(server.listen(0, "127.0.0.1"), "listening");
     t.after(() => server.close());
     const url = `http://127.0.0.1:${server.address().port}/`;
-    const page = await openPage(t, browser, url, { origins: cluster.origins });
+    // Unlike the console's own pages, this one loads another origin.
+    const page = await browser.newPage();
+    t.after(() => page.close());
+    await page.goto(url);
     await waitFor("the frame's error page", () => /^chrome-error:/.test(page.frames()[1].url()));
   });
 

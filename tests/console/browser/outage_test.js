@@ -8,19 +8,15 @@ import {
   eventually,
   goTo,
   link,
+  memberRoles,
   openConsole,
   seeText,
   submitLogin,
-  tableRows,
 } from "../harness/console_page.js";
 import { waitFor } from "../harness/wait.js";
-import { STORED_VALUES } from "../kubernetes/fixture.js";
 
 const HEALTHY = "The cluster is healthy: all 3 members are running";
 const NO_LOGIN = "Login is unavailable without a quorum.";
-
-// Returns the roles of the members, sorted.
-const roles = async (page) => (await tableRows(page, "Members", "Role")).flat().sort();
 
 async function seeMemberHealth(page) {
   const fact = (name) => page.locator(`dt:text-is("${name}") + dd`).textContent();
@@ -43,7 +39,7 @@ describe("an outage", () => {
   let cluster, browser;
   before(async () => {
     const roles = { app: [{ type: "READWRITE", prefix: "/app/" }] };
-    cluster = await startCluster({ auth: { roles, users: { bob: ["app"] } } });
+    cluster = await startCluster({ auth: { roles, users: { bob: ["app"] } }, front: "port" });
     await cluster.client().putAll(["doomed", "kept"].map((name) => [`/app/${name}`, "a value"]));
     browser = await launchBrowser();
   });
@@ -53,13 +49,15 @@ describe("an outage", () => {
     await cluster?.stop();
   });
 
-  test("of the leader that served the page leaves the console working", async (t) => {
+  test("of another member leaves the console working", async (t) => {
     const leader = await cluster.leader();
-    const page = await openConsole(t, browser, cluster, { user: "bob", member: leader });
+    const via = cluster.members.find((member) => member !== leader);
+    const page = await openConsole(t, browser, cluster, { user: "bob", via });
     await seeText(page, HEALTHY);
     await cluster.kill(leader);
-    await eventually(() => roles(page), ["follower", "leader", "unreachable"]);
+    await eventually(() => memberRoles(page), ["follower", "leader", "unreachable"]);
     await seeText(page, "The cluster is serving requests, but needs attention.");
+    await seeText(page, `Not included: ${leader.name} (`);
 
     await confirmDeletion(page, "/app/doomed");
     await seeText(page, "This key does not exist");
@@ -69,21 +67,19 @@ describe("an outage", () => {
     await link(page, "Overview").click();
     await cluster.restart(leader);
     await seeText(page, HEALTHY);
+    await page.getByText("no details").waitFor({ state: "detached" });
     assert.equal(await page.getByRole("dialog").count(), 0);
   });
 
-  test("of the member that served the page leaves no file missing", async (t) => {
-    const { value } = STORED_VALUES.find(({ key }) => key.startsWith("/registry/deployments/"));
-    await cluster.client().put("/app/deployment", value);
-    const page = await openConsole(t, browser, cluster, { user: "bob" });
+  test("of the member that served the page is reported until it ends", async (t) => {
+    const [via] = cluster.members;
+    const page = await openConsole(t, browser, cluster, { user: "bob", via });
     await seeText(page, HEALTHY);
-    await cluster.kill(cluster.members[0]);
-    await goTo(page, "keys?key=/app/deployment");
-    await seeText(page, "kind: Deployment");
-
-    await button(page, "Log out").click();
-    await button(page, "Log in").waitFor();
-    await page.locator(".brand img").evaluate((image) => image.decode());
+    await cluster.kill(via);
+    await seeText(page, "The state of the cluster is unknown. This browser cannot connect.");
+    await cluster.restart(via);
+    await seeText(page, HEALTHY);
+    assert.equal(await page.getByRole("dialog").count(), 0);
   });
 
   test("of a majority is explained, with and without a login, until it ends", async (t) => {
@@ -91,7 +87,7 @@ describe("an outage", () => {
     await seeText(page, HEALTHY);
     await cluster.kill(...cluster.members.slice(1));
     await seeText(page, "The cluster has no quorum: writes fail, and login is unavailable.");
-    await eventually(() => roles(page), ["leaderless", "unreachable", "unreachable"]);
+    await eventually(() => memberRoles(page), ["leaderless", "unreachable", "unreachable"]);
     await seeMemberHealth(page);
     await assertUsable(page);
 
@@ -101,7 +97,7 @@ describe("an outage", () => {
     await seeText(page, "keys are read from one member's local copy");
     await seeText(page, "a value");
 
-    const visitor = await openPage(t, browser, cluster.consoleUrl, { origins: cluster.origins });
+    const visitor = await openPage(t, browser, cluster.consoleUrl);
     await seeText(visitor, NO_LOGIN);
     await seeMemberHealth(visitor);
     await submitLogin(visitor, "bob");
@@ -114,14 +110,5 @@ describe("an outage", () => {
     await seeText(visitor, HEALTHY);
     await page.getByText("The cluster has no quorum").waitFor({ state: "detached" });
     assert.ok(await cluster.client().get("/app/kept"));
-  });
-
-  test("of one member's peer connections does not keep users from logging in", async (t) => {
-    const page = await openPage(t, browser, cluster.consoleUrl, { origins: cluster.origins });
-    const metrics = `${cluster.origins[0]}/metrics`;
-    await page.route(metrics, (route) => route.fulfill({ body: "etcd_server_has_leader 0\n" }));
-    const isOtherHealth = (url) => url.pathname === "/health" && url.origin !== cluster.origins[0];
-    await page.waitForResponse((response) => isOtherHealth(new URL(response.url())));
-    await page.getByText(NO_LOGIN).waitFor({ state: "detached" });
   });
 });

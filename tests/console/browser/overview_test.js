@@ -9,6 +9,7 @@ import {
   eventually,
   goTo,
   HOSTILE,
+  legend,
   openConsole,
   seeStat,
   seeText,
@@ -21,20 +22,11 @@ import { waitFor } from "../harness/wait.js";
 const NAMES = ["m1", HOSTILE.text, "m3"];
 const shownName = ({ name }) => (name === HOSTILE.text ? HOSTILE.shown : name);
 
-// Returns the latest value of each series of a chart, as its legend shows it.
-async function legend(page, title) {
-  const chart = page.locator(".card", { has: page.getByRole("heading", { name: title }) });
-  const items = await chart
-    .locator(".legend > span")
-    .evaluateAll((all) => all.map((item) => [...item.children].slice(1).map((e) => e.textContent)));
-  return Object.fromEntries(items);
-}
-
 describe("the overview without authentication", () => {
   let cluster, browser;
   before(async () => {
     const flags = ["--quota-backend-bytes=4000000"];
-    cluster = await startCluster({ names: NAMES, backup: true, flags });
+    cluster = await startCluster({ names: NAMES, backup: true, flags, front: "balancer" });
     browser = await launchBrowser();
   });
   after(async () => {
@@ -43,7 +35,7 @@ describe("the overview without authentication", () => {
   });
 
   function status() {
-    const args = ["status", "-w", "json", `--endpoints=${cluster.origins[0]}`];
+    const args = ["status", "-w", "json", `--endpoints=${cluster.clientUrls[0]}`];
     return JSON.parse(spawnSync(kvorumctlPath(), args, { encoding: "utf8" }).stdout);
   }
 
@@ -71,27 +63,44 @@ describe("the overview without authentication", () => {
     await seeStat(page, "Alarms", /^None/);
     await seeStat(page, "Continuous backup", new RegExp(`s behind \\| At revision ${revision}$`));
     await seeStat(page, "Certificate expiry", /^None/);
+    await seeStat(page, "Last verified restore", /^Never/);
     await assertUsable(page);
     await goTo(page, "access");
     await seeText(page, "Authentication is disabled.");
     await seeText(page, "No users and no roles");
   });
 
-  test("shows the lag of a member", async (t) => {
-    const page = await openConsole(t, browser, cluster, { route: "access" });
-    // A real member catches up too quickly to be observed.
-    await page.route(`${cluster.origins[2]}/v3/maintenance/status`, async (route) => {
-      const response = await cluster.client(null, cluster.members[2]).call("maintenance/status");
-      const json = { ...response, raftAppliedIndex: String(response.raftAppliedIndex - 3) };
-      await route.fulfill({ json, headers: { "Access-Control-Allow-Origin": "*" } });
+  // Lets `change` edit the responses to the page's relayed requests of one kind, such as "status".
+  function editRelayed(page, kind, change) {
+    return page.route("**/v3/kvorum/relay", async (route) => {
+      const request = route.request().postDataJSON();
+      if (!(kind in request)) return route.fallback();
+      const json = await cluster.client().call("kvorum/relay", request);
+      change(json[kind]);
+      await route.fulfill({ json });
     });
+  }
+
+  test("shows the lag of a member, and the restore drills", async (t) => {
+    const page = await openConsole(t, browser, cluster, { route: "access" });
+    const { header } = await cluster.client(null, cluster.members[2]).call("maintenance/status");
+    // A real member catches up too quickly to be observed.
+    await editRelayed(page, "status", (status) => {
+      if (status.header.member_id === header.member_id) status.raftAppliedIndex -= 3;
+    });
+    const verified = { age_milliseconds: String(3 * 3600_000), revision: "1234" };
+    const drills = { last_drill: verified, last_verified_drill: verified };
+    await editRelayed(page, "describe", ({ backup }) => Object.assign(backup, drills));
     await goTo(page, "overview");
     const lags = async () => (await tableRows(page, "Members", "Lag (entries)")).flat().sort();
     await eventually(lags, ["0", "0", "3"]);
+    await seeStat(page, "Last verified restore", /^3 h ago \| Up to revision 1,234$/);
+    drills.last_drill = { age_milliseconds: "1000", error: "a segment is missing" };
+    await seeStat(page, "Last verified restore", /^3 h ago \| The latest drill failed\.$/);
     await page.unrouteAll({ behavior: "wait" });
   });
 
-  test("has charts that follow the load on any member", async (t) => {
+  test("has charts that follow the load on any member, and show the past", async (t) => {
     const page = await openConsole(t, browser, cluster);
     const client = cluster.client(null, cluster.members[2]);
     const stop = startLoad(t, () => client.put("/load", "x"));
@@ -104,6 +113,12 @@ describe("the overview without authentication", () => {
     });
     await stop();
     await eventually(async () => (await legend(page, "Requests")).Writes, "0");
+
+    // The load has ended, so only the members' memory can give the reloaded page a latency to draw.
+    await button(page, "15 min").click();
+    await page.reload();
+    await page.getByRole("button", { name: "15 min", pressed: true }).waitFor();
+    await page.getByRole("img", { name: /^Chart: Latency\. The highest value is \d/ }).waitFor();
   });
 
   test("shows an alarm, and the findings of kvorumctl status", async (t) => {
@@ -116,7 +131,7 @@ describe("the overview without authentication", () => {
     await cluster.kill(cluster.members[1]);
     await seeStat(page, "Alarms", /^NOSPACE/);
     await seeText(page, "The cluster has a critical problem");
-    // The browser does not learn why a connection failed.
+    // The page and the command reach the member in different ways.
     const withoutCause = (text) => text.replace(/(cannot be reached from this host).*/, "$1");
     await waitFor("the same findings", async () => {
       const { findings } = status();

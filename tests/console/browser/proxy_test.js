@@ -9,19 +9,22 @@ import {
   button,
   eventually,
   goTo,
+  legend,
   link,
+  memberRoles,
   seeStat,
   seeText,
   submitLogin,
   tableRows,
 } from "../harness/console_page.js";
+import { startLoad } from "../harness/load.js";
 import { startProxy } from "../harness/proxy.js";
+import { waitFor } from "../harness/wait.js";
 
 const AUTH = { roles: { app: [{ type: "READWRITE", prefix: "/app/" }] }, users: { bob: ["app"] } };
 const EXPIRING = /^In (19|20) days \| /;
 
 const currentUser = (page) => page.getByTitle("The current user").textContent();
-const roles = async (page) => (await tableRows(page, "Members", "Role")).flat().sort();
 
 describe("kvorumctl console", () => {
   let browser;
@@ -36,7 +39,11 @@ describe("kvorumctl console", () => {
       await proxy?.stop();
       await cluster.stop();
     });
-    proxy = await startProxy(cluster, flagsOf(cluster));
+    proxy = await startProxy(
+      cluster,
+      flagsOf(cluster),
+      cluster.clientUrls.slice(0, options.hidden ? 1 : 3),
+    );
     for (const value of ["old value", "new value"]) await cluster.client().put("/app/key", value);
     const url = await proxy.nextLink();
     return { cluster, proxy, url, page: await openPage(t, browser, url) };
@@ -76,19 +83,21 @@ describe("kvorumctl console", () => {
     await seeStat(page, "Keys", /^1 /);
     await link(page, "Overview").click();
     await cluster.kill(cluster.members[0]);
-    await eventually(() => roles(page), ["follower", "leader", "unreachable"]);
+    await eventually(() => memberRoles(page), ["follower", "leader", "unreachable"]);
     await seeHistoryAndDelete(page, cluster);
   });
 
-  test("asks for a login if it has no user", async (t) => {
-    const { page } = await start(t, { auth: AUTH });
+  test("asks for a login, and reaches hidden members through the relay", async (t) => {
+    const { page } = await start(t, { auth: AUTH, hidden: true });
     await submitLogin(page, "root", "wrong");
     await seeText(page, "The user name or the password is wrong.");
     await submitLogin(page, "root");
     await seeText(page, "The cluster is healthy");
+    assert.deepEqual(await memberRoles(page), ["follower", "follower", "leader"]);
     await page.reload();
     await link(page, "Activity").click();
     await seeText(page, "Busiest prefixes");
+    assert.equal(await page.getByText("Not included").count(), 0);
     await button(page, "Log out").click();
     await page.getByRole("heading", { name: "Log in" }).waitFor();
   });
@@ -101,10 +110,13 @@ describe("kvorumctl console", () => {
     const contender = `/locks/job/${id.toString(16)}`;
     await client.put(contender, "", id.toString());
 
-    await eventually(() => roles(page), ["follower", "follower", "leader"]);
+    await eventually(() => memberRoles(page), ["follower", "follower", "leader"]);
     assert.match((await tableRows(page, "Members", "Version"))[0][0], /^etcd 3\.\d+\.\d+$/);
     await seeStat(page, "Continuous backup", /^Unavailable/);
     await seeStat(page, "Certificate expiry", EXPIRING);
+    const stop = startLoad(t, () => client.put("/load", "x"));
+    await waitFor("the load", async () => parseFloat((await legend(page, "Requests")).Writes) > 0);
+    await stop();
     const views = page.getByRole("navigation", { name: "Views" }).getByRole("link");
     const expected = ["Overview", "Keys", "Leases", "Users and roles"];
     assert.deepEqual(await views.allTextContents(), expected);

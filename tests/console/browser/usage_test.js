@@ -26,6 +26,7 @@ describe("the usage view", () => {
   before(async () => {
     const roles = { tenant: [{ type: "READ", prefix: "/tenants/acme/" }] };
     cluster = await startCluster({
+      front: "nginx",
       auth: { roles, users: { acme: ["tenant"], nobody: [] } },
       prefixQuotas: { "/tenants/acme/": "800000", "/tenants/globex/": "800000" },
     });

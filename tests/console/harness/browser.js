@@ -24,10 +24,9 @@ export function launchBrowser() {
 }
 
 // Requests are observed, not intercepted: interception would answer CORS preflights for the server.
-async function recordProblems(context, origins, problems) {
+async function recordProblems(context, origin, problems) {
   const checkUrl = (url) => {
-    if (/^(blob|data):/.test(url) || origins.includes(new URL(url.replace(/^ws/, "http")).origin))
-      return;
+    if (/^(blob|data):/.test(url) || new URL(url.replace(/^ws/, "http")).origin === origin) return;
     problems.push(`request to a foreign origin: ${url}`);
   };
   context.on("request", (request) => checkUrl(request.url()));
@@ -54,9 +53,9 @@ async function recordProblems(context, origins, problems) {
 // Opens a blank page in a new browser profile. `options` are those of Playwright's newContext, such
 // as colorScheme and viewport. Returns:
 //   page      The Playwright Page.
-//   problems  Uncaught errors, CSP violations, native dialogs and requests outside `origins`.
+//   problems  Uncaught errors, CSP violations, native dialogs and requests to any other than `origin`.
 //   close()   Closes the profile, and throws if there are problems.
-export async function newPage(browser, origins, options = {}) {
+export async function newPage(browser, origin, options = {}) {
   const context = await browser.newContext({
     viewport: { width: 1280, height: 800 },
     locale: "en-US",
@@ -66,7 +65,7 @@ export async function newPage(browser, origins, options = {}) {
   });
   context.setDefaultTimeout(TIMEOUT_MS);
   const problems = [];
-  await recordProblems(context, origins, problems);
+  await recordProblems(context, origin, problems);
   const close = async () => {
     await context.close();
     assert.deepEqual(problems, []);
@@ -75,9 +74,9 @@ export async function newPage(browser, origins, options = {}) {
 }
 
 // Returns a Page that shows `url`. It is closed after the test `t`, which fails if newPage recorded
-// a problem. The page may call its own origin and `origins`.
-export async function openPage(t, browser, url, { origins = [], ...options } = {}) {
-  const { page, close } = await newPage(browser, [new URL(url).origin, ...origins], options);
+// a problem. The page may call only its own origin.
+export async function openPage(t, browser, url, options = {}) {
+  const { page, close } = await newPage(browser, new URL(url).origin, options);
   t.after(close);
   await page.goto(url);
   return page;

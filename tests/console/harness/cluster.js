@@ -5,6 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { enableAuth, passwordOf } from "./auth.js";
 import { Client } from "./client.js";
+import { FRONTS } from "./fronts.js";
 import { freePort } from "./ports.js";
 import { makeDirectory, Process, removeDirectory } from "./process.js";
 import { etcdPath, kvorumPath, ROOT } from "./programs.js";
@@ -15,7 +16,7 @@ const loopbackUrl = async (scheme) => `${scheme}://127.0.0.1:${await freePort()}
 class Member {
   #command;
 
-  // Clients and browsers use the advertised `url`. With TLS, the harness uses `plainUrl`, a second
+  // Clients and browsers use `url`, which is usually advertised. With TLS, the harness uses `plainUrl`, a second
   // port that is not advertised, because the JSON gateway does not log in by certificate.
   static async create(name, directory, tls) {
     const plainUrl = await loopbackUrl("http");
@@ -53,27 +54,30 @@ class Cluster {
     this.#options = options;
   }
 
-  // The origins to which a page of this cluster may send requests.
-  get origins() {
+  get clientUrls() {
     return this.members.map((member) => member.url);
   }
 
   get consoleUrl() {
-    return `${this.members[0].url}/ui/`;
+    return `${this.front.url}/ui/`;
   }
 
   async start() {
-    const { size = 3, names = [], etcd, tls, auth, backup } = this.#options;
+    const { size = 3, names = [], etcd, tls, auth, backup, front = "none", hidden } = this.#options;
     for (let i = 1; i <= size; i++) {
       const directory = path.join(this.directory, `m${i}`);
       this.members.push(await Member.create(names[i - 1] ?? `m${i}`, directory, tls));
     }
     if (tls) this.#certs("init", ...this.members.map(({ name }) => `${name}=127.0.0.1`));
     if (backup) fs.mkdirSync(path.join(this.directory, "backup"));
-    const program = etcd ? etcdPath() : kvorumPath();
-    for (const member of this.members) member.launch(program, this.#flags(member));
+    for (const member of this.members) {
+      member.advertisedUrl = hidden ? await loopbackUrl("http") : member.url;
+      member.launch(etcd ? etcdPath() : kvorumPath(), this.#flags(member));
+    }
     await Promise.all(this.members.map((member) => member.waitUntilHealthy()));
     if (auth) await enableAuth(this.client(null), auth);
+    const hasConsole = this.#options.console ?? !etcd;
+    if (hasConsole) this.front = await FRONTS[process.env.KVORUM_CONSOLE_FRONT || front](this);
   }
 
   #flags(member) {
@@ -84,7 +88,7 @@ class Cluster {
       `--name=${member.name}`,
       `--data-dir=${member.directory}`,
       `--listen-client-urls=${[...new Set([member.url, member.plainUrl])].join()}`,
-      `--advertise-client-urls=${member.url}`,
+      `--advertise-client-urls=${member.advertisedUrl}`,
       `--listen-peer-urls=${member.peerUrl}`,
       `--initial-advertise-peer-urls=${member.peerUrl}`,
       `--initial-cluster=${this.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()}`,
@@ -153,6 +157,7 @@ class Cluster {
   }
 
   async stop() {
+    await this.front?.stop();
     await this.kill(...this.members.filter((member) => member.running));
     removeDirectory(this.directory);
   }
@@ -162,6 +167,8 @@ class Cluster {
 //   size             The number of members (default 3).
 //   names            The members' names (default m1, m2 and so on).
 //   etcd             Runs Debian's etcd instead of kvorum.
+//   front            The name of the front through which consoleUrl leads; see FRONTS.
+//   hidden           The members advertise client URLs at which nothing listens.
 //   console          false omits --enable-console.
 //   auth             Enables authentication with {roles, users}; see enableAuth.
 //   audit, backup    Enable the audit logs and a continuous backup to a directory.

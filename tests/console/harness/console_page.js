@@ -28,9 +28,9 @@ export async function submitLogin(page, user, password = passwordOf(user)) {
 }
 
 // Returns a Page that shows the route, such as "usage?prefix=/a/". It logs in if there is a `user`.
-export async function openConsole(t, browser, cluster, { route = "", user, member } = {}) {
-  const { url } = member ?? cluster.members[0];
-  const page = await openPage(t, browser, `${url}/ui/#/${route}`, { origins: cluster.origins });
+// `via` is a member or a front, and replaces the cluster's own front.
+export async function openConsole(t, browser, cluster, { route = "", user, via } = {}) {
+  const page = await openPage(t, browser, `${(via ?? cluster.front).url}/ui/#/${route}`);
   if (user !== undefined) await submitLogin(page, user);
   await page.getByRole("navigation", { name: "Views" }).waitFor();
   return page;
@@ -76,6 +76,18 @@ export function seeStat(page, label, pattern) {
     return true;
   });
 }
+
+// Returns the latest value of each series of a chart, as its legend shows it.
+export async function legend(page, title) {
+  const chart = page.locator(".card", { has: page.getByRole("heading", { name: title }) });
+  const items = await chart
+    .locator(".legend > span")
+    .evaluateAll((all) => all.map((item) => [...item.children].slice(1).map((e) => e.textContent)));
+  return Object.fromEntries(items);
+}
+
+// Returns the roles in the overview's table of members, sorted.
+export const memberRoles = async (page) => (await tableRows(page, "Members", "Role")).flat().sort();
 
 // Returns the elements that scroll horizontally. Only code may, because its lines are not wrapped.
 function overflowingElements() {

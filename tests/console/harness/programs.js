@@ -28,6 +28,10 @@ export function etcdPath() {
   return firstExisting(files, "./dev console test unpacks it");
 }
 
+export function nginxPath() {
+  return firstExisting([`${ROOT}/build/nginx/usr/sbin/nginx`], "./dev console test unpacks it");
+}
+
 export function chromiumPath() {
   const onPath = process.env.PATH.split(":").map((directory) => path.join(directory, "chromium"));
   const { CHROMIUM_BIN } = process.env;

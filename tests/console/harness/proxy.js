@@ -13,10 +13,10 @@ const LINK = /http:\/\/127\.0\.0\.1:\d+\/ui\/#token=[0-9a-f]+(?=\s)/g;
 //               next link only after the previous one has been used.
 //   process     The command's Process.
 //   stop()      Kills the command.
-export async function startProxy(cluster, flags = []) {
+export async function startProxy(cluster, flags = [], endpoints = cluster.clientUrls) {
   const process = new Process(
     kvorumctlPath(),
-    ["console", `--endpoints=${cluster.origins.join()}`, ...flags],
+    ["console", `--endpoints=${endpoints.join()}`, ...flags],
     path.join(cluster.directory, `proxy-${randomUUID()}.log`),
   );
   const link = (index) =>

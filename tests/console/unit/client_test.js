@@ -7,7 +7,7 @@ import {
   fakeBrowser,
   hang,
   json,
-  MEMBER_HOST,
+  PROXY_HOST,
   refuseConnection,
 } from "./fake_browser.js";
 
@@ -17,7 +17,7 @@ const rejectToken = () => etcdError(16, "invalid auth token");
 // With `password` undefined and a token, the client is in the state that follows a reload.
 function setUp(t, respond, { token, password } = {}) {
   const requests = fakeBrowser(t, respond);
-  const client = new Client(MEMBER_HOST);
+  const client = new Client(PROXY_HOST);
   if (token) client.credentials.set("bob", password, token);
   client.onLoginNeeded = t.mock.fn();
   return {
@@ -34,7 +34,7 @@ function deferred() {
   return Object.assign(new Promise((r) => (resolve = r)), { resolve });
 }
 
-describe("failover", () => {
+describe("the failover of kvorumctl console", () => {
   for (const [what, fail] of [
     ["is down", refuseConnection],
     ["does not respond", hang],
@@ -81,14 +81,6 @@ describe("failover", () => {
     controller.abort();
     await assert.rejects(call, { name: "AbortError" });
     assert.deepEqual(receivers("kv/range"), ["m1"]);
-  });
-
-  test("does not use an advertised URL that leads to no member of the cluster", async (t) => {
-    const { client, receivers } = setUp(t, refuseConnection);
-    client.useVerified(["http://m1", "http://m3"]);
-    client.useVerified(["http://m1"]);
-    await assert.rejects(client.call("kv/range", {}), { code: 14 });
-    assert.deepEqual(receivers("kv/range"), ["m1", "m3"]);
   });
 
   test("does not evade a login through another cluster without authentication", async (t) => {
@@ -160,7 +152,7 @@ describe("a rejected token", () => {
     const { client, receivers, prompts } = setUp(t, acceptNewToken(login), loggedIn);
     await Promise.all([1, 2, 3].map(() => client.call("kv/range", {})));
     assert.deepEqual([receivers(LOGIN), prompts()], [["m1"], 0]);
-    const { user, token, password } = new Client(MEMBER_HOST).credentials;
+    const { user, token, password } = new Client(PROXY_HOST).credentials;
     assert.deepEqual([user, token, password], ["bob", "new", undefined]);
   });
 

@@ -37,7 +37,7 @@ export function fakeBrowser(t, respond) {
     const request = {
       member: host,
       path: pathname.replace("/v3/", ""),
-      token: headers.get("Authorization"),
+      token: headers.get("Authorization") ?? headers.get("Grpc-Metadata-Token"),
       body: body && JSON.parse(body),
       headers,
       signal,
@@ -48,12 +48,13 @@ export function fakeBrowser(t, respond) {
   return requests;
 }
 
-// The host of a page that m1 has served in a cluster of three members.
-export const MEMBER_HOST = {
-  kind: "member",
+// The host of `kvorumctl console` with three endpoints. Its URLs name the endpoint, for the tests.
+export const PROXY_HOST = {
+  kind: "proxy",
   user: "",
-  endpoints: [SELF],
-  peers: [SELF, "http://m2", "http://m3"],
-  allows: () => true,
-  route: (endpoint, path) => ({ url: endpoint + path, headers: {} }),
+  endpoints: [SELF, "http://m2", "http://m3"],
+  route: (endpoint, path, token) => ({
+    url: endpoint + path,
+    headers: token ? { Authorization: token } : {},
+  }),
 };

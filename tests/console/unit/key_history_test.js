@@ -139,8 +139,15 @@ test("late events of a deleted key correct its history", async (t) => {
 
 // `logs` maps each member to a function that returns its response to a search.
 function search(logs, query) {
-  const client = { callMember: async (endpoint, _, body) => logs[endpoint](body) };
-  const peers = Object.keys(logs).map((name) => ({ name, endpoint: logs[name] && name }));
+  const callMember = async (endpoint, _, body) => ({
+    header: { member_id: endpoint },
+    ...(await logs[endpoint](body)),
+  });
+  const client = { callMember };
+  const peers = Object.keys(logs).map((name) => ({
+    name,
+    target: logs[name] && { memberId: name, endpoint: name },
+  }));
   return findAuthors(client, peers, { key: "key", minRevision: 0, olderChanges: 0, ...query });
 }
 

@@ -1,27 +1,72 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metrics } from "../../../console/web/lib/prometheus.ts";
-import { scrapeOf, Traffic, WINDOW_MS } from "../../../console/web/model/traffic.ts";
+import { pointsOf } from "../../../console/web/model/traffic_points.ts";
+import { ScrapeHistory, scrapeOf } from "../../../console/web/model/traffic_scrapes.ts";
+import { Traffic } from "./api.ts";
 
-// Returns a histogram with `fast` observations under 10 ms, and `slow` ones from 10 to 20 ms.
-function buckets(fast = 0, slow = 0) {
-  return new Map([
-    [0.01, fast],
-    [0.02, fast + slow],
-    [Infinity, fast + slow],
-  ]);
+const NONE = { reads: 0, writes: 0, latency: new Map(), fsync: new Map() };
+
+// Returns intervals of 5 s with the same figures, from `startMs` until at most `endMs`.
+function intervals(startMs, endMs, figures) {
+  return Array.from({ length: Math.floor((endMs - startMs) / 5000) }, (_, i) => ({
+    ...NONE,
+    ...figures,
+    startMs: startMs + i * 5000,
+    endMs: startMs + (i + 1) * 5000,
+  }));
 }
 
-// Each round is [timeMs, figures by member]. Returns the last point.
-function lastPoint(...rounds) {
-  const traffic = new Traffic();
-  for (const [timeMs, members] of rounds) {
-    const zero = { timeMs, reads: 0, writes: 0, latency: buckets(), fsync: buckets() };
-    const scrapes = Object.entries(members).map(([id, figures]) => [id, { ...zero, ...figures }]);
-    traffic.add(new Map(scrapes), timeMs);
+const points = (members, nowMs, windowMs = 60_000) =>
+  pointsOf(new Map(Object.entries(members)), nowMs, windowMs);
+
+test("a steady load gives a flat sum, however the members' intervals lie", () => {
+  for (let nowMs = 100_000; nowMs <= 105_000; nowMs += 250) {
+    const [a, b] = [intervals(0, nowMs, { writes: 50 }), intervals(1700, nowMs, { writes: 20 })];
+    const all = points({ a, b }, nowMs);
+    assert.deepEqual(new Set(all.map(({ writes }) => writes.toFixed(6))), new Set(["14.000000"]));
+    assert.ok(all.at(-1).timeMs >= nowMs - 10_000);
   }
-  return traffic.points.at(-1);
-}
+});
+
+test("the time before any member's start is a gap, and a long window has fewer points", () => {
+  const a = intervals(90_000, 100_000, { reads: 5 });
+  const reads = points({ a }, 100_000, 20_000).map((point) => point.reads);
+  assert.deepEqual(reads, [undefined, undefined, undefined, 1, 1]);
+  assert.equal(points({ a }, 120_000, 12 * 3600_000).length, 361);
+});
+
+test("latency covers all members, also with different buckets, and fsync each member", () => {
+  const buckets = (...pairs) => new Map(pairs);
+  const a = intervals(0, 5000, { latency: buckets([0.01, 50]) });
+  const b = intervals(0, 5000, {
+    latency: buckets([0.015, 0], [0.02, 50]),
+    fsync: buckets([0.01, 9]),
+  });
+  const { p50, p99, fsyncP99 } = points({ a, b }, 5000).at(-1);
+  assert.deepEqual([p50.toFixed(4), p99.toFixed(4)], ["0.0100", "0.0199"]);
+  assert.deepEqual([fsyncP99.get("a"), fsyncP99.get("b").toFixed(4)], [undefined, "0.0099"]);
+});
+
+test("members that are missing from the charts are named", async (t) => {
+  t.mock.method(Date, "now", () => 1_000_000);
+  const seconds = { 1: 300, 2: 60 };
+  const callMember = async (_, __, { member_id }) => {
+    const interval = {
+      duration_milliseconds: seconds[member_id] * 1000,
+      writes: seconds[member_id],
+    };
+    return { traffic: { header: { member_id }, intervals: [interval] } };
+  };
+  const peers = ["1", "2", "3"].map((id) => ({
+    id,
+    name: `m${id}`,
+    target: id in seconds ? { memberId: id, isRelayed: true } : undefined,
+  }));
+  const result = await new Traffic().read({ callMember }, peers, { windowMs: 300_000 });
+  assert.deepEqual(result.omissions, ["m2 (before the last 60 s)", "m3 (it is unreachable)"]);
+  assert.equal(result.points.at(-1).writes.toFixed(6), "2.000000");
+});
 
 test("a scrape counts only key-value requests", () => {
   const metrics = new Metrics(`
@@ -42,54 +87,32 @@ test("a scrape of an older etcd uses the histogram of gRPC", () => {
   assert.deepEqual([...scrapeOf(metrics, 0).latency], [[Infinity, 5]]);
 });
 
-test("rates add up over the members, each over its own interval", () => {
-  const { reads, writes } = lastPoint(
-    [0, { a: { reads: 100 }, b: { writes: 10 } }],
-    [4000, { a: { timeMs: 2000, reads: 120, writes: 2 }, b: { reads: 4, writes: 30 } }],
-  );
-  assert.deepEqual([reads, writes], [11, 6]);
-});
-
-test("latency covers the interval and all members, and fsync each member", () => {
-  const { p50, p99, fsyncP99 } = lastPoint(
-    [0, { a: { latency: buckets(0, 1000) }, b: {} }],
-    [
-      2000,
-      { a: { latency: buckets(50, 1000) }, b: { latency: buckets(0, 50), fsync: buckets(9) } },
-    ],
-  );
-  assert.deepEqual([p50.toFixed(4), p99.toFixed(4)], ["0.0100", "0.0198"]);
-  assert.deepEqual([fsyncP99.get("a"), fsyncP99.get("b").toFixed(4)], [undefined, "0.0099"]);
-});
-
-for (const [what, ...rounds] of [
-  ["the first scrape", [0, { a: { reads: 9 } }]],
-  ["a restart", [0, { a: { reads: 9 } }], [2000, { a: { reads: 1 } }]],
-  ["a long pause", [0, { a: {} }], [60_000, { a: { reads: 9 } }]],
-  ["a clock that is set back", [2000, { a: {} }], [0, { a: { reads: 9 } }]],
-  ["a member that is down", [0, { a: {} }], [2000, {}]],
-]) {
-  test(`${what} leaves a gap`, () => {
-    const { reads, writes, p99 } = lastPoint(...rounds);
-    assert.deepEqual([reads, writes, p99], [undefined, undefined, undefined]);
-  });
+// Each scrape is [timeMs, figures]. Returns the intervals between them.
+function scraped(...scrapes) {
+  const history = new ScrapeHistory();
+  for (const [timeMs, figures] of scrapes) history.add({ ...NONE, timeMs, ...figures });
+  return history.intervals;
 }
 
-test("a scrape just after the last one is ignored", () => {
-  const rounds = [
-    [0, { a: {} }],
-    [2000, { a: { reads: 20 } }],
-    [2050, { a: { reads: 20 } }],
-  ];
-  assert.equal(lastPoint(...rounds).timeMs, 2000);
-  assert.equal(lastPoint(...rounds, [4000, { a: { reads: 40 } }]).reads, 10);
+test("scrapes yield the increase, and one just after the last is ignored", () => {
+  const cumulative = (fast, all) =>
+    new Map([
+      [0.01, fast],
+      [Infinity, all],
+    ]);
+  const [interval, ...rest] = scraped(
+    [0, { reads: 100, latency: cumulative(1, 2) }],
+    [2000, { reads: 120, latency: cumulative(4, 9) }],
+    [2050, { reads: 121 }],
+  );
+  assert.deepEqual([interval.reads, [...interval.latency.values()], rest], [20, [3, 4], []]);
 });
 
-test("points expire after the window", () => {
-  const traffic = new Traffic();
-  for (const timeMs of [0, 2000, WINDOW_MS + 1000]) traffic.add(new Map(), timeMs);
-  assert.deepEqual(
-    traffic.points.map(({ timeMs }) => timeMs),
-    [2000, WINDOW_MS + 1000],
-  );
-});
+for (const [what, ...scrapes] of [
+  ["the first scrape", [0, { reads: 9 }]],
+  ["a restart", [0, { reads: 9 }], [2000, { reads: 1 }]],
+  ["a long pause", [0, {}], [100_000, { reads: 9 }]],
+  ["a clock that is set back", [2000, {}], [0, { reads: 9 }]],
+]) {
+  test(`${what} yields no interval`, () => assert.deepEqual(scraped(...scrapes), []));
+}

@@ -4,6 +4,7 @@ import { readJson, readStream, send } from "../../../console/web/api/transport.t
 import { fakeBrowser, hang, json, refuseConnection, SELF } from "./fake_browser.js";
 
 const text = (body, status) => () => new Response(body, { status });
+const page = (status, title) => text(`<html><head><title>${status} ${title}</title>`, status);
 
 describe("a request", () => {
   for (const [what, respond, code, message] of [
@@ -16,7 +17,10 @@ describe("a request", () => {
       /lease not found/,
     ],
     ["a missing route", () => json({ code: 5, message: "Not Found" }, 404), 12, /does not have/],
-    ["a reverse proxy's error", text("<h1>Bad Gateway</h1>", 502), 14, /status 502: <h1>Bad/],
+    ["a reverse proxy's error", page(502, "Bad Gateway"), 14, /\(HTTP status 502: Bad Gateway\)$/],
+    ["a reverse proxy's login", page(401, "Login"), 2, /^a proxy .* its own login[^<]*$/],
+    ["a reverse proxy's size limit", page(413, "Too Large"), 2, /too large for a proxy[^<]*$/],
+    ["a page without a title", text("<h1>No</h1>", 403), 2, /^HTTP status 403$/],
     ["a rejected host name", text("x".repeat(9999), 421), 2, /^HTTP status 421: x{300}$/],
     ["an error whose body is null", text("null", 500), 2, /status 500/],
     ["a page instead of JSON", text("<html>", 200), 2, /not JSON/],
@@ -31,15 +35,6 @@ describe("a request", () => {
   test("times out, also while it reads the body", async (t) => {
     fakeBrowser(t, (request) => ({ text: () => hang(request) }));
     await assert.rejects(send({ url: SELF, timeoutMs: 1 }, readJson), { code: 4 });
-  });
-
-  test("requires a leader only from its own origin, because CORS forbids the header", async (t) => {
-    const requests = fakeBrowser(t, () => json({}));
-    for (const url of [`${SELF}/a`, "/a", "http://m2/a"]) {
-      await send({ url, requireLeader: true }, readJson);
-    }
-    const sent = requests.map(({ headers }) => headers.has("Grpc-Metadata-Hasleader"));
-    assert.deepEqual(sent, [true, true, false]);
   });
 
   test("releases the connection of a stream that it stops reading", async (t) => {

@@ -14,6 +14,11 @@ const CAUSES = {
   LEASE_REVOKE: " by revoking its lease",
 };
 
+/** Returns the address of an audit record without its port. */
+export function clientHost(address: string): string {
+  return address === "@" ? "a Unix socket" : address.replace(/:\d+$/, "");
+}
+
 /** Returns, for example, "by alice from 10.0.0.7 on Dec 28, 2026, 9:41:07 AM". */
 export function authorText(record: AuditChange): Content {
   const { kind = "PUT", address = "" } = record;
@@ -23,7 +28,7 @@ export function authorText(record: AuditChange): Content {
   );
   if (kind === "LEASE_EXPIRE") return ["when its lease expired", time];
   const name = fromBase64(record.user) || fromBase64(record.certificate_name);
-  const host = address === "@" ? "a Unix socket" : address.replace(/:\d+$/, "");
+  const host = clientHost(address);
   return [
     "by ",
     name ? h("strong.author", {}, keyText(name)) : "an anonymous client",

@@ -3,9 +3,15 @@
 // the new state, and asks again.
 
 import type { Client } from "../../api/client";
-import { isTemporary } from "../../api/errors";
-import { count } from "../../lib/format";
-import { type Change, type Entry, applyChange } from "../../model/keys";
+import { isEtcdError, isTemporary } from "../../api/errors";
+import { count, hexId } from "../../lib/format";
+import {
+  type Change,
+  type Entry,
+  applyChange,
+  leaseExists,
+  leaseToRestore,
+} from "../../model/keys";
 import { type Content, h, render } from "../../ui/dom";
 import { explain } from "../../ui/states";
 import { keyText, notice } from "../../ui/widgets";
@@ -15,6 +21,8 @@ import { revealButton } from "./value_panel";
 export interface ConfirmationOptions {
   /** The label of the confirming button, such as "Save". */
   readonly verb: string;
+  /** A doubt about the new value. The user can confirm the change despite it. */
+  readonly warning?: string;
   readonly otherActions: () => Content;
   readonly onApplied: () => void;
 }
@@ -27,8 +35,22 @@ function conflictText(base: Entry | undefined, current: Entry | undefined): stri
     : `The key exists already, and was last changed ${revision}.`;
 }
 
-function guardText({ base, value }: Change): string {
-  if (base === undefined) return "The key is created only if it does not exist.";
+function endedLeaseNotice(lease: string): HTMLElement {
+  return notice(
+    "warning",
+    h("strong", {}, `The key's lease ${hexId(lease)} has expired or was revoked. `),
+    "Without it, the key would never expire, and a lock would be held permanently. " +
+      "To store the value without a lease, create it as a new key.",
+  );
+}
+
+function guardText(change: Change): string {
+  const { base, value } = change;
+  if (base === undefined) {
+    const lease = leaseToRestore(change);
+    const attachment = lease === undefined ? "" : ` It gets its lease ${hexId(lease)} again.`;
+    return `The key is created only if it does not exist.${attachment}`;
+  }
   const lease = base.lease !== undefined && value !== undefined ? " It keeps its lease." : "";
   return `This applies only if the key is still at revision ${count(base.modRevision)}.${lease}`;
 }
@@ -38,6 +60,7 @@ export class Confirmation {
   private diff: () => Content = () => undefined;
   private message: () => Content = () => undefined;
   private hasConflict = false;
+  private hasLeaseEnded = false;
   private isBusy = true;
   private isSecret = false;
   private isRevealed = false;
@@ -54,8 +77,12 @@ export class Confirmation {
     const { key, base, value } = this.change;
     const before = base && (await inspect(key, base.value));
     const after = value === undefined ? undefined : await inspect(key, value);
-    this.diff = () => (before ?? after) && valueDiff(before, after, this.isRevealed);
+    this.diff = () => (before ?? after) && valueDiff(before, after, { reveal: this.isRevealed });
     this.isSecret = before?.secret === true || after?.secret === true;
+    const lease = leaseToRestore(this.change);
+    // If this request fails, the write itself reveals whether the lease has ended.
+    this.hasLeaseEnded =
+      lease !== undefined && !(await leaseExists(this.client, lease).catch(() => true));
     this.isBusy = false;
     this.draw();
     // A key that is still pressed must not confirm the change.
@@ -64,9 +91,12 @@ export class Confirmation {
 
   private draw(): void {
     const { key, base, value } = this.change;
-    const isPossible = base !== undefined || value !== undefined;
-    const isDestructive = value === undefined || this.hasConflict;
-    const label = this.hasConflict ? `${this.options.verb} anyway` : this.options.verb;
+    const { verb, warning } = this.options;
+    const endedLease = this.hasLeaseEnded ? leaseToRestore(this.change) : undefined;
+    const isPossible = (base !== undefined || value !== undefined) && endedLease === undefined;
+    const isDoubtful = this.hasConflict || warning !== undefined;
+    const isDestructive = value === undefined || isDoubtful;
+    const label = isDoubtful ? `${verb} anyway` : verb;
     const confirm = h(
       "button.button",
       {
@@ -88,6 +118,8 @@ export class Confirmation {
       this.element,
       h("p.dialog-key", {}, keyText(key)),
       h("div", {}, this.message()),
+      h("div", {}, endedLease !== undefined && endedLeaseNotice(endedLease)),
+      h("div", {}, warning !== undefined && notice("warning", warning)),
       this.diff(),
       isPossible && h("p.muted.small", {}, guardText(this.change)),
       h(
@@ -109,6 +141,7 @@ export class Confirmation {
       if (outcome.applied) this.options.onApplied();
       else await this.showConflict(outcome.current);
     } catch (error) {
+      this.hasLeaseEnded = isEtcdError(error, "requested lease not found");
       const result = isTemporary(error)
         ? "The change may or may not have been applied."
         : "Nothing was changed.";
@@ -123,7 +156,8 @@ export class Confirmation {
     const advice = current ? " Below is the effect on its current value." : "";
     this.message = () => notice("critical", h("strong", {}, "Nothing was changed. "), text, advice);
     this.hasConflict = true;
-    this.change = { ...this.change, base: current };
+    const { base, formerLease } = this.change;
+    this.change = { ...this.change, base: current, formerLease: base?.lease ?? formerLease };
     await this.compare();
   }
 }

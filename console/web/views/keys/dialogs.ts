@@ -1,15 +1,14 @@
 // The dialogs that create, edit, delete and revert a key.
 
 import type { Context } from "../../app/view";
-import { type Bytes, fromText, parseHex, parseKey, showKey, toHex, toText } from "../../lib/bytes";
+import { type Bytes, parseKey, showKey } from "../../lib/bytes";
 import { count } from "../../lib/format";
 import { type Change, type Entry, whyReadOnly } from "../../model/keys";
-import { CodeBox } from "../../ui/code";
 import { openDialog } from "../../ui/dialog";
 import { h, render } from "../../ui/dom";
-import { button, keyText, muted, notice, segmented, toast } from "../../ui/widgets";
-import type { Format } from "../../values/value";
+import { button, keyText, notice, toast } from "../../ui/widgets";
 import { Confirmation } from "./confirmation";
+import { ValueEditor } from "./value_editor";
 
 type OnApplied = (key: Bytes) => void;
 
@@ -46,70 +45,18 @@ export function openRevertDialog(
 ): void {
   const title = `Revert to the value of revision ${count(old.modRevision)}?`;
   const texts = { title, verb: "Revert", done: "The key was reverted." };
-  confirmChange(context, { key: old.key, base, value: old.value }, texts, onApplied);
-}
-
-/** Edits a value as text or, if it is binary, as hexadecimal bytes. */
-class ValueEditor {
-  private readonly toolbar = h("div.toolbar");
-  private readonly code = new CodeBox("New value", { editable: true });
-  readonly element = h("div.editor", {}, this.toolbar, this.code.element);
-  private encoding: "text" | "hex" = "text";
-  /** If all lines of the text end in CRLF, the editor hides that, and new lines get it too. */
-  private lineEnd: "\n" | "\r\n" = "\n";
-  /** The editor hides a byte order mark too, because it would count as indentation. */
-  private byteOrderMark = "";
-
-  /** `syntax` is the value's best format, and selects the highlighting of the text. */
-  constructor(
-    value: Bytes,
-    private readonly syntax: Format,
-    private readonly onError: (text: string) => void,
-  ) {
-    if (syntax === "hex" || !this.show(value, "text")) this.show(value, "hex");
-  }
-
-  /** Reports an error and returns undefined if the input is invalid. */
-  read(): Bytes | undefined {
-    const text = this.byteOrderMark + this.code.text.replaceAll("\n", this.lineEnd);
-    const value = this.encoding === "hex" ? parseHex(text) : fromText(text);
-    this.onError(value === undefined ? "Enter the bytes as pairs of hexadecimal digits." : "");
-    return value;
-  }
-
-  focus(): void {
-    this.code.focus();
-  }
-
-  private show(value: Bytes, encoding: "text" | "hex"): boolean {
-    const text = encoding === "hex" ? toHex(value) : toText(value);
-    if (text === undefined) return false;
-    this.encoding = encoding;
-    this.lineEnd = text.includes("\n") && !/(^|[^\r])\n/.test(text) ? "\r\n" : "\n";
-    const textSyntax = this.syntax === "hex" ? "text" : this.syntax;
-    this.byteOrderMark = text.startsWith("\ufeff") ? "\ufeff" : "";
-    const plain = text.slice(this.byteOrderMark.length).replaceAll(this.lineEnd, "\n");
-    this.code.show(plain, encoding === "hex" ? "hex" : textSyntax);
-    const convert = (choice: "text" | "hex") => {
-      const current = this.read();
-      if (current !== undefined && !this.show(current, choice)) {
-        this.onError("These bytes are not valid UTF-8, so they cannot be edited as text.");
-      }
-    };
-    const choices = [
-      ["text", "Text"],
-      ["hex", "Hex"],
-    ] as const;
-    const hint = this.lineEnd === "\r\n" && muted("Lines end in CRLF.");
-    render(this.toolbar, segmented("Encoding", choices, encoding, convert), hint);
-    return true;
-  }
+  const change = { key: old.key, base, value: old.value, formerLease: old.lease };
+  confirmChange(context, change, texts, onApplied);
 }
 
 /** Edits `base`, or creates a key whose name starts as `keyPrefix`. */
 export function openEditDialog(
   context: Context,
-  { base, keyPrefix = "", syntax = "text" }: { base?: Entry; keyPrefix?: Bytes; syntax?: Format },
+  {
+    base,
+    keyPrefix = "",
+    isBinary = false,
+  }: { base?: Entry; keyPrefix?: Bytes; isBinary?: boolean },
   onApplied: OnApplied,
 ): void {
   const message = h("div");
@@ -117,7 +64,14 @@ export function openEditDialog(
     render(message, text && notice("critical", text));
   };
   const keyInput = h("input.input.mono", { value: showKey(keyPrefix), spellcheck: "false" });
-  const editor = new ValueEditor(base?.value ?? "", syntax, showError);
+  const readKey = () => base?.key ?? parseKey(keyInput.value);
+  const editor = new ValueEditor({
+    value: base?.value ?? "",
+    isBinary,
+    key: readKey,
+    onError: showError,
+  });
+  keyInput.oninput = editor.checkSoon;
   const confirmationStep = h("div");
   const close = () => {
     dialog.close();
@@ -128,7 +82,7 @@ export function openEditDialog(
     editor.focus();
   };
   const review = () => {
-    const key = base?.key ?? parseKey(keyInput.value);
+    const key = readKey();
     const value = editor.read();
     const problem = key === "" ? "Enter a key." : whyReadOnly(key, context.access);
     if (problem !== undefined) showError(problem);
@@ -138,6 +92,7 @@ export function openEditDialog(
       { key, base, value },
       {
         verb: base ? "Save" : "Create",
+        warning: editor.problem(),
         otherActions: () => [button("Cancel", close), button("Back", edit)],
         onApplied: () => {
           close();

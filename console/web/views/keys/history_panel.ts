@@ -6,17 +6,17 @@ import { sleep } from "../../lib/async";
 import type { Bytes } from "../../lib/bytes";
 import { count, size } from "../../lib/format";
 import { type Authors, findAuthors } from "../../model/audit";
-import type { Peer } from "../../model/cluster";
 import { KeyHistory, type Revision } from "../../model/key_history";
 import type { Entry } from "../../model/keys";
+import type { Peer } from "../../model/peers";
 import { type Content, h, render } from "../../ui/dom";
 import { icon } from "../../ui/icons";
 import { empty, failure, loading } from "../../ui/states";
 import { badge, button, muted } from "../../ui/widgets";
 import type { Value } from "../../values/value";
 import { authorText, missingAuthors } from "./authors";
-import { inspect, valueDiff } from "./inspect";
-import { revealButton } from "./value_panel";
+import { hasManagedFields, inspect, valueDiff } from "./inspect";
+import { foldButton, revealButton } from "./value_panel";
 
 /** A member writes an audit record shortly after it has responded. */
 const AUDIT_DELAY_MS = 1000;
@@ -48,6 +48,7 @@ export class HistoryPanel {
   /** Undefined opens the newest revision, and 0 none. */
   private openRevision: number | undefined;
   private isRevealed = false;
+  private isFolded = true;
   private isLoading = false;
   /** The key's state, if it has changed since the panel was opened. */
   private latest: { modRevision: number | undefined } | undefined;
@@ -127,8 +128,8 @@ export class HistoryPanel {
   /** Pauses, and then waits until one of the members responds, or any member if none is named. */
   private async waitForMember(names: readonly string[]): Promise<void> {
     const { cluster, signal } = this.context;
-    const responds = ({ name, endpoint }: Peer) =>
-      endpoint !== undefined && (names.length === 0 || names.includes(name));
+    const responds = ({ name, target }: Peer) =>
+      target !== undefined && (names.length === 0 || names.includes(name));
     do await sleep(AUDIT_DELAY_MS, signal);
     while (!signal.aborted && !(await cluster.peers().catch(() => [])).some(responds));
   }
@@ -220,6 +221,12 @@ export class HistoryPanel {
       this.isRevealed = !this.isRevealed;
       this.draw();
     };
+    const canFold = hasManagedFields(value ?? old);
+    const toggleFold = () => {
+      this.isFolded = !this.isFolded;
+      this.draw();
+    };
+    const options = { reveal: this.isRevealed, fold: canFold && this.isFolded };
     // A deletion is undone by restoring the value before it.
     const restored = change.entry ?? before;
     const isCurrent = isNewest && change.entry !== undefined && !this.isOutdated;
@@ -230,10 +237,11 @@ export class HistoryPanel {
     };
     return [
       !before && !isCreation && h("p.muted.small", {}, this.whyNoPrevious()),
-      (old ?? value) && valueDiff(old, value, this.isRevealed),
+      (old ?? value) && valueDiff(old, value, options),
       h(
         "div.actions",
         {},
+        canFold && foldButton(this.isFolded, toggleFold),
         isSecret && revealButton(this.isRevealed, toggleSecret),
         revert && restored && !isCurrent && button(label, onclick, { glyph: "revert" }),
       ),

@@ -132,7 +132,7 @@ export class KeyPane {
     const reason = whyReadOnly(this.key, context.access);
     if (reason !== undefined) return h("span.read-only", {}, icon("lock"), `Read-only. ${reason}`);
     const edit = () => {
-      const options = { base: entry, keyPrefix: this.key, syntax: value?.formats[0] };
+      const options = { base: entry, keyPrefix: this.key, isBinary: value?.formats[0] === "hex" };
       openEditDialog(context, options, afterWrite);
     };
     if (entry === undefined) return button("Create", edit, { glyph: "plus" });

@@ -1,32 +1,45 @@
-// The key browser: a tree under a searched prefix, and the selected key.
+// The key browser: a tree under a prefix or the keys that contain a word, and the selected key.
 //
-// URL parameters: `prefix`, `key`, `tab` ("history") and `rev` (the open change).
+// URL parameters: `prefix` or `word`, `key`, `tab` ("history") and `rev` (the open change).
 
 import { type Params, href, navigate } from "../../app/routes";
 import type { Context, View } from "../../app/view";
 import { childController } from "../../lib/async";
 import { type Bytes, parseKey, showKey } from "../../lib/bytes";
 import { foldersOf } from "../../lib/ranges";
-import { h } from "../../ui/dom";
+import { h, render } from "../../ui/dom";
 import { empty } from "../../ui/states";
-import { button, pageHeader, searchForm, searchInput } from "../../ui/widgets";
+import { button, pageHeader, searchForm, searchInput, segmented } from "../../ui/widgets";
 import { openEditDialog } from "./dialogs";
 import { KeyPane } from "./key_pane";
+import { SearchPane } from "./search_pane";
 import { TreePane } from "./tree_pane";
 
 const TYPING_PAUSE_MS = 200;
+/** Each mode is named after its URL parameter. */
+const MODES = [
+  ["prefix", "Prefix"],
+  ["word", "Anywhere"],
+] as const;
+const SEARCH_LABELS = { prefix: "Search by prefix", word: "Search anywhere in keys" };
+
+type Mode = keyof typeof SEARCH_LABELS;
 
 class KeysView implements View {
   readonly element: HTMLElement;
-  private readonly search = searchInput("Search by prefix");
+  private readonly search = searchInput(SEARCH_LABELS.prefix);
+  private readonly modeChoice = h("div");
   private readonly treeSlot = h("div.tree-slot");
   private readonly keySlot = h("section.card.key-slot", { "aria-label": "Selected key" });
   private params: Params = {};
-  private tree: { prefix: Bytes; pane: TreePane; scope: AbortController } | undefined;
+  /** With an empty search, the URL does not tell the mode. */
+  private mode: Mode = "prefix";
+  private tree:
+    { prefix: Bytes; word: Bytes; pane: TreePane | SearchPane; scope: AbortController } | undefined;
   private selection: { pane: KeyPane; scope: AbortController } | undefined;
   private typingTimer: number | undefined;
-  /** The prefix that the search box has put into the URL. The user may have typed on since. */
-  private typedPrefix: Bytes | undefined;
+  /** The text that the search box has put into the URL. The user may have typed on since. */
+  private typedText: Bytes | undefined;
 
   constructor(private readonly context: Context) {
     this.search.oninput = () => {
@@ -55,7 +68,7 @@ class KeysView implements View {
         h(
           "section.card.tree-pane",
           { "aria-label": "Key tree" },
-          searchForm(this.search, this.openSearchedKey),
+          h("div.tree-search", {}, searchForm(this.search, this.openSearchedKey), this.modeChoice),
           this.treeSlot,
         ),
         this.keySlot,
@@ -65,22 +78,41 @@ class KeysView implements View {
 
   update(params: Params): void {
     this.params = params;
-    const { prefix = "", key } = params;
-    if (prefix !== this.tree?.prefix) this.openTree(prefix);
+    const { prefix = "", word = "", key } = params;
+    if (word || prefix) this.mode = word ? "word" : "prefix";
+    this.drawMode();
+    if (prefix !== this.tree?.prefix || word !== this.tree.word) this.openTree(prefix, word);
     this.tree?.pane.show(key);
     if (this.selection === undefined || key !== this.selection.pane.key) this.openKey(key);
     this.selection?.pane.show(params);
   }
 
+  private drawMode(): void {
+    this.search.placeholder = this.search.ariaLabel = SEARCH_LABELS[this.mode];
+    render(this.modeChoice, segmented("Search mode", MODES, this.mode, this.chooseMode));
+  }
+
+  private readonly chooseMode = (mode: Mode) => {
+    this.mode = mode;
+    this.drawMode();
+    this.applySearch();
+    this.search.focus();
+  };
+
   private readonly applySearch = () => {
     clearTimeout(this.typingTimer);
     if (this.context.signal.aborted) return;
-    this.typedPrefix = parseKey(this.search.value);
-    location.replace(href("keys", { ...this.params, prefix: this.typedPrefix }));
+    this.typedText = parseKey(this.search.value);
+    const params = { ...this.params, prefix: "", word: "", [this.mode]: this.typedText };
+    location.replace(href("keys", params));
   };
 
   /** Selects the typed key even if it does not exist, because a deleted key has a history. */
   private readonly openSearchedKey = () => {
+    if (this.mode === "word") {
+      this.applySearch();
+      return;
+    }
     clearTimeout(this.typingTimer);
     const prefix = parseKey(this.search.value);
     const isFolder = prefix === "" || prefix.endsWith("/");
@@ -101,17 +133,25 @@ class KeysView implements View {
     });
   };
 
-  private openTree(prefix: Bytes): void {
+  private openTree(prefix: Bytes, word: Bytes): void {
     this.tree?.scope.abort();
     const scope = childController(this.context.signal);
-    const pane = new TreePane({ ...this.context, signal: scope.signal }, prefix, (key) => {
-      navigate("keys", { prefix, key, tab: this.params.tab });
-    });
-    this.tree = { prefix, pane, scope };
+    const context = { ...this.context, signal: scope.signal };
+    const actions = {
+      select: (key: Bytes) => {
+        navigate("keys", { prefix, key, tab: this.params.tab });
+      },
+      searchAnywhere: () => {
+        this.chooseMode("word");
+      },
+    };
+    const pane = word ? new SearchPane(context, word) : new TreePane(context, prefix, actions);
+    this.tree = { prefix, word, pane, scope };
     this.treeSlot.replaceChildren(pane.element);
-    const isTyped = prefix === this.typedPrefix || prefix === parseKey(this.search.value);
-    if (!isTyped) this.search.value = showKey(prefix);
-    this.typedPrefix = undefined;
+    const text = word || prefix;
+    const isTyped = text === this.typedText || text === parseKey(this.search.value);
+    if (!isTyped) this.search.value = showKey(text);
+    this.typedText = undefined;
   }
 
   private openKey(key: Bytes | undefined): void {

@@ -10,7 +10,7 @@ import { onStoreChange } from "../../model/live";
 import { type Content, h, render } from "../../ui/dom";
 import { icon } from "../../ui/icons";
 import { empty, explain, failure, loading, staleNotice } from "../../ui/states";
-import { keyText, muted } from "../../ui/widgets";
+import { button, keyText, muted } from "../../ui/widgets";
 
 interface Row {
   readonly id: string;
@@ -36,7 +36,7 @@ export class TreePane {
   constructor(
     private readonly context: Context,
     prefix: Bytes,
-    private readonly select: (key: Bytes) => void,
+    private readonly actions: { select: (key: Bytes) => void; searchAnywhere: () => void },
   ) {
     const { client, access, signal } = context;
     this.tree = new KeyTree(prefix, new Lister(client, access.readable), signal, () => {
@@ -119,7 +119,10 @@ export class TreePane {
     const error = root.error ?? this.refreshError;
     if (error !== undefined) return failure(error, () => void this.tree.loadMore(root));
     const keys = this.context.access.isAdmin ? "key" : "key that you may read";
-    if (root.prefix) return empty("search", "No matches", `No ${keys} starts with this prefix.`);
+    if (root.prefix) {
+      const widen = button("Search anywhere in keys", this.actions.searchAnywhere);
+      return empty("search", "No matches", `No ${keys} starts with this prefix.`, widen);
+    }
     const hint = this.context.access.isAdmin
       ? ["Create one with New key, or with ", h("code", {}, "etcdctl put"), "."]
       : "The cluster has no key that you may read.";
@@ -150,7 +153,7 @@ export class TreePane {
     const common = { level, parentId, title: abbreviate(showKey(path)) };
     if (!isFolder) {
       const activate = () => {
-        this.select(path);
+        this.actions.select(path);
       };
       const content = [h("span.tree-spacer"), icon("file"), label];
       return {

@@ -4,26 +4,16 @@ import { size } from "../../lib/format";
 import type { Entry } from "../../model/keys";
 import { CodeBox } from "../../ui/code";
 import { h, render } from "../../ui/dom";
-import { badge, button, muted, notice, segmented, toast } from "../../ui/widgets";
-import type { Format, Value } from "../../values/value";
+import { badge, button, copyButton, muted, notice, segmented } from "../../ui/widgets";
+import { type Format, type Value, foldManagedFields } from "../../values/value";
 import { FORMAT_NAMES } from "./inspect";
 
 export function revealButton(isRevealed: boolean, toggle: () => void): HTMLElement {
   return button(isRevealed ? "Mask secret" : "Reveal secret", toggle, { glyph: "eye" });
 }
 
-function copyButton(text: string): HTMLElement | false {
-  const copy = () =>
-    void navigator.clipboard.writeText(text).then(
-      () => {
-        toast("Copied to the clipboard.");
-      },
-      () => {
-        toast("The browser denied access to the clipboard.");
-      },
-    );
-  // Browsers offer the clipboard only over HTTPS and on localhost.
-  return isSecureContext && button("Copy", copy, { glyph: "copy" });
+export function foldButton(isFolded: boolean, toggle: () => void): HTMLElement {
+  return button(isFolded ? "Show managedFields" : "Fold managedFields", toggle);
 }
 
 export class ValuePanel {
@@ -31,6 +21,7 @@ export class ValuePanel {
   private readonly code = new CodeBox("Value", { editable: false });
   readonly element = h("div.value-panel", {}, this.toolbar, this.code.element);
   private chosenFormat: Format | undefined;
+  private isFolded = true;
   isRevealed = false;
 
   /** `onToggle` is called when the user reveals or masks a secret. */
@@ -49,6 +40,11 @@ export class ValuePanel {
       this.show(entry, value);
       this.onToggle();
     };
+    const folded = value.label.startsWith("Kubernetes") ? foldManagedFields(text) : text;
+    const toggleFold = () => {
+      this.isFolded = !this.isFolded;
+      this.show(entry, value);
+    };
     render(
       this.toolbar,
       h(
@@ -61,12 +57,13 @@ export class ValuePanel {
         h(
           "div.actions",
           {},
+          folded !== text && foldButton(this.isFolded, toggleFold),
           value.secret && revealButton(this.isRevealed, toggleSecret),
           copyButton(text),
         ),
       ),
       value.note && notice("info", value.note),
     );
-    this.code.show(text, format);
+    this.code.show(this.isFolded ? folded : text, format);
   }
 }

@@ -2,8 +2,7 @@
 
 import { keyHref, leaseHref } from "../../app/routes";
 import { count, countdown, hexId, plural } from "../../lib/format";
-import type { Entry } from "../../model/keys";
-import type { Lease, Queue } from "../../model/leases";
+import type { Contender, Lease, Queue } from "../../model/leases";
 import { type Content, h } from "../../ui/dom";
 import { type Column, badge, card, keyText, link, meter, muted, table } from "../../ui/widgets";
 
@@ -23,8 +22,14 @@ export function timeLeft({ expiresAt, grantedSeconds }: Lease): HTMLElement {
   );
 }
 
+function valueCell({ key, value, isSecret }: Contender): Content {
+  if (isSecret) return link(keyHref(key), "masked secret");
+  if (value === "") return muted("empty");
+  return [keyText(value.slice(0, MAX_VALUE_BYTES)), value.length > MAX_VALUE_BYTES && "…"];
+}
+
 function queueTable({ contenders }: Queue): HTMLElement {
-  const columns: Column<Entry>[] = [
+  const columns: Column<Contender>[] = [
     {
       title: "Position",
       cell: (entry) => {
@@ -33,14 +38,7 @@ function queueTable({ contenders }: Queue): HTMLElement {
       },
     },
     { title: "Lease", cell: ({ lease }) => (lease ? leaseLink(lease) : muted("none")) },
-    {
-      title: "Value",
-      kind: "main",
-      cell: ({ value }) =>
-        value
-          ? [keyText(value.slice(0, MAX_VALUE_BYTES)), value.length > MAX_VALUE_BYTES && "…"]
-          : muted("empty"),
-    },
+    { title: "Value", kind: "main", cell: valueCell },
     {
       title: "Since revision",
       kind: "number",

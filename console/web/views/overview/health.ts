@@ -1,10 +1,10 @@
 // Summarizes the cluster's health.
 
-import { needsLogin } from "../../api/errors";
+import { OtherClusterError, needsLogin } from "../../api/errors";
 import { printable } from "../../lib/bytes";
 import { abbreviate } from "../../lib/format";
 import type { Cluster } from "../../model/cluster";
-import { type Report, hasQuorum, nameOf } from "../../model/report";
+import { type Report, hasQuorum, leaderOf, nameOf } from "../../model/report";
 import { explain } from "../../ui/states";
 import type { Tone } from "../../ui/widgets";
 
@@ -15,8 +15,9 @@ export interface Health {
   readonly sentence: string;
 }
 
-function healthySentence({ members }: Report): string {
-  const leader = members.find(({ role }) => role === "leader");
+function healthySentence(report: Report): string {
+  const { members } = report;
+  const leader = leaderOf(report);
   if (members.length === 1) return "The cluster is healthy: its only member is serving requests.";
   const leads = leader ? `, and ${abbreviate(printable(nameOf(leader)), 60)} is the leader` : "";
   return `The cluster is healthy: all ${String(members.length)} members are running${leads}.`;
@@ -24,7 +25,8 @@ function healthySentence({ members }: Report): string {
 
 export function healthOf({ report, error }: Cluster): Health {
   if (error !== undefined) {
-    const label = needsLogin(error) ? "Login expired" : "Unavailable";
+    let label = needsLogin(error) ? "Login expired" : "Unavailable";
+    if (error instanceof OtherClusterError) label = "Wrong cluster";
     const sentence = `The state of the cluster is unknown. ${explain(error)}`;
     return { tone: "critical", label, sentence };
   }

@@ -1,15 +1,32 @@
 // The table of members.
 
 import { count, size } from "../../lib/format";
-import { type MemberStatus, type ReportedMember, type Role, nameOf } from "../../model/report";
+import {
+  type MemberStatus,
+  type Report,
+  type ReportedMember,
+  type Role,
+  leaderOf,
+  nameOf,
+} from "../../model/report";
 import { type Content, h } from "../../ui/dom";
-import { type Column, type Tone, badge, card, dash, nameText, table } from "../../ui/widgets";
+import {
+  type Column,
+  type Tone,
+  badge,
+  card,
+  dash,
+  muted,
+  nameText,
+  table,
+} from "../../ui/widgets";
 
 const ROLE_TONES: Record<Role, Tone | undefined> = {
   leader: "info",
   follower: undefined,
   learner: undefined,
   leaderless: "warning",
+  running: undefined,
   unreachable: "critical",
   unstarted: "warning",
 };
@@ -23,7 +40,7 @@ function ofStatus(cell: (status: MemberStatus) => Content): Column<ReportedMembe
   return ({ status }) => (status ? cell(status) : dash());
 }
 
-const COLUMNS: readonly Column<ReportedMember>[] = [
+const COLUMNS: readonly Column<ReportedMember & { isLeader: boolean }>[] = [
   {
     title: "Member",
     kind: "main",
@@ -39,15 +56,21 @@ const COLUMNS: readonly Column<ReportedMember>[] = [
   },
   {
     title: "Role",
-    cell: ({ role, alarms }) =>
+    cell: ({ role, isLeader, alarms }) =>
       h(
         "div.badges",
         {},
-        badge(role, ROLE_TONES[role]),
+        isLeader ? badge("leader", ROLE_TONES.leader) : badge(role, ROLE_TONES[role]),
         alarms.map((a) => badge(a, "critical")),
       ),
   },
-  { title: "Version", cell: ofStatus((status) => nameText(programOf(status))) },
+  {
+    title: "Version",
+    cell: ({ role, status }) => {
+      if (status) return nameText(programOf(status));
+      return role === "running" ? muted("no details") : dash();
+    },
+  },
   { title: "Lag (entries)", kind: "number", cell: ofStatus(({ lag }) => count(lag)) },
   { title: "Size", kind: "number", cell: ofStatus(({ dbSize }) => size(dbSize)) },
   {
@@ -57,7 +80,9 @@ const COLUMNS: readonly Column<ReportedMember>[] = [
   },
 ];
 
-export function membersCard(members: readonly ReportedMember[]): HTMLElement {
+export function membersCard(report: Report): HTMLElement {
+  const leader = leaderOf(report);
+  const members = report.members.map((member) => ({ ...member, isLeader: member === leader }));
   return card(
     "Members",
     table("Members", COLUMNS, members, ({ id }) => id),

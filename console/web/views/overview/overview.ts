@@ -1,5 +1,8 @@
 // The overview: the cluster's health, its members and its traffic.
+//
+// URL parameter: `range`, the time range of the charts.
 
+import type { Params } from "../../app/routes";
 import type { Context, View } from "../../app/view";
 import { poll } from "../../lib/async";
 import { count } from "../../lib/format";
@@ -10,7 +13,7 @@ import { icon } from "../../ui/icons";
 import { loading } from "../../ui/states";
 import { pageHeader } from "../../ui/widgets";
 import { memberHealthCard } from "../member_health";
-import { trafficCharts } from "./charts";
+import { TrafficCharts } from "./charts";
 import { findingsCard } from "./findings";
 import { healthOf } from "./health";
 import { membersCard } from "./members";
@@ -31,12 +34,12 @@ function outagePanel({ client, cluster, signal }: Context): HTMLElement {
   return panel;
 }
 
-export function openOverview(context: Context): View {
+export function openOverview(context: Context, params: Params): View {
   const { cluster, signal } = context;
   const top = h("div.stack");
   const details = h("div.stack");
   cluster.subscribe(signal, () => {
-    const { report, revision, error } = cluster;
+    const { report, revision, drills, error } = cluster;
     const { tone, sentence } = healthOf(cluster);
     const subtitle = report?.clusterID
       ? ["Cluster ", h("span.mono", {}, report.clusterID), ` at revision ${count(revision)}`]
@@ -53,10 +56,15 @@ export function openOverview(context: Context): View {
         : [
             error !== undefined && h("p.muted", {}, "The figures below are the last known ones."),
             findingsCard(report.findings),
-            summaryStats(report),
-            membersCard(report.members),
+            summaryStats(report, drills),
+            membersCard(report),
           ],
     );
   });
-  return { element: h("div.page", {}, top, outagePanel(context), details, trafficCharts(context)) };
+  const charts = new TrafficCharts(context);
+  const update = ({ range }: Params) => {
+    charts.select(range);
+  };
+  update(params);
+  return { element: h("div.page", {}, top, outagePanel(context), details, charts.element), update };
 }

@@ -1,13 +1,15 @@
 // The overview's figures for the whole cluster: size, alarms, backup and certificates.
 
+import { int } from "../../api/messages";
 import { count, duration, percent, size } from "../../lib/format";
 import { type MemberStatus, type Report, firstExpiry } from "../../model/report";
+import type { Drills } from "../../model/survey";
 import { h } from "../../ui/dom";
 import { type Tone, meter, nameText, stat } from "../../ui/widgets";
 
-/** Returns the tone of the worst finding whose code starts with `prefix`. */
-function toneOf({ findings }: Report, prefix: string): Tone | undefined {
-  const severity = findings.find(({ code }) => code.startsWith(prefix))?.severity;
+/** Returns the tone of the worst finding whose code matches. */
+function toneOf({ findings }: Report, codes: RegExp): Tone | undefined {
+  const severity = findings.find(({ code }) => codes.test(code))?.severity;
   return severity === "notice" ? undefined : severity;
 }
 
@@ -31,12 +33,12 @@ function databaseStat(report: Report, states: MemberStatus[]): HTMLElement {
     `${percent(share)} of the ${size(dbSizeQuota)} quota`,
     meter("Quota", share, true),
   ];
-  return stat("Database", size(dbSize), detail, toneOf(report, "quota-low"));
+  return stat("Database", size(dbSize), detail, toneOf(report, /^quota-low/));
 }
 
 function alarmStat({ members }: Report): HTMLElement {
   const alarms = [...new Set(members.flatMap((member) => member.alarms))];
-  if (alarms.length === 0) return stat("Alarms", "None", "No member has raised an alarm.");
+  if (alarms.length === 0) return stat("Alarms", "None", "No member has raised one.");
   return stat("Alarms", nameText(alarms.join(", ")), "The cluster rejects writes.", "critical");
 }
 
@@ -56,7 +58,19 @@ function backupStat(report: Report, states: MemberStatus[]): HTMLElement {
   const detail = backup.error
     ? "The last operation failed."
     : `At revision ${count(backup.revision)}`;
-  return stat("Continuous backup", age, detail, toneOf(report, "backup"));
+  return stat("Continuous backup", age, detail, toneOf(report, /^backup(?!-drill)/));
+}
+
+function drillStat(report: Report, { last, lastVerified }: Drills): HTMLElement {
+  const label = "Last verified restore";
+  const age = lastVerified && `${duration(int(lastVerified.age_milliseconds) / 1000)} ago`;
+  const tone = toneOf(report, /^backup-drill/);
+  if (last?.error)
+    return stat(label, age ?? "Never", "The latest drill failed.", tone ?? "warning");
+  if (lastVerified === undefined) {
+    return stat(label, "Never", "No drill has been recorded.", tone);
+  }
+  return stat(label, age, `Up to revision ${count(int(lastVerified.revision))}`, tone);
 }
 
 function certificateStat(report: Report, states: MemberStatus[]): HTMLElement {
@@ -65,10 +79,10 @@ function certificateStat(report: Report, states: MemberStatus[]): HTMLElement {
   if (first === undefined) return stat("Certificate expiry", "None", "No certificate is reported.");
   const secondsLeft = (Date.parse(first.notAfter) - now) / 1000;
   const value = secondsLeft > 0 ? `In ${duration(secondsLeft)}` : "Expired";
-  return stat("Certificate expiry", value, nameText(first.subject), toneOf(report, "certificate"));
+  return stat("Certificate expiry", value, nameText(first.subject), toneOf(report, /^certificate/));
 }
 
-export function summaryStats(report: Report): HTMLElement {
+export function summaryStats(report: Report, drills: Drills): HTMLElement {
   const states = report.members.flatMap(({ status }) => status ?? []);
   return h(
     "div.stats",
@@ -76,6 +90,7 @@ export function summaryStats(report: Report): HTMLElement {
     databaseStat(report, states),
     alarmStat(report),
     backupStat(report, states),
+    report.backup !== null && drillStat(report, drills),
     certificateStat(report, states),
   );
 }

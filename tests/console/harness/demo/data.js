@@ -113,4 +113,5 @@ export async function writeData(cluster) {
   for (const [i, [user, key, value]] of EDITS.entries()) {
     await cluster.client(user, cluster.members[i % cluster.members.length]).put(key, value);
   }
+  await cluster.client("bob").delete("/config/search/log-level");
 }

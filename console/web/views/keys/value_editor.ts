@@ -1,0 +1,127 @@
+// Edits a value as text or, if it is binary, as hexadecimal bytes. It checks JSON and YAML while the
+// user types.
+
+import { type Bytes, fromText, parseHex, toHex, toText } from "../../lib/bytes";
+import { CodeBox } from "../../ui/code";
+import { h, render } from "../../ui/dom";
+import { button, muted, segmented } from "../../ui/widgets";
+import {
+  SYNTAX_NAMES,
+  type Syntax,
+  findProblem,
+  formatText,
+  syntaxOfDraft,
+  syntaxOfValue,
+} from "../../values/syntax";
+
+const TYPING_PAUSE_MS = 300;
+const ENCODINGS = [
+  ["text", "Text"],
+  ["hex", "Hex"],
+] as const;
+
+type Encoding = (typeof ENCODINGS)[number][0];
+
+export interface EditorOptions {
+  readonly value: Bytes;
+  readonly isBinary: boolean;
+  /** Returns the key, whose extension can name the syntax. */
+  readonly key: () => Bytes;
+  /** Receives "" when the error is gone. */
+  readonly onError: (text: string) => void;
+}
+
+export class ValueEditor {
+  private readonly toolbar = h("div.toolbar");
+  private readonly code = new CodeBox("New value", { editable: true });
+  private readonly verdict = h("p.editor-verdict.small", { role: "status" });
+  readonly element = h("div.editor", {}, this.toolbar, this.code.element, this.verdict);
+  private readonly storedSyntax: Syntax | undefined;
+  private encoding: Encoding = "text";
+  /** If all lines of the text end in CRLF, the editor hides that, and new lines get it too. */
+  private lineEnd: "\n" | "\r\n" = "\n";
+  /** The editor hides a byte order mark too, because it would count as indentation. */
+  private byteOrderMark = "";
+  private typingTimer: number | undefined;
+
+  constructor(private readonly options: EditorOptions) {
+    const { value, isBinary } = options;
+    this.storedSyntax = isBinary ? undefined : syntaxOfValue(toText(value) ?? "");
+    if (isBinary || !this.show(value, "text")) this.show(value, "hex");
+    this.code.onChange(this.checkSoon);
+  }
+
+  /** Reports an error and returns undefined if the input is invalid. */
+  read(): Bytes | undefined {
+    const text = this.byteOrderMark + this.code.text.replaceAll("\n", this.lineEnd);
+    const value = this.encoding === "hex" ? parseHex(text) : fromText(text);
+    const error = value === undefined ? "Enter the bytes as pairs of hexadecimal digits." : "";
+    this.options.onError(error);
+    return value;
+  }
+
+  /** Returns why the text is not the JSON or YAML that it should be, or undefined. */
+  problem(): string | undefined {
+    const syntax = this.syntax(this.code.text);
+    return syntax && findProblem(syntax, this.code.text);
+  }
+
+  readonly checkSoon = () => {
+    clearTimeout(this.typingTimer);
+    this.typingTimer = window.setTimeout(() => {
+      this.draw();
+    }, TYPING_PAUSE_MS);
+  };
+
+  focus(): void {
+    this.code.focus();
+  }
+
+  private syntax(text: string): Syntax | undefined {
+    if (this.encoding === "hex") return undefined;
+    return syntaxOfDraft(this.options.key(), this.storedSyntax, text);
+  }
+
+  private show(value: Bytes, encoding: Encoding): boolean {
+    const text = encoding === "hex" ? toHex(value) : toText(value);
+    if (text === undefined) return false;
+    this.encoding = encoding;
+    this.lineEnd = text.includes("\n") && !/(^|[^\r])\n/.test(text) ? "\r\n" : "\n";
+    this.byteOrderMark = text.startsWith("\ufeff") ? "\ufeff" : "";
+    const plain = text.slice(this.byteOrderMark.length).replaceAll(this.lineEnd, "\n");
+    this.code.show(plain, this.syntax(plain) ?? encoding);
+    this.draw();
+    return true;
+  }
+
+  private readonly convert = (encoding: Encoding) => {
+    const value = this.read();
+    if (value !== undefined && !this.show(value, encoding)) {
+      this.options.onError("These bytes are not valid UTF-8, so they cannot be edited as text.");
+    }
+  };
+
+  private format(syntax: Syntax): void {
+    const formatted = formatText(syntax, this.code.text);
+    if (formatted !== undefined) this.code.replace(formatted);
+    const refusal = this.problem() ?? "Indenting this text would change its meaning.";
+    this.options.onError(formatted === undefined ? refusal : "");
+  }
+
+  private draw(): void {
+    const { text } = this.code;
+    const syntax = this.syntax(text);
+    const format = () => {
+      if (syntax) this.format(syntax);
+    };
+    render(
+      this.toolbar,
+      segmented("Encoding", ENCODINGS, this.encoding, this.convert),
+      this.lineEnd === "\r\n" && muted("Lines end in CRLF."),
+      h("div.actions", {}, syntax && button(`Format ${SYNTAX_NAMES[syntax]}`, format)),
+    );
+    const problem = this.problem();
+    const verdict = syntax && text !== "" && (problem ?? `Valid ${SYNTAX_NAMES[syntax]}`);
+    render(this.verdict, h("span", { class: problem ? "text-warning" : "muted" }, verdict));
+  }
+}
