@@ -2,6 +2,7 @@
 
 #include <absl/strings/escaping.h>
 #include <absl/strings/numbers.h>
+#include <absl/strings/str_split.h>
 
 #include <algorithm>
 #include <optional>
@@ -118,6 +119,19 @@ ChangeFilter::Selection ChangeFilter::Select(std::string_view line) const {
   selection.client.set_address(TextField(record, "address"));
   selection.client.set_method(TextField(record, "method"));
   return selection;
+}
+
+bool ChangeFilter::Overlaps(const std::vector<std::string>& prefixes) const {
+  const std::string& key = request_.key();
+  return std::ranges::any_of(prefixes, [&](const std::string& prefix) {
+    return key.starts_with(prefix) || (request_.prefix() && prefix.starts_with(key));
+  });
+}
+
+std::vector<std::string> ExcludedPrefixesOf(std::string_view line) {
+  const auto record = nlohmann::json::parse(line, nullptr, /*allow_exceptions=*/false);
+  const std::string prefixes = BytesField(record, "exclude_prefixes");
+  return absl::StrSplit(prefixes, ',', absl::SkipEmpty());
 }
 
 }  // namespace kvorum::server::audit

@@ -20,6 +20,8 @@ class ChangeFilter {
   };
   // REQUIRES: `line` is a record of the type "change".
   Selection Select(std::string_view line) const;
+  // Returns true if a requested key can begin with one of `prefixes`.
+  bool Overlaps(const std::vector<std::string>& prefixes) const;
 
  private:
   bool MayMatch(std::string_view line) const;
@@ -29,5 +31,9 @@ class ChangeFilter {
   std::vector<std::string> key_patterns_;
   std::vector<std::string> user_patterns_;
 };
+
+// Returns the --audit-log-exclude-prefixes in a record of the type "start". The record does not
+// escape commas, so a prefix with a comma is returned in parts, which cover more keys.
+std::vector<std::string> ExcludedPrefixesOf(std::string_view line);
 
 }  // namespace kvorum::server::audit

@@ -24,8 +24,7 @@ using kvorumpb::AuditGap;
 constexpr int64_t kMaxChanges = 1000;
 constexpr int kMaxGaps = 1000;
 constexpr size_t kMaxResponseBytes = 1 << 20;
-// A search by time reads this far beyond its beginning, in case the clock was set back.
-constexpr int64_t kClockStepMicros = 60'000'000;
+constexpr std::string_view kExcludedKeys = "excluded keys";
 constexpr int64_t kYear9999Micros = 253'370'764'800'000'000;
 
 int64_t MicrosOf(WallTime time) { return time.time_since_epoch() / std::chrono::microseconds(1); }
@@ -54,25 +53,29 @@ struct SearchCursor {
   std::string time;
   int64_t startup_micros = -1;  // The time and the last revision of the oldest startup gap seen.
   int64_t startup_revision = 0;
+  int64_t start_micros = 0;  // The time and the revision of the oldest start record seen.
+  int64_t start_revision = 0;
 
   std::string Encode() const {
     return StrCat(end.file, ":", end.offset, ":", skip, ":", revision, ":", startup_micros, ":",
-                  startup_revision, ":", time);
+                  startup_revision, ":", start_micros, ":", start_revision, ":", time);
   }
 };
 
 StatusOr<SearchCursor> ParseCursor(const std::string& text) {
   SearchCursor cursor;
   if (text.empty()) return cursor;
-  const std::vector<std::string> parts = absl::StrSplit(text, absl::MaxSplits(':', 6));
+  const std::vector<std::string> parts = absl::StrSplit(text, absl::MaxSplits(':', 8));
   // The cursors of earlier releases have only the position.
   bool valid = parts.size() >= 2 && absl::SimpleAtoi(parts[0], &cursor.end.file) &&
                absl::SimpleAtoi(parts[1], &cursor.end.offset);
   if (valid && parts.size() > 2) {
-    valid = parts.size() == 7 && absl::SimpleAtoi(parts[2], &cursor.skip) &&
+    valid = parts.size() == 9 && absl::SimpleAtoi(parts[2], &cursor.skip) &&
             absl::SimpleAtoi(parts[3], &cursor.revision) &&
             absl::SimpleAtoi(parts[4], &cursor.startup_micros) &&
-            absl::SimpleAtoi(parts[5], &cursor.startup_revision);
+            absl::SimpleAtoi(parts[5], &cursor.startup_revision) &&
+            absl::SimpleAtoi(parts[6], &cursor.start_micros) &&
+            absl::SimpleAtoi(parts[7], &cursor.start_revision);
     cursor.time = parts.back();
   }
   if (!valid) return absl::InvalidArgumentError("invalid cursor");
@@ -112,7 +115,6 @@ class LogSearch {
         since_(TimeBound(request.since_unix_micros())),
         until_(
             TimeBound(request.until_unix_micros() > 0 ? request.until_unix_micros() : INT64_MAX)),
-        oldest_time_(TimeBound(request.since_unix_micros() - kClockStepMicros)),
         cursor_(std::move(cursor)),
         response_(*response) {}
 
@@ -168,7 +170,8 @@ class LogSearch {
     AddLossAfter({.file = cursor_.end.file, .offset = 0}, kFileLost);
   }
 
-  // Returns false if this line and all older ones precede the requested revisions or times.
+  // Returns false if this line and all older ones precede the requested revisions. A time never
+  // ends the search, because the clock may have been set back before this line.
   bool Visit(std::string_view line, LogPosition start) {
     const uint64_t skip = std::exchange(cursor_.skip, 0);
     if (!IsIntact(line)) {
@@ -181,13 +184,27 @@ class LogSearch {
     if (!HasCurrentRevision(type)) return true;
     cursor_.revision = PeekNumber(line, "revision");
     cursor_.time = PeekText(line, "time");
-    if (request_.since_unix_micros() > 0 && cursor_.time < oldest_time_) return false;
+    if (type == "start") VisitStart(line);
     if (type != "change") return true;
     if (cursor_.revision < request_.min_revision()) return false;
     if (cursor_.revision <= max_revision_ && cursor_.time >= since_ && cursor_.time <= until_) {
       AddChanges(line, skip);
     }
     return true;
+  }
+
+  // Reports a run of the member that excluded the keys, unless they are still excluded.
+  void VisitStart(std::string_view line) {
+    AuditGap gap;
+    gap.set_reason(std::string(kExcludedKeys));
+    gap.set_from_unix_micros(MicrosOf(cursor_.time));
+    gap.set_to_unix_micros(std::exchange(cursor_.start_micros, gap.from_unix_micros()));
+    gap.set_first_revision(cursor_.revision);
+    gap.set_last_revision(std::exchange(cursor_.start_revision, cursor_.revision));
+    if (filter_.Overlaps(ExcludedPrefixesOf(line)) &&
+        !filter_.Overlaps(options_.exclude_prefixes)) {
+      AddGap(std::move(gap));
+    }
   }
 
   void VisitGap(std::string_view line) {
@@ -240,6 +257,11 @@ class LogSearch {
 
   void AddGap(AuditGap gap) {
     const auto precedes = [](int64_t end, int64_t begin) { return end != 0 && end < begin; };
+    // The clock was set back during the gap.
+    if (const int64_t to = gap.to_unix_micros(); precedes(to, gap.from_unix_micros())) {
+      gap.set_to_unix_micros(gap.from_unix_micros());
+      gap.set_from_unix_micros(to);
+    }
     if (gap.first_revision() > max_revision_ ||
         precedes(gap.last_revision(), request_.min_revision()) ||
         precedes(gap.to_unix_micros(), request_.since_unix_micros()) ||
@@ -263,7 +285,6 @@ class LogSearch {
   const int64_t max_revision_;
   const std::string since_;
   const std::string until_;
-  const std::string oldest_time_;
   SearchCursor cursor_;
   kvorumpb::AuditSearchResponse& response_;
   size_t bytes_ = 0;
@@ -275,9 +296,8 @@ void ReportExclusions(const AuditOptions& options, const kvorumpb::AuditSearchRe
   const std::string& key = request.key();
   response->set_excluded(IsExcluded(options, key, request.prefix() ? mvcc::PrefixEnd(key) : ""));
   if (response->excluded() || !request.prefix() || !request.cursor().empty()) return;
-  const auto is_under_key = [&key](const std::string& prefix) { return prefix.starts_with(key); };
-  if (std::ranges::any_of(options.exclude_prefixes, is_under_key)) {
-    *response->add_gaps() = GapFromTheStart("excluded keys");
+  if (ChangeFilter(request).Overlaps(options.exclude_prefixes)) {
+    *response->add_gaps() = GapFromTheStart(kExcludedKeys);
   }
 }
 

@@ -112,6 +112,52 @@ TEST_F(AuditSearchTest, FiltersByTimeAndByUserOrCertificate) {
   EXPECT_THAT(Next(), ElementsAre(5, 4));
 }
 
+TEST_F(AuditSearchTest, AClockThatWasSetBackHidesNoChangeAndNoGap) {
+  const WallTime start = clock_.WallNow();
+  ASSERT_OK(Write({.type = "start", .revision = Revision(1)}));
+  ASSERT_OK(Write(PutRecord("k", 2)));
+  clock_.JumpWall(-std::chrono::hours(2));
+  writer_->AddGap("crash", {.from = start,
+                            .to = clock_.WallNow(),
+                            .first_revision = Revision(2),
+                            .last_revision = Revision(3)});
+  ASSERT_OK(Write(PutRecord("k", 4)));
+  request_.set_key("k");
+  request_.set_since_unix_micros(start.time_since_epoch() / std::chrono::microseconds(1));
+  EXPECT_THAT(Next(), ElementsAre(2));
+  ASSERT_EQ(response_.gaps_size(), 1);
+  EXPECT_EQ(response_.gaps(0).reason(), "crash");
+}
+
+TEST_F(AuditSearchTest, AnEarlierRunThatExcludedTheKeysIsAGap) {
+  const auto start = [this](int64_t revision, std::string_view excluded) {
+    Record record = {.type = "start", .revision = Revision(revision)};
+    AppendBytesField(&record.subject.fields, "exclude_prefixes", excluded);
+    ASSERT_OK(Write(record));
+  };
+  start(1, "");
+  start(5, "/x/,/app/tmp/");
+  start(9, "/x/");
+  // Each response covers one line, so the end of the gap comes from the cursor.
+  const auto gaps_of = [this](const std::string& key, bool prefix) {
+    request_.set_key(key);
+    request_.set_prefix(prefix);
+    std::string gaps;
+    do {
+      Next(/*expired=*/true);
+      for (const kvorumpb::AuditGap& gap : response_.gaps()) {
+        StrAppend(&gaps, gap.reason(), " ", gap.first_revision(), "-", gap.last_revision(), ";");
+      }
+    } while (!request_.cursor().empty());
+    return gaps;
+  };
+  EXPECT_EQ(gaps_of("/app/tmp/k", false), "excluded keys 5-9;");
+  EXPECT_EQ(gaps_of("/app/", true), "excluded keys 5-9;");
+  EXPECT_EQ(gaps_of("/app/", false), "");
+  options_.exclude_prefixes = {"/app/tmp/"};
+  EXPECT_EQ(gaps_of("/app/", true), "excluded keys 1-0;");
+}
+
 TEST_F(AuditSearchTest, ACursorSurvivesRotation) {
   options_.max_bytes = 400;
   for (int revision = 1; revision <= 8; ++revision) ASSERT_OK(Write(PutRecord("k", revision)));
