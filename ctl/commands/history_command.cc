@@ -38,7 +38,7 @@ StatusOr<history::Query> HistoryQueryOf(const cli::Invocation& invocation, WallT
     return flags.changed(name) ? std::optional(flags.Text(name)) : std::nullopt;
   };
   RETURN_IF_ERROR(history::ParseTimeBounds(bound("since"), bound("until"), absl::FromChrono(now),
-                                           absl::LocalTimeZone(), &query));
+                                           history::UserTimeZone(), &query));
   return query;
 }
 

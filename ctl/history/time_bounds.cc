@@ -8,7 +8,9 @@
 #include <absl/time/civil_time.h>
 
 #include <algorithm>
+#include <ctime>
 
+#include "base/clock.h"
 #include "base/go/go_duration.h"
 #include "base/go/go_quote.h"
 #include "base/strings.h"
@@ -85,6 +87,17 @@ Status InvalidBound(std::string_view flag, const std::string& text) {
 int64_t BoundMicros(absl::Time time) { return std::max<int64_t>(absl::ToUnixMicros(time), 1); }
 
 }  // namespace
+
+absl::TimeZone UserTimeZone() {
+  const absl::TimeZone zone = absl::LocalTimeZone();
+  // Abseil reads only zone files, and falls back to UTC without one. libc also knows the rules.
+  if (zone != absl::UTCTimeZone()) return zone;
+  tzset();
+  const time_t now = absl::ToTimeT(absl::FromChrono(SystemClock().WallNow()));
+  tm local = {};
+  if (localtime_r(&now, &local) == nullptr) return zone;
+  return absl::FixedTimeZone(static_cast<int>(local.tm_gmtoff));
+}
 
 Status ParseTimeBounds(const std::optional<std::string>& since,
                        const std::optional<std::string>& until, absl::Time now, absl::TimeZone zone,

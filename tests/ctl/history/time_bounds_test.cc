@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+#include <ctime>
+
 namespace kvorum::ctl::history {
 namespace {
 
@@ -42,6 +45,19 @@ TEST(TimeBoundsTest, RejectsWhatItWouldHaveToGuess) {
     EXPECT_EQ(BoundsOf(typed), "invalid") << typed;
   }
   EXPECT_EQ(BoundsOf("1h", "2h"), "invalid");
+}
+
+TEST(TimeBoundsTest, TheUsersZoneMayBeAPosixRule) {
+  const char* const variable = std::getenv("TZ");
+  const auto before = variable == nullptr ? std::nullopt : std::optional<std::string>(variable);
+  setenv("TZ", "JST-9", 1);
+  EXPECT_EQ(UserTimeZone().At(absl::UnixEpoch()).offset, 9 * 3600);
+  if (before) {
+    setenv("TZ", before->c_str(), 1);
+  } else {
+    unsetenv("TZ");
+  }
+  tzset();
 }
 
 TEST(TimeBoundsTest, TheEndOfAPeriodFollowsItsBeginning) {
