@@ -31,7 +31,8 @@ Status ValidateBackupDuration(const FlagValues& values, std::string_view flag, b
 }
 
 std::vector<std::string> RetiredBackupKeys(const FlagValues& values) {
-  return absl::StrSplit(values.Text("backup-retired-keys"), ',', absl::SkipEmpty());
+  return absl::StrSplit(values.Text("backup-retired-keys"), absl::ByAnyChar(", \t\r\n"),
+                        absl::SkipEmpty());
 }
 
 // The error does not quote the value, which may be a secret key that was passed by mistake.

@@ -95,7 +95,7 @@ constexpr ConfigKey kKeys[] = {
     {kTop, "auto-maintenance", KeyType::kBoolean},
     {kTop, "backup-url", KeyType::kText},
     {kTop, "backup-key-file", KeyType::kText},
-    {kTop, "backup-retired-keys", KeyType::kText},
+    {kTop, "backup-retired-keys", KeyType::kCommaText},
     {kTop, "backup-retention", KeyType::kNanoseconds},
     {kTop, "backup-base-interval", KeyType::kNanoseconds},
     {kTop, "backup-bootstrap", KeyType::kText},

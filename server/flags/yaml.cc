@@ -184,7 +184,9 @@ class JsonBuilder {
     const std::string key = *std::exchange(parent.key, std::nullopt);
     if (std::exchange(parent.merges, false)) return Merge(node.json, &parent.node.json);
     Json& value = parent.node.json[key];
-    if (open_.size() == 1 && !value.is_null() && value != node.json) repeated_keys_.insert(key);
+    // Overriding a value that "<<" has merged is not a repetition.
+    const bool repeated = open_.size() == 1 && !written_keys_.insert(key).second;
+    if (repeated && !value.is_null() && value != node.json) repeated_keys_.insert(key);
     value = std::move(node.json);
     return absl::OkStatus();
   }
@@ -213,6 +215,7 @@ class JsonBuilder {
 
   const Scalars scalars_;
   Json root_;
+  std::set<std::string> written_keys_;  // Only those at the top level.
   std::set<std::string> repeated_keys_;
   std::vector<OpenNode> open_;
   std::map<std::string, Node> anchored_;

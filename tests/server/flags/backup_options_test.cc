@@ -57,6 +57,17 @@ TEST(BackupOptionsTest, RetiredKeysAreAListOfIds) {
             (std::vector<std::string>{"0123456789abcdef", "ffffffffffffffff"}));
 }
 
+TEST(BackupOptionsTest, RetiredKeysMayBeAYamlListOrLines) {
+  for (const std::string ids :
+       {"[0000000000000123, ffffffffffffffff]", "0000000000000123, ffffffffffffffff",
+        "|\n  0000000000000123\n  ffffffffffffffff\n"}) {
+    EXPECT_EQ(
+        ParseBackupFile("backup-url: s3://b/p\nbackup-retired-keys: " + ids).backup.retired_keys,
+        (std::vector<std::string>{"0000000000000123", "ffffffffffffffff"}))
+        << ids;
+  }
+}
+
 TEST(BackupOptionsTest, FlagsVariablesAndKeysAreEquivalent) {
   const std::vector<Outcome> outcomes = {
       ParseBackupFlags({"--auto-join", "--backup-url=s3://b/p", "--backup-key-file=/k",

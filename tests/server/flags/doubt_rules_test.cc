@@ -78,6 +78,7 @@ TEST_F(OwnSettingsTest, TheLastRepetitionCountsAndIsReported) {
   EXPECT_THAT(Read({"--prefix-quota=/a/=1", "--prefix-quota=/a/=2"}), HasSubstr("[/a/ 2]?--"));
   EXPECT_EQ(Read({"--prefix-quota=/a/=1", "--prefix-quota=/a/=1"}), "[/a/ 1]");
   EXPECT_THAT(Read({FileFlag("prefix-quota: /a/=1\nprefix-quota: /b/=2")}), HasSubstr("[/b/ 2]!"));
+  EXPECT_EQ(Read({FileFlag("<<: {prefix-quota: /a/=1}\nprefix-quota: /b/=2")}), "[/b/ 2]");
 }
 
 TEST_F(OwnSettingsTest, SizesHaveUnitsUnlessTheyAreAmbiguous) {
