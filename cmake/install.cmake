@@ -47,7 +47,8 @@ set(units \"${CMAKE_BINARY_DIR}/units\")" COMPONENT kvorum)
 install(SCRIPT cmake/install_service.cmake COMPONENT kvorum)
 
 # Messages and alerts name pages by their paths in the source tree, so the layout is the same.
-kvorum_install(${CMAKE_INSTALL_DOCDIR} README.md ARCHITECTURE.md CONTRIBUTING.md SECURITY.md LICENSE)
+kvorum_install(${CMAKE_INSTALL_DOCDIR}
+  README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE)
 kvorum_install(${CMAKE_INSTALL_DOCDIR}/wal wal/format.md)
 kvorum_install(${CMAKE_INSTALL_DOCDIR}/mvcc/boltfile mvcc/boltfile/format.md)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT kvorum)
