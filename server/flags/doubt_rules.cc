@@ -56,6 +56,12 @@ bool ContainsSecondPrefix(std::string_view prefix) {
   return prefix[at] != ' ' || prefix[at - 1] == '/' || prefix[next] == '/' || prefix[next] == '-';
 }
 
+// Brackets that close inside the prefix, as in "{tenant}/", are taken as a part of its name.
+bool BeginsWithListSyntax(std::string_view prefix) {
+  if (prefix.find_first_of("[{") == 0) return prefix.find_first_of("]}") >= prefix.size() - 1;
+  return prefix.find_first_of("\"'") == 0 || prefix.starts_with("- ");
+}
+
 // `is_list` says whether the prefix appears to contain several entries.
 void DoubtPrefix(std::string_view flag, const std::string& prefix, bool is_list, Doubts* doubts) {
   std::string_view cause;
@@ -63,7 +69,7 @@ void DoubtPrefix(std::string_view flag, const std::string& prefix, bool is_list,
     cause = "Separate the entries with commas.";
   } else if (prefix.find('*') != std::string::npos || prefix.starts_with('^')) {
     cause = "Prefixes have no wildcards or patterns.";
-  } else if (prefix.find_first_of("\"'[{") == 0 || prefix.starts_with("- ")) {
+  } else if (BeginsWithListSyntax(prefix)) {
     cause = "Quotes, brackets and list markers are part of the prefix.";
   } else if (prefix.find("${") != std::string::npos || prefix.find("$(") != std::string::npos) {
     cause = "kvorum does not expand variables.";

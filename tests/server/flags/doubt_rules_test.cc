@@ -58,11 +58,12 @@ TEST_F(OwnSettingsTest, QuotasMayBeAListAMappingOrLines) {
 
 TEST_F(OwnSettingsTest, ADoubtfulPrefixKeepsItsMeaningAndIsReported) {
   for (const std::string prefix :
-       {"/a/=1MB /b/", "/a/=1MB;/b/", "/a/=1 MB; /b/", "/a/*", "\"/a/"}) {
+       {"/a/=1MB /b/", "/a/=1MB;/b/", "/a/=1 MB; /b/", "/a/*", "\"/a/", "[/a/"}) {
     EXPECT_THAT(Read({"--prefix-quota=" + prefix + "=5"}),
                 HasSubstr("[" + prefix + " 5]!--prefix"));
   }
   EXPECT_EQ(Read({"--prefix-quota=/env=prod/my app/=5"}), "[/env=prod/my app/ 5]");
+  EXPECT_EQ(Read({"--prefix-quota={tenant}/=5"}), "[{tenant}/ 5]");
   for (const std::string list : {"/a/ /b/", "a;b", "/a/\n/b/", "[/a/]"}) {
     EXPECT_THAT(Read({"--audit-log=/a", "--audit-log-read-prefixes=" + list}),
                 HasSubstr("!--audit"));
