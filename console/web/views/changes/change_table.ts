@@ -43,7 +43,11 @@ function subjectOf(change: AuditChange): Content {
 
 function undoLine(command: string | undefined): Content {
   if (command === undefined) return undefined;
-  return h("div.undo", {}, muted("Undo"), h("code", {}, command), copyButton(command));
+  // A line must not end at a hyphen of the command's name or of a flag.
+  const parts = command
+    .split(/(restore-keys|--prefix|--from-revision)/)
+    .map((part, i) => (i % 2 === 1 ? h("span.nowrap", {}, part) : part));
+  return h("div.undo", {}, muted("Undo"), h("code", {}, parts), copyButton(command));
 }
 
 function clientOf({ kind, user, certificate_name, address = "" }: AuditChange): Content {
