@@ -2,6 +2,7 @@
 // has one endpoint. With `kvorumctl console`, it fails over when the current one cannot serve.
 
 import { sleep } from "../lib/async";
+import { withOtherBackends } from "./balancer";
 import { ClusterGuard } from "./cluster_guard";
 import { Credentials } from "./credentials";
 import {
@@ -9,7 +10,7 @@ import {
   Code,
   OtherClusterError,
   hasCode,
-  isEtcdError,
+  isLearnerError,
   isTemporary,
   needsLogin,
 } from "./errors";
@@ -67,7 +68,7 @@ export class Client {
         throw isTemporary(error) ? new Error("No member with a quorum can be reached.") : error;
       },
     );
-    return this.callMember(this.endpoint, rpc, body);
+    return this.callMember(this.endpoint, rpc, body, { isRepeatable: false });
   }
 
   callMember<R extends Rpc>(
@@ -131,7 +132,7 @@ export class Client {
       } catch (error) {
         // In a mixed cluster, only some members have kvorum's RPCs.
         const lacksRpc = rpc.startsWith("kvorum/") && hasCode(error, Code.unimplemented);
-        const isLearner = isEtcdError(error, "rpc not supported for learner");
+        const isLearner = isLearnerError(error);
         if (!isTemporary(error) && !lacksRpc && !isLearner && !needsLogin(error)) throw error;
         errors.push(error);
         if (needsLogin(error)) rejectedToken = this.credentials.token;
@@ -152,7 +153,13 @@ export class Client {
     read: (response: Response) => Promise<T>,
   ): Promise<T> {
     const request = () => sendTo(this.host, endpoint, path, options, read);
-    return this.guard.run(endpoint, options.signal, request);
+    const guarded = () => this.guard.run(endpoint, options.signal, request);
+    return this.withRetries(guarded, options.isRepeatable);
+  }
+
+  /** A member's address may be that of a load balancer. `kvorumctl console` fails over instead. */
+  private withRetries<T>(attempt: () => Promise<T>, isRepeatable?: boolean): Promise<T> {
+    return this.host.kind === "member" ? withOtherBackends(attempt, isRepeatable) : attempt();
   }
 
   /** Returns a new token. */
@@ -160,7 +167,7 @@ export class Client {
     const options = { body: { name, password }, requireLeader: true };
     const read = readJson<Responses["auth/authenticate"]>;
     return this.withFailover(async (endpoint) => {
-      await this.guard.confirm(endpoint);
+      await this.withRetries(() => this.guard.confirm(endpoint));
       const response = await this.send(endpoint, "/v3/auth/authenticate", options, read);
       this.guard.check(response);
       return response.token;

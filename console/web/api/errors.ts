@@ -51,6 +51,10 @@ export function isEtcdError(error: unknown, text: string): boolean {
   return error instanceof ApiError && error.message.endsWith(`etcdserver: ${text}`);
 }
 
+export function isLearnerError(error: unknown): boolean {
+  return isEtcdError(error, "rpc not supported for learner");
+}
+
 /** Returns true if the member could not serve the request now. A write may have taken effect. */
 export function isTemporary(error: unknown): boolean {
   return hasCode(error, Code.unavailable) || hasCode(error, Code.deadlineExceeded);

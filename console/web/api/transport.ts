@@ -11,6 +11,8 @@ export interface RequestOptions {
   readonly timeoutMs?: number;
   /** Makes a member without a leader fail at once, instead of waiting for an election. */
   readonly requireLeader?: boolean;
+  /** False for a write, which must not be sent again after a failed connection. */
+  readonly isRepeatable?: boolean;
 }
 
 const DEFAULT_TIMEOUT_MS = 10_000;

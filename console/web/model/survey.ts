@@ -1,6 +1,7 @@
 // Reads the state of every member, and has the host diagnose it with the rules of
 // `kvorumctl status`.
 
+import { withOtherBackends } from "../api/balancer";
 import type { Client } from "../api/client";
 import { Code, ConnectionError, hasCode, isEtcdError, messageOf } from "../api/errors";
 import { type Target, requestFrom } from "../api/member_requests";
@@ -90,7 +91,8 @@ export class Survey {
     const members = await Promise.all(contacts.map((contact) => this.observe(contact, options)));
     this.orderEndpoints(members.filter((_, i) => contacts[i]?.reached?.target.isRelayed === false));
     const body = { members, list_error: listError, committed: first.raftIndex };
-    const report = await send({ url: "diagnose", body, ...options }, readJson<Report>);
+    const diagnose = () => send({ url: "diagnose", body, ...options }, readJson<Report>);
+    const report = await withOtherBackends(diagnose);
     const revision = int(first.header.revision);
     return { report, revision, peers: peersOf(report, contacts), drills: drillsOf(members) };
   }

@@ -1,6 +1,6 @@
 // The loading, empty and error states of a panel.
 
-import { Code, hasCode, isTemporary, messageOf, needsLogin } from "../api/errors";
+import { Code, hasCode, isLearnerError, isTemporary, messageOf, needsLogin } from "../api/errors";
 import { printable } from "../lib/bytes";
 import { type Content, h } from "./dom";
 import { type Icon, icon } from "./icons";
@@ -22,6 +22,9 @@ export function empty(glyph: Icon, title: string, ...detail: Content[]): HTMLEle
 
 /** Returns the error as a sentence. */
 export function explain(error: unknown): string {
+  if (isLearnerError(error)) {
+    return "This member is a learner and does not serve the request. Use a voting member's address.";
+  }
   const message = printable(
     messageOf(error)
       .replace(/^etcdserver: (mvcc: )?/, "")

@@ -85,6 +85,72 @@ describe("after a tunnel has changed", () => {
   });
 });
 
+describe("behind a load balancer", () => {
+  const learner = () => etcdError(9, "rpc not supported for learner");
+
+  // Makes the first `count` requests for the path fail. `sent` returns the number of all of them.
+  async function failFirst(t, count, failingPath, fail) {
+    const { client, tunnel, requests } = await setUp(t);
+    const { server } = tunnel;
+    const sent = () => requests.filter(({ path }) => path === failingPath).length;
+    tunnel.server = (request) =>
+      request.path === failingPath && sent() <= count ? fail() : server(request);
+    return { client, requests, sent };
+  }
+
+  for (const [what, fail] of [
+    ["a stopped member", refuseConnection],
+    ["nginx's error page", () => new Response("<html>", { status: 502 })],
+    ["a learner", learner],
+  ]) {
+    test(`a read is repeated after ${what}`, async (t) => {
+      const { client } = await failFirst(t, 3, "kv/range", fail);
+      await client.call("kv/range", {});
+    });
+
+    test(`a login is repeated after ${what}`, async (t) => {
+      const { client } = await failFirst(t, 3, "auth/authenticate", fail);
+      await client.logIn("bob", "secret");
+    });
+
+    test(`a read fails after four attempts with ${what}`, async (t) => {
+      const { client, sent } = await failFirst(t, Infinity, "kv/range", fail);
+      await assert.rejects(client.call("kv/range", {}));
+      assert.equal(sent(), 4);
+    });
+  }
+
+  test("the cluster's check before a login is repeated", async (t) => {
+    const { client } = await failFirst(t, 1, "/ui/config", refuseConnection);
+    await client.logIn("bob", "secret");
+  });
+
+  test("a write is not repeated after a lost connection", async (t) => {
+    const { client, sent } = await failFirst(t, 1, "kv/txn", refuseConnection);
+    await assert.rejects(client.write("kv/txn", {}), /cannot connect/);
+    assert.equal(sent(), 1);
+  });
+
+  test("a write is repeated while another request occupies the learner's connection", async (t) => {
+    const { client, requests } = await failFirst(t, 1, "kv/txn", learner);
+    await client.write("kv/txn", {});
+    const paths = requests.map(({ path }) => path);
+    assert.deepEqual(paths, ["cluster/member/list", "kv/txn", "/ui/config", "kv/txn"]);
+  });
+
+  test("a repeated login sends no password to another cluster", async (t) => {
+    const { client, tunnel, requests } = await setUp(t);
+    const { server } = tunnel;
+    tunnel.server = (request) => {
+      if (request.path !== "auth/authenticate") return server(request);
+      tunnel.server = serverOf("11");
+      return refuseConnection();
+    };
+    await assert.rejects(client.logIn("bob", "secret"), /another cluster/);
+    assert.equal(requests.filter(({ path }) => path === "auth/authenticate").length, 1);
+  });
+});
+
 describe("the relay", () => {
   const statusOf = (member_id) => json({ status: { header: { member_id } } });
   const reach = async (t, respond) => {
