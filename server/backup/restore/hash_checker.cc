@@ -17,6 +17,7 @@ constexpr uint64_t kMaxCheckpointBytes = 64 << 10;
 
 Status HashChecker::List(Revision from) {
   ASSIGN_OR_RETURN(const auto names, ListCheckpoints(*request_.store, request_.timeline));
+  listed_from_ = from;
   for (const CheckpointName& name : names) {
     if (name.revision >= from) unread_.push_back(name);
   }
@@ -76,8 +77,11 @@ Status HashChecker::Check(const mvcc::Store& store) {
 
 Status HashChecker::CompareApplicable(const mvcc::Store& store) {
   while (!unread_.empty() && unread_.front().revision <= store.current_revision()) {
-    ASSIGN_OR_RETURN(Recorded recorded, ReadNext());
-    waiting_.push_back(std::move(recorded));
+    const bool may_predate_key = unread_.front().revision == listed_from_;
+    StatusOr<Recorded> recorded = ReadNext();
+    if (may_predate_key && absl::IsPermissionDenied(recorded.status())) continue;
+    RETURN_IF_ERROR(recorded.status());
+    waiting_.push_back(*std::move(recorded));
   }
   if (waiting_.empty()) return absl::OkStatus();
   const Revision compacted = store.compacted_revision();

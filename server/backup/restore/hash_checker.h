@@ -24,6 +24,8 @@ class HashChecker {
   explicit HashChecker(const RestoreRequest& request) : request_(request) {}
 
   // Lists the hashes of revision `from` and later. Without this call, there is nothing to compare.
+  // A hash of `from` itself is skipped if it needs another key: an idle cluster has recorded it
+  // before the base snapshot with which it changed its key.
   Status List(Revision from);
   // Instead of List, selects one hash. Its damage or mismatch is only a warning, because a state
   // that may be wrong is still the best that the backup has.
@@ -52,6 +54,7 @@ class HashChecker {
   const RestoreRequest& request_;
   std::deque<CheckpointName> unread_;  // Ordered by revision.
   std::vector<Recorded> waiting_;      // These wait for their compaction.
+  Revision listed_from_;
   uint64_t checked_ = 0;
   bool only_warns_ = false;
 };

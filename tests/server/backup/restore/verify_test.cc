@@ -71,6 +71,29 @@ TEST_F(BackupVerifyTest, HashMismatchNamesTheObject) {
   EXPECT_THAT(Restore(request), FailsWith("hash mismatch at revision 23"));
 }
 
+TEST_F(BackupVerifyTest, NewestNeedsOnlyTheKeyToWhichAnIdleClusterHasChanged) {
+  const KeyRing a = KeyRing::Parse(std::string(64, 'a')).value();
+  const KeyRing b = KeyRing::Parse(std::string(64, 'b')).value();
+  keys_ = {};
+  UploadChain();
+  for (const KeyRing& next : {a, b, KeyRing()}) {
+    keys_ = next;
+    member_.StartTerm();
+    member_.UploadSegment(member_.index(), member_.index());
+    member_.UploadBase();
+    member_.UploadHash(member_.Hash());
+    ASSERT_OK_AND_ASSIGN(const Verified verified, VerifyNewest());
+    EXPECT_GE(verified.end.hashes_checked, 1);
+    EXPECT_CODE(kPermissionDenied, VerifyAll());
+  }
+  member_.PutUntil(35);
+  member_.UploadSegment(34, 35);
+  keys_ = a;
+  const std::string later = member_.UploadHash(member_.Hash());
+  keys_ = {};
+  EXPECT_THAT(VerifyNewest(), FailsWith(later));
+}
+
 TEST_F(BackupVerifyTest, HashWaitsForItsCompactionOrIsSkipped) {
   member_.UploadBase();
   member_.PutUntil(20);
