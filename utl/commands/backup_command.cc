@@ -3,6 +3,7 @@
 #include <absl/time/time.h>
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,14 +13,17 @@
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 #include "cli/output.h"
+#include "server/backup/format/layout.h"
 #include "server/backup/restore/reporting.h"
 #include "server/backup/restore/verify.h"
+#include "server/backup/store/store_url.h"
 #include "utl/commands/backup_drill.h"
 #include "utl/commands/backup_list.h"
 #include "utl/commands/backup_session.h"
 #include "utl/commands/low_priority.h"
 #include "utl/commands/restore_command.h"
 #include "utl/database/backup_archive.h"
+#include "utl/database/file_owner.h"
 
 namespace kvorum::utl {
 namespace {
@@ -83,9 +87,20 @@ StatusOr<backup::Verified> VerifyTimeline(BackupSession& session, const std::str
   return verified;
 }
 
+// The members could not read root's records in a directory, and their user could not add to them.
+StatusOr<std::unique_ptr<ScopedFileOwner>> AssumeOwnerOfRecords(const cli::Invocation& invocation,
+                                                                Env& env) {
+  const std::string& url = invocation.args[0];
+  if (!invocation.flags.Bool("record") || !url.starts_with("file:")) return nullptr;
+  ASSIGN_OR_RETURN(const std::string root, backup::ParseFileUrl(url));
+  return ScopedFileOwner::Of(env, JoinPath(root, backup::kLayoutDirectory));
+}
+
 cli::Ending RunBackupVerify(const cli::Invocation& invocation, const cli::CommandContext& context) {
   if (cli::Ending bad = CheckBackupFormat(invocation); bad.code != 0) return bad;
   if (invocation.flags.Bool("low-priority")) LowerProcessPriority();
+  const auto owner = AssumeOwnerOfRecords(invocation, *context.env);
+  if (!owner.ok()) return cli::ErrorEnding(owner.status());
   BackupSession session(invocation, context);
   const auto verify = [&](const std::string& timeline) {
     return VerifyTimeline(session, timeline, invocation.flags);

@@ -18,6 +18,15 @@ DrillStatus DrillStatusOf(const DrillName& name, std::string error = "") {
   return {.time = name.time, .revision = name.revision, .error = std::move(error)};
 }
 
+// Returns true if the member can list `timeline`, and a drill has written to it.
+bool HasDrillDirectory(ObjectStore& store, const std::string& timeline) {
+  const std::string path = DrillDirectory(timeline);
+  const size_t slash = path.rfind('/');
+  const StatusOr<std::vector<ListedObject>> children = store.List(path.substr(0, slash), "");
+  return children.ok() &&
+         std::ranges::count(*children, path.substr(slash + 1), &ListedObject::name) > 0;
+}
+
 }  // namespace
 
 TimePoint DrillMonitor::Step(TimePoint now) {
@@ -46,8 +55,16 @@ TimePoint DrillMonitor::Step(TimePoint now) {
 }
 
 StatusOr<DrillMonitor::Results> DrillMonitor::Poll(const std::string& timeline) {
-  ASSIGN_OR_RETURN(const DrillHistory history, ListDrills(*target_.store, timeline));
+  const StatusOr<DrillHistory> listed = ListDrills(*target_.store, timeline);
   const WallTime now = clock_.WallNow();
+  // Denied access to the whole target is a failure of the backup, and says nothing about drills.
+  if (absl::IsPermissionDenied(listed.status()) && HasDrillDirectory(*target_.store, timeline)) {
+    const std::string error =
+        StrCat("this member may not read its records: ", listed.status().message());
+    return Results{.timeline = timeline, .last = DrillStatus{.time = now, .error = error}};
+  }
+  RETURN_IF_ERROR(listed.status());
+  const DrillHistory& history = *listed;
   const auto in_future = [now](const DrillName& name) { return name.time > now + kMaxClockSkew; };
   Results results{.timeline = timeline};
   for (const DrillName& name : history.records) {

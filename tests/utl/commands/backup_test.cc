@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <memory>
 #include <string>
 
@@ -279,6 +280,25 @@ TEST_F(BackupDrillTest, FailsIfItCannotRecordASuccess) {
   EXPECT_EQ(Drill(), 1);
   EXPECT_THAT(out(), HasSubstr("Verified"));
   EXPECT_THAT(err(), HasSubstr("cannot record the result"));
+}
+
+TEST_F(BackupDrillTest, RootLeavesOnlyFilesOfTheMembersUser) {
+  if (geteuid() != 0) GTEST_SKIP() << "requires root";
+  constexpr uid_t kUser = 12345;
+  for (const TempDir* const dir : {&target_, &out_dir_}) {
+    ASSERT_EQ(chown(dir->path().c_str(), kUser, kUser), 0);
+  }
+  for (const auto& file : std::filesystem::recursive_directory_iterator(target_.path())) {
+    ASSERT_EQ(chown(file.path().c_str(), kUser, kUser), 0);
+  }
+  ASSERT_EQ(Drill(), 0) << err();
+  EXPECT_EQ(geteuid(), 0u);
+  EXPECT_EQ(Recorded(member_->timeline()), "10");
+  for (const auto& file : std::filesystem::recursive_directory_iterator(target_.path())) {
+    struct stat info = {};
+    ASSERT_EQ(stat(file.path().c_str(), &info), 0);
+    EXPECT_EQ(info.st_uid, kUser) << file.path();
+  }
 }
 
 TEST_F(BackupDrillTest, AFailedTimelineDoesNotStopTheOthers) {

@@ -29,8 +29,11 @@ class DrillTest : public ::testing::Test {
   DrillTest() {
     target_.keys = keys_;
     target_.store =
-        std::make_unique<MemoryObjectStore>(bucket_, [this](Call call, const std::string&) {
+        std::make_unique<MemoryObjectStore>(bucket_, [this](Call call, const std::string& name) {
           ++calls_[call];
+          if (!denied_.empty() && name.starts_with(denied_)) {
+            return absl::PermissionDeniedError("denied");
+          }
           return outage_ ? absl::UnavailableError("injected") : Status();
         });
   }
@@ -68,6 +71,7 @@ class DrillTest : public ::testing::Test {
   std::string timeline_ = NewTimelineName(Now(), 1);
   std::map<Call, int> calls_;
   bool outage_ = false;
+  std::string denied_;  // The member may not access the names with this prefix.
   Target target_;
   DrillMonitor monitor_{target_, clock_, [this] { return timeline_; }};
 };
@@ -122,6 +126,17 @@ TEST_F(DrillTest, ResultsGrowOlderDuringAnOutage) {
   After(hours(1));
   outage_ = true;
   EXPECT_EQ(After(hours(99)).last_verified_drill.value().age, hours(100));
+}
+
+TEST_F(DrillTest, RecordsThatTheMemberMayNotListAreAFailure) {
+  denied_ = DrillDirectory(timeline_);
+  EXPECT_EQ(ErrorAfter(), "no drill");
+  Record(State::kVerified);
+  EXPECT_THAT(ErrorAfter(), HasSubstr("may not read its records"));
+  denied_.clear();
+  EXPECT_EQ(ErrorAfter(), "");
+  denied_ = "v1";
+  EXPECT_EQ(ErrorAfter(), "");
 }
 
 TEST_F(DrillTest, DrillsThatAreAlwaysKilledFailAndLeaveFewRecords) {
