@@ -36,9 +36,9 @@ class GatedStore final : public ObjectStore {
     return store_->DeleteAbandonedUploads(before);
   }
   void SetRetryPolicy(const RetryPolicy& policy) override { store_->SetRetryPolicy(policy); }
-  Status CredentialError() override {
+  Status LatentError() override {
     RETURN_IF_ERROR(TryToOpen());
-    return store_->CredentialError();
+    return store_->LatentError();
   }
   void Cancel() override { store_->Cancel(); }
 

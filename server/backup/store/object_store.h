@@ -83,8 +83,9 @@ class ObjectStore {
 
   virtual void SetRetryPolicy(const RetryPolicy& /*policy*/) {}
   // Returns an error that other calls may not show, without using the network: a failed refresh of
-  // credentials that are still valid, or server-side encryption that the target has ignored.
-  virtual Status CredentialError() { return absl::OkStatus(); }
+  // credentials that are still valid, server-side encryption that the target has ignored, or an
+  // unusable key file.
+  virtual Status LatentError() { return absl::OkStatus(); }
 
   // Makes all current and later calls fail promptly, even if the target does not respond.
   virtual void Cancel() = 0;

@@ -68,7 +68,7 @@ void S3Client::SetRetryPolicy(RetryPolicy policy) {
   policy_ = std::move(policy);
 }
 
-Status S3Client::CredentialError() {
+Status S3Client::LatentError() {
   RETURN_IF_ERROR(credentials_.error());
   absl::MutexLock lock(&mutex_);
   return encryption_error_;

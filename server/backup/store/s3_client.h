@@ -69,7 +69,7 @@ class S3Client {
 
   // These implement the methods of ObjectStore.
   void SetRetryPolicy(RetryPolicy policy);
-  Status CredentialError();
+  Status LatentError();
   void Cancel();
 
   Status CheckCancelled() const { return cancellation_.status(); }

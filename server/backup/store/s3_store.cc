@@ -82,7 +82,7 @@ class S3Store final : public ObjectStore {
   }
 
   void SetRetryPolicy(const RetryPolicy& policy) override { client_->SetRetryPolicy(policy); }
-  Status CredentialError() override { return client_->CredentialError(); }
+  Status LatentError() override { return client_->LatentError(); }
   void Cancel() override { client_->Cancel(); }
 
  private:

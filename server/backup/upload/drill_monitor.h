@@ -3,8 +3,9 @@
 // records in the target. It lists one directory per minute, and reads only the record of a failure.
 //
 // A backup that has never had a drill has nothing to report. Otherwise these count as failures too:
-// a drill that has recorded no result, a result from the future, and drills that cover only other
-// timelines. While the target is unreachable, the last known results stay and grow older.
+// a drill that has recorded no result, a result from the future, records that the member may not
+// list, and drills that cover only other timelines. While the target is unreachable, the last known
+// results stay and grow older.
 //
 // Step may block. The other methods are thread-safe.
 

@@ -114,7 +114,7 @@ void Progress::Report(Activity activity, const Status& status) {
     if (!status.ok()) ++failures_;
   }
   if (!changed) return;
-  constexpr std::array kParts = {"segments", "base snapshots", "credentials",
+  constexpr std::array kParts = {"segments", "base snapshots", "credentials or encryption",
                                  "audit",    "hashes",         "retention"};
   const char* const part = kParts[static_cast<size_t>(activity)];
   const bool upload = activity < Activity::kAudit;

@@ -35,7 +35,8 @@ struct TimelineState {
 
 class Progress {
  public:
-  enum class Activity { kSegments, kBases, kCredentials, kAudit, kHashes, kRetention };
+  // kLatent stands for ObjectStore::LatentError.
+  enum class Activity { kSegments, kBases, kLatent, kAudit, kHashes, kRetention };
 
   // Both must outlive this.
   Progress(const Clock& clock, const ApplyHistory& history) : clock_(clock), history_(history) {}

@@ -63,7 +63,7 @@ TimePoint SegmentUploader::Step(TimePoint now) {
   const bool finishing = finishing_;
   const Duration interval = schedule_.segment_interval;
   const bool leads = member_.leader() == member_.id;
-  progress_.Report(Progress::Activity::kCredentials, member_.target->store->CredentialError());
+  progress_.Report(Progress::Activity::kLatent, member_.target->store->LatentError());
   if (std::exchange(led_, leads) != leads) next_check_ = retry_at_ = now;
   if (now < retry_at_ && !finishing) return std::min(retry_at_, now + interval);
 

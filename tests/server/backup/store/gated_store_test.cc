@@ -15,7 +15,7 @@ TEST(GatedStoreTest, FailsUntilAListingFindsThePreconditionMet) {
   Status precondition = absl::NotFoundError("no key file");
   const auto store =
       NewGatedStore(NewFileStore(PosixEnv(), dir.path()), [&] { return precondition; });
-  EXPECT_EQ(store->CredentialError(), absl::FailedPreconditionError("no key file"));
+  EXPECT_EQ(store->LatentError(), absl::FailedPreconditionError("no key file"));
   EXPECT_CODE(kFailedPrecondition, store->List("", ""));
 
   // The caller of a write may already have found the key ring empty.
@@ -27,7 +27,7 @@ TEST(GatedStoreTest, FailsUntilAListingFindsThePreconditionMet) {
 
   EXPECT_OK(store->List("", ""));
   precondition = absl::NotFoundError("no key file");
-  EXPECT_OK(store->CredentialError());
+  EXPECT_OK(store->LatentError());
   EXPECT_OK(store->NewWriter("a", 0));
 }
 

@@ -161,10 +161,10 @@ TEST_F(S3StoreTest, RequestsEncryptionOnlyWhenAnUploadBegins) {
   EXPECT_THAT(PutObject(*store_, "c", "0").ToString(), HasSubstr("without confirming"));
   server_.Add(204);
   EXPECT_OK(store_->Delete("c"));
-  EXPECT_THAT(store_->CredentialError().ToString(), HasSubstr("without confirming"));
+  EXPECT_THAT(store_->LatentError().ToString(), HasSubstr("without confirming"));
   server_.Add(200, "", {{"x-amz-server-side-encryption", "aws:kms"}});
   EXPECT_OK(PutObject(*store_, "d", "0"));
-  EXPECT_OK(store_->CredentialError());
+  EXPECT_OK(store_->LatentError());
 }
 
 TEST_F(S3StoreTest, RecognizesARejectedSessionToken) {
@@ -205,11 +205,11 @@ TEST_F(S3StoreTest, DeferredLocalErrorsFailCallsUntilTheyAreFixed) {
   // NotFound would mean that the object does not exist.
   EXPECT_CODE(kFailedPrecondition, GetObject(*store_, "a"));
   EXPECT_CODE(kFailedPrecondition, store_->Delete("a"));
-  EXPECT_THAT(store_->CredentialError().ToString(), HasSubstr(dir / "credentials"));
+  EXPECT_THAT(store_->LatentError().ToString(), HasSubstr(dir / "credentials"));
 
   ASSERT_OK(PosixEnv().WriteFile(dir / "credentials",
                                  "[default]\naws_access_key_id=a\naws_secret_access_key=b"));
-  while (!store_->CredentialError().ok()) Notification().WaitFor(std::chrono::milliseconds(5));
+  while (!store_->LatentError().ok()) Notification().WaitFor(std::chrono::milliseconds(5));
   server_.Add(204);
   EXPECT_OK(store_->Delete("a"));
 
