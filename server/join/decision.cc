@@ -142,6 +142,17 @@ class Decider {
                           absl::StrJoin(missing, ", ")));
   }
 
+  // The same for the members that `peer` lists. While it replays its WAL or catches up, that list
+  // may lack the voters whose silence matters.
+  Decision IfWitnessedBy(const State& peer, const Decision& use) const {
+    // A peer without --auto-join does not give its ID.
+    const bool omits_itself =
+        peer.id != MemberId(0) && FindMember(peer.members, peer.id) == nullptr;
+    if (!peer.replaying && !omits_itself) return IfWitnessed(peer.members, use);
+    return WaitFor(Reason::kStarting,
+                   StrCat("member ", HexId(peer.id), " has not applied its member list yet"));
+  }
+
   Decision DifferentClusters() const {
     std::vector<std::string> parts;
     if (self_.cluster != ClusterId(0)) {
@@ -156,14 +167,15 @@ class Decider {
   // ---- A cluster exists ----
 
   Decision Join(ClusterId cluster, const std::vector<Responder>& peers) const {
-    const std::vector<MemberInfo>& members = BestInformed(peers).members;
+    const State& informant = BestInformed(peers);
+    const std::vector<MemberInfo>& members = informant.members;
     const auto enter = [&](MemberId id) {
       return Decision{.kind = Kind::kCreate,
                       .plan = {.cluster = cluster, .self = id, .members = members, .joins = true}};
     };
     const bool empty = self_.phase == Phase::kEmpty;
     if (empty && FindMember(members, self_.id) != nullptr) {
-      return IfWitnessed(members, enter(self_.id));
+      return IfWitnessedBy(informant, enter(self_.id));
     }
     for (const Responder& peer : peers) {
       if (peer.runs_auto_join()) continue;
@@ -374,8 +386,9 @@ class Decider {
 
   Decision Prepared() const {
     if (const auto own = clusters_.find(self_.cluster); own != clusters_.end()) {
-      const std::vector<MemberInfo>& members = BestInformed(own->second).members;
-      return IfWitnessed(members, {.kind = Kind::kStart, .plan = {.members = members}});
+      const State& informant = BestInformed(own->second);
+      return IfWitnessedBy(informant,
+                           {.kind = Kind::kStart, .plan = {.members = informant.members}});
     }
     if (CanNeverForm()) {
       if (!view_.has_listened) return WaitFor(Reason::kStarting, "looking for an existing cluster");

@@ -792,6 +792,15 @@ TEST_F(CopyJoinerTest, AnIdThatHasRunIsReplaced) {
     if (copy != "memory") Start(3);
     MakeVoter3(id);
 
+    // The only peer that responds has applied just the entry that added this member.
+    std::vector<MemberInfo> only_this = MembersBefore(id);
+    std::erase_if(only_this, [id](const MemberInfo& member) { return member.id != id; });
+    for (const bool replaying : {true, false}) {
+      running_ = {{2, {.stale_members = only_this, .replaying = replaying}}};
+      Run();
+      EXPECT_FALSE(hosts_[3].started());
+    }
+
     // The only peer that responds is behind, and the other may have committed writes with the ID.
     running_ = {{2, {.stale_members = MembersBefore(id)}}};
     Run();
