@@ -184,6 +184,7 @@ TEST(MonitoringTest, TheDefinitionOfHealthCoversEveryFinding) {
                                   "learner",
                                   "member-error",
                                   "member-incomplete",
+                                  "member-relayed",
                                   "members-unknown",
                                   "mixed-versions",
                                   "quota-differs",

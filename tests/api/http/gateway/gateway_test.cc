@@ -397,7 +397,9 @@ TEST_F(NoGatewayTest, GatewayPathsAreNotFound) {
 
 TEST(GatewayRoutesTest, RouteTableMatchesTheProtoFiles) {
   const GatewayRoutes routes = MakeGatewayRoutes();
-  EXPECT_EQ(routes.size(), 56u);
+  EXPECT_EQ(routes.size(), 58u);
+  EXPECT_EQ(routes.at("/v3/kvorum/relay").method, "/kvorumpb.Relay/Ask");
+  EXPECT_EQ(routes.at("/v3/kvorum/traffic").method, "/kvorumpb.Traffic/History");
   EXPECT_EQ(routes.at("/v3/kvorum/audit/search").method, "/kvorumpb.Audit/Search");
   EXPECT_EQ(routes.at("/v3/kvorum/activity").method, "/kvorumpb.Activity/Sample");
   EXPECT_EQ(routes.at("/v3/kvorum/describe").method, "/kvorumpb.Diagnostics/Describe");
