@@ -319,7 +319,8 @@ func TestGatewaySpeaksHTTPAlike(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			answers := [2]string{}
 			for i, s := range servers {
-				answers[i] = rawAnswer(t, s, request)
+				// Only kvorum tells nginx not to buffer a stream (docs/http.md).
+				answers[i] = strings.Replace(rawAnswer(t, s, request), "X-Accel-Buffering: no\n", "", 1)
 			}
 			if diff := cmp.Diff(answers[0], answers[1]); diff != "" {
 				t.Errorf("%q is not answered alike (-%s +%s):\n%s", request, servers[0].Name, servers[1].Name, diff)
