@@ -165,6 +165,7 @@ describe("changes of keys", () => {
     await client.call("lease/revoke", { ID: lease });
     await keys.click("Save");
     await assertRefused();
+    await keys.pane.getByText("This key does not exist").waitFor();
     await keys.pane.getByRole("link", { name: "History", exact: true }).click();
     await keys.click("Restore the deleted value");
     await assertRefused();
