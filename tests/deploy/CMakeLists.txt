@@ -5,7 +5,7 @@ set(parts
   environment_file_test environment_file_test.cc 120
   lint_scripts_test lint_scripts_test.cc 600
   manifests_test manifests_test.cc 300
-  monitoring_test monitoring_test.cc 120)
+  monitoring_test monitoring_test.cc 300)
 if(TARGET manual)  # Only builds that can be installed have this target.
   list(APPEND parts install_test install_test.cc 120 static_test static_test.cc 600)
 endif()

@@ -243,7 +243,8 @@ class PromtoolTest : public ::testing::Test {
   void ExpectPasses(const std::vector<std::string>& args) const {
     std::vector<std::string> argv = {promtool_};
     argv.insert(argv.end(), args.begin(), args.end());
-    const CommandResult result = RunCommand(argv);
+    // The drill's alert makes promtool evaluate all rules for three days.
+    const CommandResult result = RunCommand(argv, {}, "", std::chrono::seconds(240));
     EXPECT_EQ(result.exit_code, 0) << result.out << result.err;
   }
 

@@ -210,7 +210,9 @@ func TestStrictModeWithAnUnwritableLog(t *testing.T) {
 	check(0, os.Remove(path))(t)
 	check(client.Put(ctx, "k", secret))(t)
 	check(client.Delete(ctx, "none"))(t)
-	gap := follow(t, path)("gap", "intent Put [put k]", "change Put ok [put k]",
-		"intent DeleteRange [delete none]", "unchanged DeleteRange ok")[0]
+	records := follow(t, path)("gap", "gap", "intent Put [put k]", "change Put ok [put k]",
+		"intent DeleteRange [delete none]", "unchanged DeleteRange ok")
+	expectPart(t, records[0].Reason, "file lost")
+	gap := records[1]
 	expectPart(t, fmt.Sprint(gap.Reason, gap.LastRevision), fmt.Sprint("write error", put.Header.Revision+1))
 }
