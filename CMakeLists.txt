@@ -86,6 +86,7 @@ pkg_check_modules(PC_PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 pkg_check_modules(PC_NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(PC_CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(PC_YAML REQUIRED IMPORTED_TARGET yaml-0.1)
+pkg_check_modules(PC_JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 
 # The repository root is the only include directory of our own code: #include "raft/raft.h".
 include_directories(${CMAKE_SOURCE_DIR})
@@ -110,44 +111,16 @@ add_subdirectory(base)
 add_subdirectory(raft)
 add_subdirectory(wal)
 add_subdirectory(mvcc)
+add_subdirectory(net)
 add_subdirectory(server)
-add_subdirectory(diagnosis)
-add_subdirectory(console)
 add_subdirectory(api)
-add_subdirectory(cli)
-add_subdirectory(utl)
-add_subdirectory(ctl)
-
-# The first start from a backup. It is apart from kvorum_server, on which the restore depends.
-kvorum_library(kvorum_backup_bootstrap
-  SOURCES server/main/backup_bootstrap.cc
-  DEPS kvorum_backup_catalog kvorum_backup_restore)
-
-kvorum_library(kvorum_thread_limit SOURCES server/main/thread_limit.cc DEPS kvorum_base)
-
-# The only target that depends on every layer.
-add_executable(kvorum)
-kvorum_sources(kvorum server/main/main.cc server/main/backup_target.cc
-  server/main/certificate_files.cc server/main/check_config.cc server/main/cpu_report.cc
-  server/main/guard_directories.cc server/main/init_daemon.cc server/main/signals.cc)
-target_link_libraries(kvorum PRIVATE
-  kvorum_api_relay kvorum_api_traffic
-  kvorum_api kvorum_backup_bootstrap kvorum_backup_format kvorum_backup_store kvorum_server
-  kvorum_server_discovery kvorum_server_flags kvorum_thread_limit)
-if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator
-  pkg_check_modules(PC_JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
-  target_sources(kvorum PRIVATE server/main/allocator.cc)
-  target_link_libraries(kvorum PRIVATE PkgConfig::PC_JEMALLOC kvorum_thread_signal_stacks)
-endif()
-if(KVORUM_FAILPOINTS)
-  target_link_libraries(kvorum PRIVATE kvorum_server_failpoints)
-endif()
-set_target_properties(kvorum PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+add_subdirectory(features)
+add_subdirectory(cmd)
 
 if(NOT KVORUM_SANITIZE AND NOT KVORUM_FAILPOINTS)
   include(cmake/install.cmake)
   add_library(kvorum_static_setup OBJECT EXCLUDE_FROM_ALL
-    base/net/static_glibc.cc server/tls/static_openssl.cc)
+    base/net/static_glibc.cc net/tls/static_openssl.cc)
   include(cmake/static.cmake)
 endif()
 

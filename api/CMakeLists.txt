@@ -2,10 +2,6 @@
 # transport/ use nghttp2. The gRPC library provides grpc::Status and the tracing client.
 kvorum_library(kvorum_api
   SOURCES
-    activity/accesses.cc
-    activity/heavy_hitters.cc
-    activity/monitor.cc
-    activity/sample.cc
     async/cancellation_observer.cc
     async/event_loop.cc
     async/event_loops.cc
@@ -23,7 +19,6 @@ kvorum_library(kvorum_api
     http/gateway/replies.cc
     http/gateway/routes.cc
     http/gateway/websocket.cc
-    http/console_endpoint.cc
     http/gzip.cc
     http/health.cc
     http/http2_exchange.cc
@@ -44,45 +39,36 @@ kvorum_library(kvorum_api
     main/front_end.cc
     main/grpc_front.cc
     main/grpc_loop.cc
-    rpc/activity_recorder.cc
     rpc/admission.cc
     rpc/authenticator.cc
     rpc/await_server.cc
     rpc/call.cc
-    rpc/call_audit.cc
-    rpc/denied_target.cc
     rpc/call_metrics.cc
     rpc/client_evictor.cc
     rpc/eviction.cc
     rpc/header_trace.cc
     rpc/interceptors.cc
-    rpc/prefix_quota_check.cc
     rpc/read_size.cc
     rpc/request_stats.cc
     rpc/response_compressor.cc
     rpc/service.cc
     rpc/stream_registry.cc
     rpc/unserved_method.cc
-    services/activity_service.cc
-    services/audit_service.cc
     services/auth_service.cc
-    services/backup_stream.cc
     services/cluster_service.cc
     services/contender.cc
-    services/diagnostics_service.cc
     services/downgrade_target.cc
     services/election_service.cc
     services/health_service.cc
     services/key_watch.cc
     services/kv_service.cc
     services/lease_access.cc
-    services/lease_keys_service.cc
     services/lease_service.cc
     services/lock_service.cc
     services/maintenance_service.cc
     services/range_calls.cc
     services/slow_read.cc
-    services/usage_service.cc
+    services/snapshot_stream.cc
     services/waiter_queue.cc
     services/watch_queue.cc
     services/watch_service.cc
@@ -107,8 +93,8 @@ kvorum_library(kvorum_api
     wire/validate.cc
     wire/wire.cc
   DEPS
-    kvorum_server kvorum_server_flags kvorum_server_http kvorum_server_tls kvorum_proto kvorum_base
-    kvorum_console kvorum_server_protojson
+    kvorum_server kvorum_http kvorum_tls kvorum_proto kvorum_base
+    kvorum_protojson
     kvorum_build_info gRPC::grpc++ absl::synchronization absl::strings absl::cord
     Boost::headers nlohmann_json::nlohmann_json ZLIB::ZLIB
     PkgConfig::PC_NGHTTP2
@@ -125,20 +111,3 @@ else()
 endif()
 
 kvorum_allow_own_types(kvorum_api)
-
-# The services that server/main adds to the front end.
-kvorum_library(kvorum_api_relay
-  SOURCES
-    relay/member_environment.cc
-    relay/methods.cc
-    relay/protocol.cc
-    relay/receiver.cc
-    relay/relay.cc
-    relay/relay_service.cc
-    relay/sender.cc
-  DEPS kvorum_api kvorum_server_peer)
-kvorum_allow_own_types(kvorum_api_relay)
-
-kvorum_library(kvorum_api_traffic
-  SOURCES traffic/history.cc traffic/traffic_service.cc
-  DEPS kvorum_api)

@@ -3,7 +3,7 @@
 // and the results into etcd's wire format. It keeps no store state.
 //
 // listener/port_mux accepts a connection and detects its protocol, after a handshake for TLS
-// (server/http/tls_handshaker). HTTP/2 connections go to transport/, and HTTP requests of either
+// (net/http/tls_handshaker). HTTP/2 connections go to transport/, and HTTP requests of either
 // version to http/. services/ has the RPC handlers, rpc/ wraps each of them with interceptors, and
 // async/ defines how they wait. wire/ validates requests, and encodes responses and errors.
 //
@@ -48,10 +48,10 @@
 #include "base/metrics/metrics.h"
 #include "base/status.h"
 #include "base/threads/cpu_budget.h"
+#include "net/tls/expiry.h"
+#include "net/tls/tls.h"
 #include "server/memory_limit.h"
 #include "server/server.h"
-#include "server/tls/expiry.h"
-#include "server/tls/tls.h"
 
 namespace kvorum::api {
 

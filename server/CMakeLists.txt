@@ -2,8 +2,8 @@
 kvorum_library(kvorum_server_member
   SOURCES
     conditions.cc
-    damage.cc
     error_text.cc
+    exit_on_corruption.cc
     fatal.cc
     member.cc
   DEPS
@@ -67,19 +67,12 @@ kvorum_library(kvorum_server
     bootstrap/takeover_plan.cc
     bootstrap/unapplied_entries.cc
     bootstrap/verify_directory.cc
-    calls/check_received_database.cc
-    calls/database_snapshot.cc
     calls/directory_id_check.cc
     calls/lease_calls.cc
-    calls/measure_usage.cc
     calls/member_calls.cc
-    calls/member_database.cc
     calls/peer_service.cc
-    calls/prefix_growth.cc
-    calls/prefix_quotas.cc
     calls/proposer.cc
     calls/range_reader.cc
-    calls/snapshot_pacer.cc
     corruption/compact_hash_checker.cc
     corruption/corruption_checks.cc
     corruption/digest_checker.cc
@@ -98,10 +91,8 @@ kvorum_library(kvorum_server
     etcdserver/etcd_server_fence.cc
     etcdserver/etcd_server_jobs.cc
     etcdserver/etcd_server_metrics.cc
-    etcdserver/open_member.cc
     etcdserver/store_exchange.cc
     jobs/auto_compactor.cc
-    jobs/auto_maintenance.cc
     jobs/compaction_runner.cc
     jobs/defragmenter.cc
     jobs/difference_reporter.cc
@@ -109,31 +100,12 @@ kvorum_library(kvorum_server
     jobs/downgrade_monitor.cc
     jobs/join_check.cc
     jobs/lease_scheduler.cc
-    jobs/maintenance_policy.cc
     jobs/periodic_compactor.cc
     jobs/publisher.cc
     jobs/release_check.cc
     jobs/retention.cc
     jobs/revision_compactor.cc
     jobs/version_monitor.cc
-    join/admission.cc
-    join/cluster_match.cc
-    join/decision.cc
-    join/directory.cc
-    join/follower_health.cc
-    join/id_check.cc
-    join/joiner.cc
-    join/members.cc
-    join/messages.cc
-    join/restored_member.cc
-    join/service.cc
-    join/settings.cc
-    join/survey.cc
-    main/auto_tls.cc
-    main/memory_lock.cc
-    main/preflight.cc
-    main/release_pages.cc
-    main/waiting_port.cc
     membership/etcd_releases.cc
     membership/initial_cluster.cc
     membership/member_table.cc
@@ -145,9 +117,13 @@ kvorum_library(kvorum_server
     membership/v2_request.cc
     membership/v2_store.cc
     membership/v2_store_json.cc
+    lenient_protobuf.cc
     memory_limit.cc
     metrics.cc
-    parse_logged.cc
+    snapshot/check_received_database.cc
+    snapshot/database_snapshot.cc
+    snapshot/member_database.cc
+    snapshot/snapshot_pacer.cc
     stages/apply_stage.cc
     stages/delayed_calls.cc
     stages/disk_health.cc
@@ -173,14 +149,8 @@ kvorum_library(kvorum_server
     waiter.cc
   DEPS
     kvorum_base kvorum_proto kvorum_raft kvorum_wal kvorum_mvcc kvorum_server_lease
-    kvorum_server_flags kvorum_server_member kvorum_server_peer kvorum_server_tls
+    kvorum_server_member kvorum_server_peer kvorum_tls
     kvorum_server_tokens nlohmann_json::nlohmann_json)
-# For builds with KVORUM_FAILPOINTS, and tests.
-kvorum_library(kvorum_server_failpoints
-  SOURCES main/failpoint_port.cc
-  DEPS kvorum_server_http kvorum_base)
-foreach(part audit auth backup discovery lease flags health http protojson tls peer)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
-    add_subdirectory(${part})
-  endif()
+foreach(part auth discovery lease health peer)
+  add_subdirectory(${part})
 endforeach()

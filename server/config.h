@@ -1,6 +1,6 @@
 #pragma once
 // The startup configuration of one member, built from flags, environment variables and defaults and
-// already validated by server/flags/flags.h. Names and defaults are etcd's (etcd
+// already validated by cmd/kvorum/flags/flags.h. Names and defaults are etcd's (etcd
 // server/embed/config.go).
 
 #include <algorithm>
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "server/tls/tls.h"
+#include "net/tls/tls.h"
 
 namespace kvorum::server {
 
@@ -71,7 +71,7 @@ struct Tracing {
   uint32_t sampled_per_million = 0;  // Applies to RPCs whose client made no sampling decision.
 };
 
-// The values of --audit-log and --audit-log-*; see server/audit/audit_log.h.
+// The values of --audit-log and --audit-log-*; see features/audit/audit_log.h.
 struct AuditOptions {
   std::string path;  // If empty, the member has no audit log.
   bool strict = false;
@@ -109,7 +109,7 @@ struct Config {
   bool unsafe_no_fsync = false;
 
   int64_t quota_backend_bytes = 0;  // 0: kDefaultQuotaBytes; negative: no quota
-  // In strictly ascending order of their prefixes. See server/calls/prefix_quotas.h.
+  // In strictly ascending order of their prefixes. See features/prefix_quota/prefix_quotas.h.
   std::vector<PrefixQuota> prefix_quotas;
   uint64_t snapshot_count = 10000;
   uint64_t snapshot_catchup_entries = 5000;

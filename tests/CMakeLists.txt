@@ -20,7 +20,13 @@ kvorum_headers(gtest_headers
 kvorum_headers(grpc_headers
   DEPS GTest::gmock kvorum_proto_grpc absl::statusor
   HEADERS ${common_headers} <grpcpp/grpcpp.h> <proto/rpc.grpc.pb.h>)
+
+# The programs that several folders add tests to.
+set(test_headers grpc_headers)
+kvorum_test_program(api_tests)
 set(test_headers gtest_headers)
+kvorum_test_program(server_tests)
+kvorum_test_program(network_tests)  # The tests that use Asio.
 
 file(GLOB test_folders RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
 foreach(file ${test_folders})
@@ -34,7 +40,7 @@ kvorum_test(usage_test
     mvcc/store/usage_scan_test.cc
     mvcc/usage/prefix_counters_test.cc
     mvcc/usage/usage_report_test.cc
-    server/calls/prefix_quotas_test.cc
-    utl/commands/usage_command_test.cc
-    utl/database/file_usage_test.cc
-  DEPS kvorum_utl kvorum_testing)
+    features/prefix_quota/prefix_quotas_test.cc
+    cmd/kvorumutl/commands/usage_command_test.cc
+    cmd/kvorumutl/database/file_usage_test.cc
+  DEPS kvorum_features kvorum_utl kvorum_testing)

@@ -1,5 +1,5 @@
 #pragma once
-// Http2Exchange: the exchange of one HTTP/2 stream; see server/http/exchange.h. The response
+// Http2Exchange: the exchange of one HTTP/2 stream; see net/http/exchange.h. The response
 // headers are sent with the first bytes of the body. A Write is done when its bytes are framed.
 //
 // Threads: the handler's side runs on the event loop, and the connection's side under the

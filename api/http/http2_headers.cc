@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/http/percent.h"
+#include "net/http/percent.h"
 
 namespace kvorum::api {
 namespace {

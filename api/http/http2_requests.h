@@ -32,8 +32,8 @@
 #include "api/transport/http_streams.h"
 #include "api/wire/message_budget.h"
 #include "base/net/socket_address.h"
-#include "server/http/served_connection.h"
-#include "server/tls/stream.h"
+#include "net/http/served_connection.h"
+#include "net/tls/stream.h"
 
 namespace kvorum::api {
 

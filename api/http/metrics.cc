@@ -7,7 +7,7 @@
 #include "base/build_info.h"
 #include "base/metrics/metrics.h"
 #include "base/metrics/process_metrics.h"
-#include "server/http/accept_encoding.h"
+#include "net/http/accept_encoding.h"
 #include "server/version.h"
 
 namespace kvorum::api {

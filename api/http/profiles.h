@@ -17,7 +17,7 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "base/threads/notification.h"
-#include "server/http/task_thread.h"
+#include "net/http/task_thread.h"
 
 namespace kvorum::api {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/build_info.h"
-#include "server/http/percent.h"
+#include "net/http/percent.h"
 
 namespace kvorum::api {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
-// Makes the request, response and exchange types of server/http available in this folder.
+// Makes the request, response and exchange types of net/http available in this folder.
 
-#include "server/http/exchange.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

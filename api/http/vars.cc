@@ -14,7 +14,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/flags/passwords.h"
+#include "cmd/kvorum/flags/passwords.h"
 
 namespace kvorum::api {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "base/go/urls.h"
 #include "base/log/log.h"
-#include "server/tls/ciphers.h"
+#include "net/tls/ciphers.h"
 
 namespace kvorum::api {
 

@@ -8,7 +8,7 @@
 
 #include "api/api.h"
 #include "base/status.h"
-#include "server/tls/context.h"
+#include "net/tls/context.h"
 
 namespace kvorum::api {
 

@@ -15,7 +15,7 @@
 
 #include "api/async/event_loop.h"
 #include "api/async/task.h"
-#include "server/tls/stream.h"
+#include "net/tls/stream.h"
 
 namespace kvorum::api {
 

@@ -21,8 +21,8 @@
 #include "api/listener/socket.h"
 #include "base/log/log.h"
 #include "base/net/socket_file.h"
-#include "server/http/socket.h"
-#include "server/http/tls_handshaker.h"
+#include "net/http/socket.h"
+#include "net/http/tls_handshaker.h"
 
 namespace kvorum::api {
 

@@ -3,7 +3,7 @@
 //
 // Without TLS, the first bytes decide. "PRI" starts the HTTP/2 preface and no HTTP/1 request, so
 // such a connection goes to gRPC, and any other to HTTP. With TLS, the handshake comes first
-// (server/http/tls_handshaker.h), and ALPN selects HTTP/2 or HTTP/1.1. An HTTP/2 connection can
+// (net/http/tls_handshaker.h), and ALPN selects HTTP/2 or HTTP/1.1. An HTTP/2 connection can
 // then carry both gRPC and HTTP requests (api/http/http2_requests.h). One address may serve both
 // TLS and plaintext, distinguished by the first byte. A connection is closed if it sends a TLS
 // hello to a plaintext port, or if its protocol is still unknown after kSniffTimeout.
@@ -27,8 +27,8 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "base/threads/worker_pool.h"
-#include "server/tls/context.h"
-#include "server/tls/stream.h"
+#include "net/tls/context.h"
+#include "net/tls/stream.h"
 
 namespace kvorum::api {
 

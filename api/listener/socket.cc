@@ -5,8 +5,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "server/http/listen.h"
-#include "server/http/url.h"
+#include "net/http/listen.h"
+#include "net/http/url.h"
 
 namespace kvorum::api {
 namespace {

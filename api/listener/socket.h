@@ -15,7 +15,7 @@ struct ListeningSocket {
   bool is_unix = false;
 };
 
-// Listens on an http, https, unix or unixs URL; see server/http/listen.h.
+// Listens on an http, https, unix or unixs URL; see net/http/listen.h.
 StatusOr<ListeningSocket> OpenListeningSocket(const std::string& url, bool reuse_port = false);
 
 // Accepts a connection, non-blocking and with the options described in port_mux.h. Returns -1 and

@@ -7,7 +7,6 @@
 
 #include "api/api.h"
 #include "api/async/event_loops.h"
-#include "api/http/console_endpoint.h"
 #include "api/http/gateway/gateway.h"
 #include "api/http/health.h"
 #include "api/http/http2_requests.h"
@@ -25,10 +24,11 @@
 #include "base/check.h"
 #include "base/log/log.h"
 #include "base/threads/notification.h"
-#include "console/site.h"
+#include "features/console/console_endpoint.h"
+#include "features/console/site.h"
+#include "net/http/listen.h"
+#include "net/http/server.h"
 #include "server/auth/auth_store.h"
-#include "server/http/listen.h"
-#include "server/http/server.h"
 
 namespace kvorum::api {
 

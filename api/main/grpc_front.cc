@@ -7,25 +7,25 @@
 #include <utility>
 #include <vector>
 
-#include "api/rpc/activity_recorder.h"
 #include "api/rpc/call_metrics.h"
 #include "api/rpc/response_compressor.h"
-#include "api/services/activity_service.h"
-#include "api/services/audit_service.h"
 #include "api/services/auth_service.h"
 #include "api/services/cluster_service.h"
-#include "api/services/diagnostics_service.h"
 #include "api/services/election_service.h"
 #include "api/services/health_service.h"
 #include "api/services/kv_service.h"
-#include "api/services/lease_keys_service.h"
 #include "api/services/lease_service.h"
 #include "api/services/lock_service.h"
 #include "api/services/maintenance_service.h"
-#include "api/services/usage_service.h"
 #include "api/services/watch_service.h"
 #include "api/transport/grpc_connection.h"
 #include "api/wire/message_budget.h"
+#include "features/activity/activity_recorder.h"
+#include "features/activity/activity_service.h"
+#include "features/audit/audit_service.h"
+#include "features/health/diagnostics_service.h"
+#include "features/lease_keys/lease_keys_service.h"
+#include "features/usage/usage_service.h"
 
 namespace kvorum::api {
 namespace {

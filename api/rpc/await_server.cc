@@ -5,11 +5,11 @@
 #include <utility>
 #include <variant>
 
-#include "api/rpc/activity_recorder.h"
-#include "api/rpc/call_audit.h"
-#include "api/rpc/prefix_quota_check.h"
 #include "api/tracing/operation_spans.h"
 #include "base/check.h"
+#include "features/activity/activity_recorder.h"
+#include "features/audit/call_audit.h"
+#include "features/prefix_quota/prefix_quota_check.h"
 
 namespace kvorum::api {
 

@@ -15,12 +15,12 @@
 #include <optional>
 #include <utility>
 
-#include "api/activity/watch_backlog.h"
 #include "api/async/cancellation_observer.h"
 #include "api/async/event_loop.h"
 #include "api/async/task.h"
 #include "api/rpc/call_metrics.h"
 #include "api/rpc/request_stats.h"
+#include "api/rpc/watch_backlog.h"
 #include "api/tracing/call_trace.h"
 #include "api/transport/inflate.h"
 #include "api/transport/server_stream.h"

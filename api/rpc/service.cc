@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "api/rpc/admission.h"
-#include "api/rpc/call_audit.h"
 #include "api/rpc/request_stats.h"
 #include "api/rpc/response_compressor.h"
 #include "api/tracing/tracer.h"
 #include "api/transport/grpc_headers.h"
 #include "api/wire/message_budget.h"
+#include "features/audit/call_audit.h"
 
 namespace kvorum::api {
 namespace {

@@ -7,9 +7,9 @@
 #include <optional>
 #include <utility>
 
-#include "api/rpc/call_audit.h"
 #include "base/log/log.h"
 #include "base/threads/cpu_budget.h"
+#include "features/audit/call_audit.h"
 #include "server/apply/divergence.h"
 #include "server/auth/ineffective_grant.h"
 #include "server/auth/password.h"

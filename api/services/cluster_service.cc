@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "api/rpc/call_audit.h"
 #include "base/clock.h"
 #include "base/go/urls.h"
+#include "features/audit/call_audit.h"
 #include "server/auth/forwarded_credential.h"
 
 namespace kvorum::api {

@@ -4,12 +4,12 @@
 #include <optional>
 #include <utility>
 
-#include "api/activity/accesses.h"
-#include "api/rpc/activity_recorder.h"
-#include "api/rpc/call_audit.h"
 #include "api/rpc/read_size.h"
 #include "api/tracing/operation_spans.h"
 #include "api/wire/validate.h"
+#include "features/activity/accesses.h"
+#include "features/activity/activity_recorder.h"
+#include "features/audit/call_audit.h"
 #include "server/auth/permissions.h"
 
 namespace kvorum::api {

@@ -3,8 +3,8 @@
 #include <span>
 #include <utility>
 
-#include "api/rpc/call_audit.h"
 #include "api/tracing/operation_spans.h"
+#include "features/audit/call_audit.h"
 
 namespace kvorum::api {
 

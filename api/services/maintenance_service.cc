@@ -4,10 +4,10 @@
 #include <string>
 #include <utility>
 
-#include "api/rpc/call_audit.h"
-#include "api/services/backup_stream.h"
 #include "api/services/downgrade_target.h"
+#include "api/services/snapshot_stream.h"
 #include "base/log/log.h"
+#include "features/audit/call_audit.h"
 #include "server/version.h"
 
 namespace kvorum::api {

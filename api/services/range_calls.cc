@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
-#include "api/rpc/activity_recorder.h"
 #include "api/rpc/await_server.h"
 #include "base/serialize.h"
+#include "features/activity/activity_recorder.h"
 
 namespace kvorum::api {
 

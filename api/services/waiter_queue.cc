@@ -6,12 +6,12 @@
 #include <utility>
 #include <variant>
 
-#include "api/rpc/activity_recorder.h"
-#include "api/rpc/call_audit.h"
-#include "api/rpc/prefix_quota_check.h"
 #include "api/wire/errors.h"
 #include "api/wire/validate.h"
 #include "base/serialize.h"
+#include "features/activity/activity_recorder.h"
+#include "features/audit/call_audit.h"
+#include "features/prefix_quota/prefix_quota_check.h"
 #include "server/lease/lessor.h"
 
 namespace kvorum::api {

@@ -18,8 +18,8 @@
 #include <deque>
 #include <optional>
 
-#include "api/activity/watch_backlog.h"
 #include "api/async/event_loop.h"
+#include "api/rpc/watch_backlog.h"
 #include "mvcc/watch/watchable_store.h"
 
 namespace kvorum::api {

@@ -4,14 +4,14 @@
 #include <utility>
 #include <vector>
 
-#include "api/activity/accesses.h"
-#include "api/rpc/activity_recorder.h"
-#include "api/rpc/call_audit.h"
 #include "api/services/watch_queue.h"
 #include "api/tracing/operation_spans.h"
 #include "api/wire/splice.h"
 #include "base/failpoint/failpoint.h"
 #include "base/metrics/metrics.h"
+#include "features/activity/accesses.h"
+#include "features/activity/activity_recorder.h"
+#include "features/audit/call_audit.h"
 
 namespace kvorum::api {
 namespace {

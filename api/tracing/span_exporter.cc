@@ -19,7 +19,7 @@
 #include "base/metrics/metrics.h"
 #include "base/random.h"
 #include "base/serialize.h"
-#include "server/discovery/rpc_timeout.h"
+#include "net/dial/rpc_timeout.h"
 
 namespace kvorum::api {
 namespace {

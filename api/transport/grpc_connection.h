@@ -14,7 +14,7 @@
 //
 // A connection starts closing when its session is over, after a protocol error, or when the client
 // half-closes it. Unfinished calls are cancelled, and the remaining output is flushed. The socket
-// is closed only when that cannot discard a response (server/http/linger.h).
+// is closed only when that cannot discard a response (net/http/linger.h).
 //
 // grpc-go clients send a ping after each response to estimate the bandwidth-delay product. The ACK
 // of a ping that arrives with a call is piggybacked on the next write, within kPingDelay, because a
@@ -38,8 +38,8 @@
 #include "api/transport/output_buffer.h"
 #include "api/transport/routes.h"
 #include "api/transport/server_stream.h"
-#include "server/http/linger.h"
-#include "server/tls/session.h"
+#include "net/http/linger.h"
+#include "net/tls/session.h"
 
 namespace kvorum::api {
 

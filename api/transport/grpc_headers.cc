@@ -11,7 +11,7 @@
 
 #include "base/go/go_quote.h"
 #include "base/strings.h"
-#include "server/http/rpc_mapping.h"
+#include "net/http/rpc_mapping.h"
 
 namespace kvorum::api {
 namespace {

@@ -8,7 +8,7 @@
 // inject nothing.
 //
 // Tests control them with the protocol of etcd's gofail, by passing terms (failpoint_terms.h) in
-// $GOFAIL_FAILPOINTS or to the port $GOFAIL_HTTP (server/main/failpoint_port.h). A failpoint that
+// $GOFAIL_FAILPOINTS or to the port $GOFAIL_HTTP (cmd/kvorum/failpoint_port.h). A failpoint that
 // also exists in etcd has the same name, and a sleep there blocks the same operations as in etcd.
 //
 //   FAILPOINT(name)             A statement that evaluates the failpoint.

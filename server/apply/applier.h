@@ -18,8 +18,8 @@
 
 #include "proto/raft_internal.pb.h"
 #include "server/errors.h"
+#include "server/lenient_protobuf.h"
 #include "server/metrics.h"
-#include "server/parse_logged.h"
 #include "server/server.h"
 
 namespace kvorum::server {

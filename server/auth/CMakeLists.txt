@@ -11,5 +11,5 @@ kvorum_library(kvorum_server_tokens
     simple_tokens.cc
     token_provider.cc
   DEPS
-    kvorum_server_tls kvorum_base absl::strings absl::synchronization
+    kvorum_tls kvorum_base absl::strings absl::synchronization
     nlohmann_json::nlohmann_json OpenSSL::Crypto crypt)

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
-#include "server/parse_logged.h"
+#include "server/lenient_protobuf.h"
 
 namespace kvorum::server {
 namespace {

@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "server/tls/file_hints.h"
-#include "server/tls/pem_blocks.h"
+#include "net/tls/file_hints.h"
+#include "net/tls/pem_blocks.h"
 
 namespace kvorum::server {
 namespace {

@@ -15,7 +15,7 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "server/tls/openssl_ptr.h"
+#include "net/tls/openssl_ptr.h"
 
 namespace kvorum::server {
 

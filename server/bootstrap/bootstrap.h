@@ -58,7 +58,7 @@ using CatchUp =
 StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers = nullptr,
                               const CatchUp& catch_up = {});
 
-// Creates the WAL of `plan`, for a member that has determined its identity itself (server/join/).
+// Creates the WAL of `plan`, for a member that has determined its identity itself (features/join/).
 // With --auto-join, Bootstrap requires a WAL and never completes one.
 Status CreateMemberLog(const Config& config, Env& env, Clock& clock, const ClusterPlan& plan);
 

@@ -7,9 +7,9 @@
 
 #include "base/strings.h"
 #include "proto/raft_internal.pb.h"
+#include "server/lenient_protobuf.h"
 #include "server/membership/v2_request.h"
 #include "server/membership/v2_store.h"
-#include "server/parse_logged.h"
 
 namespace kvorum::server {
 namespace {

@@ -15,9 +15,9 @@
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/member_history.h"
 #include "server/bootstrap/unapplied_entries.h"
+#include "server/lenient_protobuf.h"
 #include "server/membership/membership.h"
 #include "server/membership/v2_store.h"
-#include "server/parse_logged.h"
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"
 

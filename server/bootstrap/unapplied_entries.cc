@@ -13,9 +13,9 @@
 #include "server/auth/older_checks.h"
 #include "server/auth/permissions.h"
 #include "server/lease/lessor.h"
+#include "server/lenient_protobuf.h"
 #include "server/membership/etcd_releases.h"
 #include "server/membership/v2_request.h"
-#include "server/parse_logged.h"
 
 namespace kvorum::server {
 namespace {

@@ -18,7 +18,7 @@
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/returned_directory.h"
-#include "server/damage.h"
+#include "server/exit_on_corruption.h"
 #include "wal/snap/snap_db.h"
 
 namespace kvorum::server {

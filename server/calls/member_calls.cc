@@ -7,8 +7,8 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
+#include "features/audit/audit_log.h"
 #include "server/apply/older_requests.h"
-#include "server/audit/audit_log.h"
 #include "server/membership/same_machine.h"
 #include "server/wait/internal_call.h"
 

@@ -7,10 +7,10 @@
 
 #include "base/log/log.h"
 #include "base/serialize.h"
+#include "features/audit/audit_log.h"
 #include "server/apply/compaction_claim.h"
 #include "server/apply/divergence.h"
 #include "server/apply/older_requests.h"
-#include "server/audit/audit_log.h"
 
 namespace kvorum::server {
 namespace {

@@ -7,9 +7,9 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "net/dial/channels.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/has_member.h"
-#include "server/discovery/channels.h"
 #include "server/discovery/grpc_registry.h"
 #include "server/discovery/join_cluster.h"
 #include "server/discovery/srv_cluster.h"

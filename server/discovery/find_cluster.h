@@ -11,7 +11,7 @@
 #include "base/files/env.h"
 #include "base/status.h"
 #include "server/config.h"
-#include "server/discovery_config.h"
+#include "server/discovery/options.h"
 
 namespace kvorum::server::discovery {
 

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "net/dial/channels.h"
+#include "net/dial/rpc_timeout.h"
 #include "proto/rpc.grpc.pb.h"
-#include "server/discovery/channels.h"
-#include "server/discovery/rpc_timeout.h"
 
 namespace kvorum::server::discovery {
 namespace {

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "base/status.h"
+#include "server/discovery/options.h"
 #include "server/discovery/registry.h"
-#include "server/discovery_config.h"
 
 namespace kvorum::server::discovery {
 

@@ -15,7 +15,7 @@
 
 #include "base/net/lookup_host.h"
 #include "base/status.h"
-#include "server/discovery/srv_lookup.h"
+#include "net/dial/srv_lookup.h"
 
 namespace kvorum::server::discovery {
 

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "features/prefix_quota/prefix_quotas.h"
 #include "server/apply/digest_recorder.h"
 #include "server/apply/older_entries.h"
 #include "server/apply/uber_applier.h"
@@ -24,7 +25,6 @@
 #include "server/calls/lease_calls.h"
 #include "server/calls/member_calls.h"
 #include "server/calls/peer_service.h"
-#include "server/calls/prefix_quotas.h"
 #include "server/calls/proposer.h"
 #include "server/conditions.h"
 #include "server/corruption/corruption_checks.h"

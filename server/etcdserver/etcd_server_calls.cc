@@ -5,14 +5,14 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "features/backup/upload/service.h"
+#include "features/usage/measure_usage.h"
 #include "server/apply/range.h"
 #include "server/apply/txn.h"
-#include "server/backup/upload/service.h"
-#include "server/calls/measure_usage.h"
-#include "server/calls/member_database.h"
-#include "server/damage.h"
 #include "server/etcdserver/etcd_server.h"
+#include "server/exit_on_corruption.h"
 #include "server/metrics.h"
+#include "server/snapshot/member_database.h"
 
 namespace kvorum::server {
 

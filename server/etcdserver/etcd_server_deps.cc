@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/audit/audit_log.h"
+#include "features/audit/audit_log.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/membership/initial_cluster.h"

@@ -3,10 +3,10 @@
 
 #include <algorithm>
 
-#include "server/audit/audit_log.h"
-#include "server/backup/upload/service.h"
+#include "features/audit/audit_log.h"
+#include "features/backup/upload/service.h"
+#include "features/health/doubts.h"
 #include "server/etcdserver/etcd_server.h"
-#include "server/flags/doubts.h"
 #include "server/health/health_metrics.h"
 #include "server/version.h"
 #include "server/wait/write_steps.h"

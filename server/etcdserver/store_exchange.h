@@ -27,7 +27,7 @@
 #include "mvcc/backend/store_dir.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/replicated_state.h"
-#include "server/calls/member_database.h"
+#include "server/snapshot/member_database.h"
 #include "server/stages/job_stage.h"
 
 namespace kvorum::server {

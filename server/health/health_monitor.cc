@@ -6,9 +6,9 @@
 #include "base/files/durable_dirs.h"
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "server/audit/writer.h"
+#include "features/audit/destination.h"
+#include "features/audit/writer.h"
 #include "server/bootstrap/data_paths.h"
-#include "server/flags/audit_destination.h"
 #include "server/health/disk_probe.h"
 #include "server/health/stall_detector.h"
 

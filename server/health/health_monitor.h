@@ -15,9 +15,9 @@
 
 #include "base/clock.h"
 #include "base/files/env.h"
+#include "features/audit/audit_check.h"
 #include "server/conditions.h"
 #include "server/config.h"
-#include "server/health/audit_check.h"
 #include "server/health/link_check.h"
 #include "server/io_activity.h"
 #include "server/stages/job_stage.h"

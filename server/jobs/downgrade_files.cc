@@ -5,7 +5,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/etcd_files.h"
-#include "server/damage.h"
+#include "server/exit_on_corruption.h"
 #include "server/version.h"
 
 namespace kvorum::server {

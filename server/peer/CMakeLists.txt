@@ -7,7 +7,6 @@ kvorum_library(kvorum_server_peer
     duplicate_guard.cc
     duplicate_reports.cc
     identity.cc
-    join_route.cc
     message_queue.cc
     metrics.cc
     peer.cc
@@ -28,5 +27,5 @@ kvorum_library(kvorum_server_peer
     stream_writer.cc
     transport.cc
   DEPS
-    kvorum_server_member kvorum_server_http kvorum_raft kvorum_proto kvorum_base absl::strings
+    kvorum_server_member kvorum_http kvorum_raft kvorum_proto kvorum_base absl::strings
     absl::synchronization)

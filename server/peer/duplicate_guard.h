@@ -26,7 +26,7 @@
 
 #include "base/clock.h"
 #include "base/types.h"
-#include "server/http/exchange.h"
+#include "net/http/exchange.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/stream_reader.h"
 #include "server/peer/stream_writer.h"

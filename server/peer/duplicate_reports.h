@@ -14,8 +14,8 @@
 #include <string_view>
 
 #include "base/types.h"
-#include "server/http/io_loop.h"
-#include "server/http/message.h"
+#include "net/http/io_loop.h"
+#include "net/http/message.h"
 #include "server/peer/peer_context.h"
 
 namespace kvorum::server::peer {

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "server/http/message.h"
+#include "net/http/message.h"
 #include "server/peer/directory_id.h"
 
 namespace kvorum::server::peer {

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "base/types.h"
+#include "net/http/client.h"
+#include "net/http/io_loop.h"
 #include "raft/types.h"
-#include "server/http/client.h"
-#include "server/http/io_loop.h"
 #include "server/peer/handler.h"
 #include "server/peer/identity.h"
 #include "server/peer/limits.h"

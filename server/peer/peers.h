@@ -20,10 +20,10 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "base/types.h"
+#include "features/join/join_port.h"
 #include "raft/types.h"
 #include "server/member.h"
 #include "server/peer/handler.h"
-#include "server/peer/join_port.h"
 
 namespace kvorum::server {
 

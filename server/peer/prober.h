@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "server/http/io_loop.h"
+#include "net/http/io_loop.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/peer_status.h"
 #include "server/peer/url_picker.h"

@@ -24,7 +24,7 @@
 
 #include "base/clock.h"
 #include "base/types.h"
-#include "server/http/io_loop.h"
+#include "net/http/io_loop.h"
 #include "server/peer/handler.h"
 
 namespace kvorum::server::peer {

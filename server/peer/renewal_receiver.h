@@ -16,8 +16,8 @@
 
 #include "base/clock.h"
 #include "base/types.h"
-#include "server/http/io_loop.h"
-#include "server/http/message.h"
+#include "net/http/io_loop.h"
+#include "net/http/message.h"
 #include "server/peer/handler.h"
 
 namespace kvorum::server::peer {

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "net/http/message.h"
 #include "server/errors.h"
-#include "server/http/message.h"
 #include "server/peer/handler.h"
 
 namespace kvorum::server::peer {

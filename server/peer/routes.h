@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "server/http/body_reader.h"
-#include "server/http/exchange.h"
+#include "net/http/body_reader.h"
+#include "net/http/exchange.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/renewal_receiver.h"
 #include "server/peer/snapshot_receiver.h"

@@ -12,7 +12,7 @@
 #include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "server/http/task_thread.h"
+#include "net/http/task_thread.h"
 #include "server/peer/codec.h"
 #include "server/peer/metrics.h"
 

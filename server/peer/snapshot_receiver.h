@@ -11,7 +11,7 @@
 #include <functional>
 #include <memory>
 
-#include "server/http/exchange.h"
+#include "net/http/exchange.h"
 #include "server/peer/peer_context.h"
 
 namespace kvorum::server::peer {

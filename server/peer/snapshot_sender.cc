@@ -8,7 +8,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "base/threads/start_thread.h"
-#include "server/http/client_connection.h"
+#include "net/http/client_connection.h"
 #include "server/peer/codec.h"
 
 namespace kvorum::server::peer {

@@ -13,8 +13,8 @@
 #include <memory>
 #include <thread>
 
+#include "net/http/io_loop.h"
 #include "raft/types.h"
-#include "server/http/io_loop.h"
 #include "server/peer/handler.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/peer_status.h"

@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "net/http/client_connection.h"
+#include "net/http/io_loop.h"
 #include "raft/types.h"
-#include "server/http/client_connection.h"
-#include "server/http/io_loop.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/peer_status.h"
 #include "server/peer/stream_codec.h"

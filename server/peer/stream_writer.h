@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 
+#include "net/http/exchange.h"
+#include "net/http/io_loop.h"
 #include "raft/types.h"
-#include "server/http/exchange.h"
-#include "server/http/io_loop.h"
 #include "server/peer/message_queue.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/peer_status.h"

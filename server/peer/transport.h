@@ -32,7 +32,7 @@
 //
 // The scheme of each URL selects TLS (https, unixs) or plaintext, for both listening and dialing,
 // and one member may use both. A dialer must complete the handshake within
-// Timing::handshake_timeout. Its certificate is verified (server/tls/tls.h), and then its SANs are
+// Timing::handshake_timeout. Its certificate is verified (net/tls/tls.h), and then its SANs are
 // compared with its address. A rejected dialer receives a TLS alert, and the server logs "rejected
 // connection on peer endpoint".
 //
@@ -51,13 +51,14 @@
 #include <vector>
 
 #include "base/threads/worker_pool.h"
+#include "features/join/join_route.h"
+#include "net/http/acceptor.h"
+#include "net/http/port.h"
+#include "net/http/proxy_selector.h"
+#include "net/http/server.h"
+#include "net/tls/context.h"
 #include "server/config.h"
-#include "server/http/acceptor.h"
-#include "server/http/port.h"
-#include "server/http/proxy_selector.h"
-#include "server/http/server.h"
 #include "server/peer/duplicate_reports.h"
-#include "server/peer/join_route.h"
 #include "server/peer/limits.h"
 #include "server/peer/peer.h"
 #include "server/peer/peer_client.h"
@@ -65,7 +66,6 @@
 #include "server/peer/peers.h"
 #include "server/peer/routes.h"
 #include "server/peer/snapshot_sender.h"
-#include "server/tls/context.h"
 
 namespace kvorum::server::peer {
 

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/http/url.h"
+#include "net/http/url.h"
 
 namespace kvorum::server::peer {
 

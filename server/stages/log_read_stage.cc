@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/log/log.h"
-#include "server/damage.h"
+#include "server/exit_on_corruption.h"
 
 namespace kvorum::server {
 namespace {

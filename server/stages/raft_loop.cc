@@ -9,7 +9,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
-#include "server/damage.h"
+#include "server/exit_on_corruption.h"
 #include "server/fatal.h"
 
 namespace kvorum::server {

@@ -17,12 +17,6 @@ kvorum_test(budget_concurrency_test
   DEPS kvorum_api
   LABELS unit threads)
 
-kvorum_test(api_activity_test
-  SOURCES activity/sample_test.cc
-  DEPS kvorum_api
-  LABELS unit threads)
-
-kvorum_test_program(api_tests)
 kvorum_test(api_grpc_test PROGRAM api_tests
   SOURCES
     http/gateway/gateway_test.cc
@@ -35,10 +29,9 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     rpc/request_stats_test.cc
     rpc/response_compressor_test.cc
     services/auth_service_test.cc
-    services/backup_stream_test.cc
+    services/snapshot_stream_test.cc
     services/cluster_service_test.cc
     services/kv_service_test.cc
-    services/lease_keys_service_test.cc
     services/lease_service_test.cc
     services/maintenance_service_test.cc
     services/memory_limit_test.cc
@@ -100,17 +93,10 @@ kvorum_test(api_tls_test PROGRAM api_tests
 kvorum_test(api_http_test PROGRAM api_tests
   SOURCES
     http/access_policy_test.cc
-    http/console_endpoint_test.cc
     http/gateway/json_framer_test.cc
-    http/gateway/json_parser_test.cc
     http/gateway/json_workers_test.cc
     http/gzip_test.cc
     http/http2_requests_test.cc
     http/http_server_test.cc
     http/profiles_test.cc
   DEPS kvorum_api_testing)
-
-# tests/compat/kvorumctl runs both services in real clusters.
-kvorum_test(api_relay_test
-  SOURCES relay/relay_test.cc traffic/history_test.cc
-  DEPS kvorum_api_relay kvorum_api_traffic)

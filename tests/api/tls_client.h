@@ -10,8 +10,8 @@
 #include <string>
 #include <utility>
 
-#include "server/tls/context.h"
-#include "server/tls/session.h"
+#include "net/tls/context.h"
+#include "net/tls/session.h"
 #include "tests/api/http/raw_client.h"
 
 namespace kvorum::api {

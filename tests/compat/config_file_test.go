@@ -29,7 +29,7 @@ func writeConfig(t *testing.T, text string) (path string) {
 // A file as editors, other systems and people in a hurry leave it: read alike, or refused with the same
 // words. Its error, if it is read, tells two of its values.
 func TestConfigFilesArePardonedWhatTheOriginalPardons(t *testing.T) {
-	sample, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "tests/server/flags/sample.yml"))
+	sample, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "tests/cmd/kvorum/flags/sample.yml"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,7 +48,7 @@ type expectation struct{ setting, reason, own string }
 
 func expectations(t *testing.T, name string) (all []expectation) {
 	t.Helper()
-	golden, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "tests/server/flags", name))
+	golden, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "tests/cmd/kvorum/flags", name))
 	if err != nil {
 		t.Fatal(err)
 	}

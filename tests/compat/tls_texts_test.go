@@ -33,7 +33,7 @@ import (
 )
 
 // Each case is a handshake that fails, or does not. It is tried between two ends of etcd's
-// own settings and Go's TLS, and then with kvorum's TLS (tests/server/tls/tls_echo.cc) at either end: both ends
+// own settings and Go's TLS, and then with kvorum's TLS (tests/net/tls/tls_echo.cc) at either end: both ends
 // have to say the same as before.
 
 type authority struct {
@@ -299,7 +299,7 @@ func startTLSEcho(t *testing.T, args ...string) (func() string, func() string) {
 	if kvorum := os.Getenv("KVORUM_BIN"); kvorum != "" {
 		build = filepath.Dir(kvorum)
 	}
-	binary := filepath.Join(build, "tests/server/tls/tls_echo")
+	binary := filepath.Join(build, "tests/net/tls/tls_echo")
 	if _, err := os.Stat(binary); err != nil {
 		peers.Missing(t, binary)
 	}

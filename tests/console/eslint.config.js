@@ -39,13 +39,13 @@ export default [
     rules: { eqeqeq: "error", "no-var": "error", "prefer-const": "error" },
   },
   ...typescript.config({
-    files: ["console/web/**/*.ts"],
+    files: ["features/console/web/**/*.ts"],
     extends: [typescript.configs.strictTypeChecked],
     languageOptions: {
       globals: globals.browser,
       parserOptions: {
         project: "tsconfig.json",
-        tsconfigRootDir: fileURLToPath(new URL("../../console/web", import.meta.url)),
+        tsconfigRootDir: fileURLToPath(new URL("../../features/console/web", import.meta.url)),
       },
     },
     rules: {

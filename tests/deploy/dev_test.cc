@@ -58,13 +58,13 @@ TEST_F(DevTest, ListsRequirementsAndBuildsWithoutAptOnUnknownSystem) {
 }
 
 TEST_F(DevTest, UpAddsTheConsoleAndAnAuditLogUnlessTheUserDecides) {
-  std::filesystem::create_directories(dir_.path() + "/build/release/console/bundle");
+  std::filesystem::create_directories(dir_.path() + "/build/release/features/console/bundle");
   Fake("build/release/kvorum", R"(echo "<$*>")");
   Fake("curl", "exit 1");
   const auto up = [this](const std::string& flags) { return Dev("debian", "12", "up " + flags); };
   EXPECT_THAT(up(""), HasSubstr("<--data-dir ./data --audit-log ./data/audit/audit.log>"));
 
-  Fake("build/release/console/bundle/console.js", "");
+  Fake("build/release/features/console/bundle/console.js", "");
   EXPECT_THAT(up(""), HasSubstr("audit.log --enable-console>"));
   EXPECT_THAT(up("--data-dir=d"), HasSubstr("<--enable-console --data-dir=d>"));
   EXPECT_THAT(up("--audit-log=a -enable-grpc-gateway=false"),

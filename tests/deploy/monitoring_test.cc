@@ -14,8 +14,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cmd/kvorum/flags/yaml.h"
 #include "server/conditions.h"
-#include "server/flags/yaml.h"
 #include "tests/e2e/cluster.h"
 #include "tests/testing/missing_tool.h"
 
@@ -191,7 +191,8 @@ TEST(MonitoringTest, TheDefinitionOfHealthCoversEveryFinding) {
                                   "removed-member"};
   for (const HealthRow& row : HealthRows()) listed.insert(row.findings.begin(), row.findings.end());
   std::set<std::string> defined;
-  for (const auto& entry : std::filesystem::directory_iterator(KVORUM_SOURCE_DIR "/diagnosis")) {
+  for (const auto& entry :
+       std::filesystem::directory_iterator(KVORUM_SOURCE_DIR "/features/health")) {
     std::ifstream source(entry.path());
     for (std::string line; std::getline(source, line);) {
       if (line.find(".code = ") == std::string::npos) continue;

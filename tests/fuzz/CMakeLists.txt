@@ -32,11 +32,11 @@ endfunction()
 
 kvorum_fuzz(backup_fuzz.cc DEPS kvorum_backup_format)
 kvorum_fuzz(boltfile_fuzz.cc DEPS kvorum_mvcc)
-kvorum_fuzz(config_file_fuzz.cc DEPS kvorum_server_flags)
+kvorum_fuzz(config_file_fuzz.cc DEPS kvorum_flags)
 kvorum_fuzz(diagnose_fuzz.cc DEPS kvorum_console)
-kvorum_fuzz(flags_fuzz.cc DEPS kvorum_server_flags)
+kvorum_fuzz(flags_fuzz.cc DEPS kvorum_flags)
 kvorum_fuzz(gateway_fuzz.cc
-  DEPS kvorum_proto kvorum_server_protojson
+  DEPS kvorum_proto kvorum_protojson
   API http/gateway/json_framer.cc http/gateway/json_printer.cc)
 kvorum_fuzz(http2_fuzz.cc
   DEPS absl::cord absl::inlined_vector gRPC::grpc++ kvorum_proto PkgConfig::PC_NGHTTP2
@@ -48,7 +48,7 @@ kvorum_fuzz(http2_fuzz.cc
     wire/errors.cc
     wire/message_budget.cc
     wire/wire.cc)
-kvorum_fuzz(join_fuzz.cc DEPS kvorum_server)
+kvorum_fuzz(join_fuzz.cc DEPS kvorum_features)
 kvorum_fuzz(peer_fuzz.cc DEPS kvorum_server_peer)
 kvorum_fuzz(pem_fuzz.cc DEPS kvorum_server_tokens)
 kvorum_fuzz(request_fuzz.cc DEPS kvorum_server kvorum_testing GTest::gtest API wire/validate.cc)

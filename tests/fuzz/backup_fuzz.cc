@@ -5,11 +5,11 @@
 
 #include "base/check.h"
 #include "base/serialize.h"
+#include "features/backup/format/envelope.h"
+#include "features/backup/format/segment.h"
 #include "proto/raft_internal.pb.h"
-#include "server/backup/format/envelope.h"
-#include "server/backup/format/segment.h"
+#include "tests/features/backup/format/forged_object.h"
 #include "tests/fuzz/target.h"
-#include "tests/server/backup/format/forged_object.h"
 
 namespace kvorum::server::backup {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "server/flags/flags.h"
+#include "cmd/kvorum/flags/flags.h"
 #include "tests/fuzz/target.h"
 
 KVORUM_FUZZ(bytes) {

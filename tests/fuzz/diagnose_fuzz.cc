@@ -1,6 +1,6 @@
 // Fuzzes the web console's POST /ui/diagnose, from the JSON to the report.
 #include "base/check.h"
-#include "console/site.h"
+#include "features/console/site.h"
 #include "tests/fuzz/target.h"
 
 KVORUM_FUZZ(bytes) {

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/strings.h"
-#include "server/flags/flags.h"
+#include "cmd/kvorum/flags/flags.h"
 #include "tests/fuzz/target.h"
 
 KVORUM_FUZZ(bytes) {

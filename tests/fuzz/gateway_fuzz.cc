@@ -4,8 +4,8 @@
 #include "api/http/gateway/json_framer.h"
 #include "api/http/gateway/json_printer.h"
 #include "base/check.h"
+#include "net/protojson/json_parser.h"
 #include "proto/rpc.pb.h"
-#include "server/protojson/json_parser.h"
 #include "tests/fuzz/target.h"
 
 namespace kvorum::api {

@@ -2,8 +2,8 @@
 #include <iterator>
 
 #include "base/check.h"
+#include "net/tls/pem_blocks.h"
 #include "server/auth/jwt_key.h"
-#include "server/tls/pem_blocks.h"
 #include "tests/fuzz/target.h"
 
 KVORUM_FUZZ(bytes) {

@@ -1,4 +1,3 @@
-kvorum_test_program(server_tests)
 # All of these tests except the threads test run on FaultEnv and a manual clock.
 kvorum_test(server_unit_test PROGRAM server_tests
   SOURCES
@@ -15,7 +14,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     auth/auth_store_test.cc
     auth/key_ranges_test.cc
     auth/permission_tree_test.cc
-    calls/snapshot_pacer_test.cc
+    snapshot/snapshot_pacer_test.cc
     corruption/compact_hash_checker_test.cc
     corruption/divergence_checker_test.cc
     corruption/periodic_checker_test.cc
@@ -30,7 +29,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     membership/same_urls_test.cc
     membership/strict_reconfig_test.cc
     memory_limit_test.cc
-    parse_logged_test.cc
+    lenient_protobuf_test.cc
     stages/apply_stage_test.cc
     stages/held_proposals_test.cc
     stages/job_stage_test.cc
@@ -51,10 +50,10 @@ kvorum_test(server_test PROGRAM server_tests
     bootstrap/bootstrap_test.cc
     bootstrap/has_member_test.cc
     bootstrap/verify_directory_test.cc
-    calls/database_snapshot_test.cc
+    snapshot/database_snapshot_test.cc
     calls/lease_calls_test.cc
     calls/member_calls_test.cc
-    calls/member_database_test.cc
+    snapshot/member_database_test.cc
     divergence_test.cc
     etcdserver/etcd_server_metrics_test.cc
     etcdserver/etcd_server_test.cc
@@ -80,18 +79,6 @@ kvorum_test(server_digest_test
     corruption/digest_checker_test.cc
   DEPS kvorum_server kvorum_testing
   TIMEOUT 600)
-kvorum_test(auto_maintenance_test
-  SOURCES
-    jobs/auto_maintenance_test.cc
-    jobs/maintenance_policy_test.cc
-  DEPS kvorum_server kvorum_testing)
-kvorum_test(server_join_test
-  SOURCES
-    join/admission_test.cc
-    join/joiner_test.cc
-    join/messages_test.cc
-    join/settings_test.cc
-  DEPS kvorum_server kvorum_testing)
 kvorum_test(directory_guard_test
   SOURCES
     bootstrap/member_directories_test.cc
@@ -99,18 +86,10 @@ kvorum_test(directory_guard_test
     etcdserver/directory_guard_test.cc
     etcdserver/etcd_server_fence_test.cc
   DEPS kvorum_server kvorum_testing)
-kvorum_test(backup_bootstrap_test
-  SOURCES main/backup_bootstrap_test.cc
-  DEPS kvorum_backup_bootstrap)
 kvorum_test(server_threads_test
   SOURCES shared_state_test.cc threads_test.cc
   DEPS kvorum_server kvorum_testing
   LABELS unit threads)
-kvorum_test(auto_tls_test PROGRAM server_tests
-  SOURCES
-    main/auto_tls_test.cc
-    main/memory_lock_test.cc
-  DEPS kvorum_server kvorum_testing)
 kvorum_test(restored_directory_test PROGRAM server_tests
   SOURCES
     bootstrap/etcd_directory_test.cc
@@ -155,11 +134,7 @@ kvorum_test(server_io_error_sweep_test
   DEPS kvorum_server kvorum_testing
   TIMEOUT 2400
   LABELS unit crash)
-kvorum_test(thread_limit_test SOURCES main/thread_limit_test.cc DEPS kvorum_thread_limit)
 
-kvorum_test_program(network_tests)  # The tests that use Asio: http/, tls/, peer/.
-foreach(part audit auth backup discovery lease flags http tls peer)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
-    add_subdirectory(${part})
-  endif()
+foreach(part auth discovery lease peer)
+  add_subdirectory(${part})
 endforeach()

@@ -12,14 +12,14 @@
 #include <vector>
 
 #include "base/log/log.h"
-#include "server/audit/log_file.h"
+#include "features/audit/log_file.h"
 #include "server/auth/jwt_tokens.h"
 #include "server/auth/simple_tokens.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/lease/lessor.h"
 #include "server/stages/job_stage.h"
 #include "server/wait/request_id.h"
-#include "tests/server/backup/upload/upload_fixture.h"
+#include "tests/features/backup/upload/upload_fixture.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 #include "tests/testing/manual_clock.h"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "server/backup/store/object_store.h"
+#include "features/backup/store/object_store.h"
 
 namespace kvorum::server::backup {
 

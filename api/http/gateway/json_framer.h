@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/protojson/json_scanner.h"
+#include "net/protojson/json_scanner.h"
 
 namespace kvorum::api {
 

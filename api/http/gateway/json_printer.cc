@@ -2,7 +2,7 @@
 
 #include <google/protobuf/util/json_util.h>
 
-#include "server/http/rpc_mapping.h"
+#include "net/http/rpc_mapping.h"
 
 namespace kvorum::api {
 

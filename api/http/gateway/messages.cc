@@ -4,7 +4,7 @@
 #include "api/wire/wire.h"
 #include "base/check.h"
 #include "base/strings.h"
-#include "server/protojson/json_parser.h"
+#include "net/protojson/json_parser.h"
 
 namespace kvorum::api {
 

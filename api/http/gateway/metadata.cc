@@ -10,8 +10,8 @@
 
 #include "api/rpc/authenticator.h"
 #include "base/clock.h"
-#include "server/http/rpc_mapping.h"
-#include "server/protojson/json_values.h"
+#include "net/http/rpc_mapping.h"
+#include "net/protojson/json_values.h"
 
 namespace kvorum::api {
 namespace {

@@ -1,7 +1,7 @@
 #include "api/http/gateway/replies.h"
 
 #include "api/http/gateway/json_printer.h"
-#include "server/http/rpc_mapping.h"
+#include "net/http/rpc_mapping.h"
 
 namespace kvorum::api {
 

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "api/http/router.h"
-#include "server/protojson/json_values.h"
+#include "net/protojson/json_values.h"
 
 namespace kvorum::api {
 namespace {

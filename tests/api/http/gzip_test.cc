@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "server/http/accept_encoding.h"
+#include "net/http/accept_encoding.h"
 
 namespace kvorum::api {
 namespace {

@@ -14,8 +14,8 @@
 #include <boost/asio/post.hpp>
 
 #include "api/http/router.h"
-#include "server/http/server.h"
-#include "server/http/socket.h"
+#include "net/http/server.h"
+#include "net/http/socket.h"
 #include "tests/api/http/raw_client.h"
 
 namespace kvorum::api {

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "server/http/server.h"
-#include "server/http/server_connection.h"
+#include "net/http/server.h"
+#include "net/http/server_connection.h"
 #include "tests/api/http/http_fixture.h"
 
 namespace kvorum::api {

@@ -58,9 +58,9 @@ std::string FieldsOf(Fields fields) {
 TEST(LogFormatTest, KeyOrderMatchesZap) {
   const ZoneGuard utc("UTC");
   EXPECT_EQ(
-      Format(Level::kInfo, kTime, "server/main/main.cc:12", "saved snapshot to disk",
+      Format(Level::kInfo, kTime, "cmd/kvorum/main.cc:12", "saved snapshot to disk",
              {{"snapshot-index", uint64_t{18446744073709551615u}}, {"took", "1s"}}),
-      R"({"level":"info","ts":"2023-11-14T22:13:20.000042Z","caller":"server/main/main.cc:12",)"
+      R"({"level":"info","ts":"2023-11-14T22:13:20.000042Z","caller":"cmd/kvorum/main.cc:12",)"
       R"("msg":"saved snapshot to disk","snapshot-index":18446744073709551615,"took":"1s"})");
   EXPECT_EQ(Format(Level::kWarn, kTime, "c", "m", {}, "raft"),
             R"({"level":"warn","ts":"2023-11-14T22:13:20.000042Z","logger":"raft","caller":"c",)"

@@ -15,7 +15,7 @@ import (
 )
 
 // This file checks the contents of a backup. Beyond the commands, it relies only on the directories
-// and the envelope that server/backup/format.md specifies.
+// and the envelope that features/backup/format.md specifies.
 
 // shared returns the number of writes that two histories have in common before they differ.
 func (h history) shared(other history) int {

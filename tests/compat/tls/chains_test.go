@@ -59,10 +59,10 @@ func verifyInGo(c chainCase) error {
 	return err
 }
 
-// verifyInKvorum returns the output lines of tests/server/tls/chain_verdicts.cc.
+// verifyInKvorum returns the output lines of tests/net/tls/chain_verdicts.cc.
 func verifyInKvorum(t *testing.T, cases []chainCase) []string {
 	t.Helper()
-	binary := filepath.Join(filepath.Dir(peers.Kvorum(t)), "tests/server/tls/chain_verdicts")
+	binary := filepath.Join(filepath.Dir(peers.Kvorum(t)), "tests/net/tls/chain_verdicts")
 	if _, err := os.Stat(binary); err != nil {
 		peers.Missing(t, binary)
 	}

@@ -61,7 +61,7 @@ func TestFilesThatAreNoSnapshotsAreToldAlike(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			put := func(dir string) { writeFile(t, filepath.Join(dir, "db"), content) }
-			// etcdutl's status does not check the hash; tests/utl/commands/status_test.cc covers these two.
+			// etcdutl's status does not check the hash; tests/cmd/kvorumutl/commands/status_test.cc covers these two.
 			checksHash := name == "without a sum" || name == "wrong sum"
 			if !checksHash && name != "empty" && name != "cut" && name != "cut to a sum" { // which the original maps beyond its end
 				sameOn(t, put, "snapshot", "status", "db")

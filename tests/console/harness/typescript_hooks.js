@@ -1,4 +1,4 @@
-// Node.js module hooks that let a test import a TypeScript file of console/web. Debian's esbuild
+// Node.js module hooks that let a test import a TypeScript file of features/console/web. Debian's esbuild
 // bundles the file with everything that it imports, as in the build. Two imported files therefore
 // have separate copies of the modules that they share.
 

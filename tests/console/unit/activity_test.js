@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mergeSamples } from "../../../console/web/model/activity.ts";
+import { mergeSamples } from "../../../features/console/web/model/activity.ts";
 
 const sample = (name, seconds, response) => ({
   name,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { href, keyHref, leaseHref, parseRoute } from "../../../console/web/app/routes.ts";
-import * as bytes from "../../../console/web/lib/bytes.ts";
+import { href, keyHref, leaseHref, parseRoute } from "../../../features/console/web/app/routes.ts";
+import * as bytes from "../../../features/console/web/lib/bytes.ts";
 import { seeds } from "./random.js";
 
 const utf8 = (text) => Buffer.from(text).toString("latin1");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { shellWord } from "../../../console/web/lib/shell.ts";
-import { undoCommand } from "../../../console/web/model/undo.ts";
+import { shellWord } from "../../../features/console/web/lib/shell.ts";
+import { undoCommand } from "../../../features/console/web/model/undo.ts";
 import { ApiError, ChangeSearch, Code } from "./key_model.ts";
 
 // `logs` maps each member to a function that returns its response to a search.

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Client } from "../../../console/web/api/client.ts";
+import { Client } from "../../../features/console/web/api/client.ts";
 import { waitFor } from "../harness/wait.js";
 import {
   etcdError,

@@ -1,4 +1,4 @@
-// The browser's globals that the code in console/web/api/ uses, for one test.
+// The browser's globals that the code in features/console/web/api/ uses, for one test.
 
 export const SELF = "http://m1";
 

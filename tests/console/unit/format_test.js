@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as format from "../../../console/web/lib/format.ts";
+import * as format from "../../../features/console/web/lib/format.ts";
 
 test("quantities change their unit at the right value", () => {
   const cases = {

@@ -2,12 +2,12 @@
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { inspectValue } from "../../../console/web/values/value.ts";
+import { inspectValue } from "../../../features/console/web/values/value.ts";
 
 export const yaml = createRequire(import.meta.url)("/usr/share/nodejs/js-yaml");
 
 export const schema = JSON.parse(
-  readFileSync(new URL("../../../console/web/kubernetes/schema.json", import.meta.url)),
+  readFileSync(new URL("../../../features/console/web/kubernetes/schema.json", import.meta.url)),
 );
 
 /** `bytes` and `key` are strings or byte arrays. */

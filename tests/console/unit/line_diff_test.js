@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { diffLines, firstChangedColumn } from "../../../console/web/lib/line_diff.ts";
+import { diffLines, firstChangedColumn } from "../../../features/console/web/lib/line_diff.ts";
 import { seeds } from "./random.js";
 
 const numbered = (count, label = "") => Array.from({ length: count }, (_, i) => label + i);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as ranges from "../../../console/web/lib/ranges.ts";
+import * as ranges from "../../../features/console/web/lib/ranges.ts";
 import { seeds } from "./random.js";
 
 const ALPHABET = ["\0", "\x01", "a", "\xfe", "\xff"];

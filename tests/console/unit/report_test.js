@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { firstExpiry } from "../../../console/web/model/report.ts";
+import { firstExpiry } from "../../../features/console/web/model/report.ts";
 
 const NOW = Date.parse("2030-01-01T00:00:00Z");
 const leaf = (year) => ({ flag: "--cert-file", isCA: false, notAfter: `${year}-06-01T00:00:00Z` });

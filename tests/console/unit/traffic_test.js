@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Metrics } from "../../../console/web/lib/prometheus.ts";
-import { pointsOf } from "../../../console/web/model/traffic_points.ts";
-import { ScrapeHistory, scrapeOf } from "../../../console/web/model/traffic_scrapes.ts";
+import { Metrics } from "../../../features/console/web/lib/prometheus.ts";
+import { pointsOf } from "../../../features/console/web/model/traffic_points.ts";
+import { ScrapeHistory, scrapeOf } from "../../../features/console/web/model/traffic_scrapes.ts";
 import { Traffic } from "./api.ts";
 
 const NONE = { reads: 0, writes: 0, latency: new Map(), fsync: new Map() };

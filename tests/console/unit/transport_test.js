@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { readJson, readStream, send } from "../../../console/web/api/transport.ts";
+import { readJson, readStream, send } from "../../../features/console/web/api/transport.ts";
 import { fakeBrowser, hang, json, refuseConnection, SELF } from "./fake_browser.js";
 
 const text = (body, status) => () => new Response(body, { status });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { squarify } from "../../../console/web/lib/treemap.ts";
+import { squarify } from "../../../features/console/web/lib/treemap.ts";
 import { seeds } from "./random.js";
 
 const BOUNDS = { x: 10, y: 20, width: 900, height: 400 };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { partOf } from "../../../console/web/views/usage/parts.ts";
+import { partOf } from "../../../features/console/web/views/usage/parts.ts";
 
 const usage = (prefix, keys, live, history, children) => ({
   prefix: btoa(prefix),

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "server/tls/openssl_ptr.h"
+#include "net/tls/openssl_ptr.h"
 
 namespace kvorum::server {
 

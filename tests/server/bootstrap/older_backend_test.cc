@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
 #include "mvcc/backend/store_rollback.h"
-#include "server/damage.h"
+#include "server/exit_on_corruption.h"
 #include "server/fatal.h"
 #include "tests/server/cluster_harness.h"
 #include "wal/wal.h"

@@ -7,13 +7,13 @@
 
 #include "base/check.h"
 #include "base/log/log.h"
+#include "cmd/kvorumutl/utl.h"
 #include "mvcc/backend/store_dir.h"
 #include "mvcc/key_value_view.h"
 #include "proto/lease.pb.h"
 #include "server/bootstrap/bootstrap.h"
 #include "tests/mvcc/boltfile/bolt_image.h"
 #include "tests/server/member_harness.h"
-#include "utl/utl.h"
 #include "wal/wal.h"
 
 namespace kvorum::server {

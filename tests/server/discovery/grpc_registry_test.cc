@@ -13,8 +13,8 @@
 #include <fstream>
 #include <map>
 
+#include "net/dial/channels.h"
 #include "proto/rpc.grpc.pb.h"
-#include "server/discovery/channels.h"
 #include "tests/testing/certificates.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"

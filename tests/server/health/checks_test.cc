@@ -3,7 +3,7 @@
 
 #include <thread>
 
-#include "server/health/audit_check.h"
+#include "features/audit/audit_check.h"
 #include "server/health/disk_probe.h"
 #include "server/health/health_monitor.h"
 #include "server/health/link_check.h"

@@ -1,17 +1,10 @@
-# With those of server/http that need certificates and bare connections.
 kvorum_test(peer_test PROGRAM network_tests
   SOURCES
-    ../http/client_connection_test.cc
-    ../http/io_loop_test.cc
-    ../http/listen_test.cc
-    ../http/tls_handshaker_test.cc
-    ../main/failpoint_port_test.cc
     cluster.cc
     codec_test.cc
     digest_report_test.cc
     duplicate_guard_test.cc
     fake_handler.cc
-    join_port_test.cc
     lease_forwarding_test.cc
     message_queue_test.cc
     messages.cc
@@ -26,7 +19,7 @@ kvorum_test(peer_test PROGRAM network_tests
     tls_reload_test.cc
     transport_test.cc
     transport_tls_test.cc
-  DEPS kvorum_server_peer kvorum_server_failpoints kvorum_testing)
+  DEPS kvorum_server_peer kvorum_testing)
 # The other end of tests/compat/peer_test.go.
 add_executable(peer_echo)
 kvorum_sources(peer_echo fake_handler.cc peer_echo.cc)

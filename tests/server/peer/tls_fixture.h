@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "net/tls/context.h"
 #include "server/peer/peer_client.h"
-#include "server/tls/context.h"
 #include "tests/server/peer/cluster.h"
 #include "tests/testing/certificates.h"
 #include "tests/testing/temp_dir.h"

@@ -5,9 +5,9 @@
 
 #include "base/serialize.h"
 #include "base/strings.h"
+#include "features/backup/format/envelope.h"
+#include "features/backup/format/segment.h"
 #include "proto/raft_internal.pb.h"
-#include "server/backup/format/envelope.h"
-#include "server/backup/format/segment.h"
 #include "tests/sim/coverage.h"
 
 namespace kvorum::sim {

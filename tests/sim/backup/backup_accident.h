@@ -8,9 +8,9 @@
 #include <optional>
 #include <string>
 
-#include "server/backup/format/anchor.h"
-#include "server/backup/format/keys.h"
-#include "server/backup/format/names.h"
+#include "features/backup/format/anchor.h"
+#include "features/backup/format/keys.h"
+#include "features/backup/format/names.h"
 #include "tests/sim/backup/faulty_target.h"
 #include "tests/sim/backup/restore_checker.h"
 #include "tests/sim/simulated_cluster.h"

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "server/backup/catalog/catalog.h"
-#include "server/backup/restore/verify.h"
+#include "features/backup/catalog/catalog.h"
+#include "features/backup/restore/verify.h"
 #include "tests/sim/check/checkers.h"
 #include "tests/sim/draw.h"
 

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "base/strings.h"
-#include "server/backup/format/envelope.h"
-#include "server/backup_status.h"
+#include "features/backup/format/envelope.h"
+#include "features/backup/status.h"
 #include "tests/sim/backup/restore_checker.h"
 #include "tests/sim/coverage.h"
 

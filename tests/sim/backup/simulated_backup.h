@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/backup/target.h"
+#include "features/backup/target.h"
 #include "tests/sim/backup/backup_accident.h"
 #include "tests/sim/backup/faulty_target.h"
 #include "tests/sim/check/checkers.h"

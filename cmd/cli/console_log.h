@@ -1,0 +1,42 @@
+#pragma once
+// Logs a command's steps as etcdutl does. The lines are for people, so they use zap's console
+// format rather than the JSON of base/log/log.h:
+//
+//   2026-11-21T18:56:03Z<TAB>info<TAB>cmd/kvorumutl/commands/restore.cc:90<TAB>added member<TAB>{"id": "a"}
+
+#include <ostream>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "base/log/log.h"
+
+namespace kvorum::cli {
+
+// Not thread-safe. The stream and the clock must outlive this object.
+class ConsoleLog {
+ public:
+  ConsoleLog(std::ostream& out, const Clock& clock) : out_(out), clock_(clock) {}
+
+  void Info(std::string_view message, log::Fields fields = {},
+            const log::Location& where = log::Location::Current()) {
+    Write("info", message, fields, where);
+  }
+  void Warn(std::string_view message, log::Fields fields = {},
+            const log::Location& where = log::Location::Current()) {
+    Write("warn", message, fields, where);
+  }
+  void Error(std::string_view message, log::Fields fields = {},
+             const log::Location& where = log::Location::Current()) {
+    Write("error", message, fields, where);
+  }
+
+ private:
+  void Write(std::string_view level, std::string_view message, log::Fields fields,
+             const log::Location& where);
+
+  std::ostream& out_;
+  const Clock& clock_;
+};
+
+}  // namespace kvorum::cli

@@ -1,0 +1,32 @@
+# The server program, which is the only target that depends on every layer. Start with main.cc.
+add_subdirectory(flags)
+
+# The steps of startup that tests call too.
+kvorum_library(kvorum_startup
+  SOURCES
+    auto_tls.cc
+    backup_bootstrap.cc
+    certificate_files.cc
+    check_config.cc
+    cpu_report.cc
+    guard_directories.cc
+    init_daemon.cc
+    memory_lock.cc
+    preflight.cc
+    release_pages.cc
+    signals.cc
+  DEPS kvorum_backup_restore kvorum_features kvorum_flags kvorum_server_discovery)
+kvorum_library(kvorum_thread_limit SOURCES thread_limit.cc DEPS kvorum_base)
+# For builds with KVORUM_FAILPOINTS, and tests.
+kvorum_library(kvorum_failpoint_port SOURCES failpoint_port.cc DEPS kvorum_http kvorum_base)
+
+add_executable(kvorum main.cc)
+target_link_libraries(kvorum PRIVATE kvorum_startup kvorum_thread_limit)
+if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator
+  target_sources(kvorum PRIVATE allocator.cc)
+  target_link_libraries(kvorum PRIVATE PkgConfig::PC_JEMALLOC kvorum_thread_signal_stacks)
+endif()
+if(KVORUM_FAILPOINTS)
+  target_link_libraries(kvorum PRIVATE kvorum_failpoint_port)
+endif()
+set_target_properties(kvorum PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

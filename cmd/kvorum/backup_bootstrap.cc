@@ -1,0 +1,151 @@
+#include "cmd/kvorum/backup_bootstrap.h"
+
+#include <absl/cleanup/cleanup.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/log/log.h"
+#include "base/strings.h"
+#include "features/backup/catalog/catalog.h"
+#include "features/backup/restore/latest_timeline.h"
+#include "features/backup/restore/missing_entries.h"
+
+namespace kvorum::server {
+namespace {
+
+using BootstrapFlags = backup::Options::Bootstrap;
+
+// The highest revision that `snapshot restore` and the import of a snapshot accept.
+constexpr int64_t kMaxBumpedRevision = int64_t{1} << 62;
+
+// REQUIRES: `timelines` is not empty.
+StatusOr<std::string> ChooseTimeline(backup::ObjectStore& store,
+                                     const std::vector<std::string>& timelines,
+                                     const std::string& wanted) {
+  if (wanted == BootstrapFlags::kLatestTimeline || (wanted.empty() && timelines.size() == 1)) {
+    RETURN_IF_ERROR(backup::CheckLatestEndsLast(store, timelines), "--backup-restore-timeline");
+    return timelines.back();
+  }
+  if (wanted.empty()) {
+    return absl::FailedPreconditionError(
+        StrCat("the backup has ", timelines.size(), " timelines, of which the latest is ",
+               timelines.back(), "; set --backup-restore-timeline to a name or to 'latest'"));
+  }
+  if (std::ranges::find(timelines, wanted) != timelines.end()) return wanted;
+  return absl::NotFoundError(StrCat("the backup has no timeline ", wanted));
+}
+
+// Returns the last entry of the timeline. If that is not restorable, an operator must accept the
+// loss, because the missing objects may still exist elsewhere.
+StatusOr<Index> EndOfTimeline(backup::ObjectStore& store, const std::string& timeline) {
+  ASSIGN_OR_RETURN(const auto bases, backup::ListBases(store, timeline));
+  if (bases.empty()) {
+    return absl::FailedPreconditionError(
+        StrCat("timeline ", timeline, " has no base snapshot and cannot be restored; name another ",
+               "with --backup-restore-timeline, or pass --backup-bootstrap=empty"));
+  }
+  ASSIGN_OR_RETURN(const backup::Chain chain, backup::FollowChain(store, timeline, bases.back()));
+  ASSIGN_OR_RETURN(const auto missing, backup::FindMissingEntries(store, timeline, chain.last));
+  if (!missing) return chain.last;
+  return absl::FailedPreconditionError(
+      StrCat("entries ", missing->first.value(), " to ", missing->last.value(), " of timeline ",
+             timeline, " are missing; to restore the state before them, without any later write, ",
+             "pass --backup-restore-revision=", chain.revision.value()));
+}
+
+std::string ProgressText(const backup::RestoreProgress& progress) {
+  using Phase = backup::RestoreProgress::Phase;
+  const std::string amount =
+      progress.total == 0 ? StrCat(progress.done) : StrCat(progress.done, " of ", progress.total);
+  switch (progress.phase) {
+    case Phase::kDownload:
+      return StrCat("downloaded ", amount, " bytes");
+    case Phase::kImport:
+      return StrCat("imported ", amount, " bytes");
+    case Phase::kReplay:
+      return StrCat("replayed ", amount, " entries");
+    case Phase::kExport:
+      return StrCat("wrote ", amount, " bytes");
+  }
+  return "";
+}
+
+}  // namespace
+
+StatusOr<std::string> BackupBootstrap::ChoosePoint() {
+  if (options_.mode == BootstrapFlags::Mode::kEmpty) return "";
+  backup::ObjectStore& store = *target_.store;
+  const StatusOr<std::vector<std::string>> timelines = backup::ListTimelines(store);
+  if (!timelines.ok()) {
+    return absl::UnavailableError(
+        StrCat("cannot determine whether a backup exists: ", timelines.status().message()));
+  }
+  if (timelines->empty()) {
+    const bool named =
+        !options_.timeline.empty() && options_.timeline != BootstrapFlags::kLatestTimeline;
+    if (named || options_.revision != 0) {
+      return absl::NotFoundError(
+          "a timeline or revision to restore is set, but there is no backup at --backup-url");
+    }
+    if (options_.mode == BootstrapFlags::Mode::kRestore && !std::exchange(warned_empty_, true)) {
+      LOG_WARN("there is no backup to restore at --backup-url; a new cluster starts empty");
+    }
+    return "";
+  }
+  if (options_.mode == BootstrapFlags::Mode::kRefuse) {
+    return absl::AlreadyExistsError(
+        StrCat("no member has data, but there is a backup at --backup-url (latest timeline: ",
+               timelines->back(), ")"));
+  }
+  ASSIGN_OR_RETURN(timeline_, ChooseTimeline(store, *timelines, options_.timeline));
+  if (options_.revision > 0) {
+    point_ = {.revision = Revision(options_.revision)};
+    return StrCat("revision ", options_.revision, " of timeline ", timeline_);
+  }
+  ASSIGN_OR_RETURN(const Index end, EndOfTimeline(store, timeline_));
+  point_ = {.index = end};
+  return StrCat("entry ", end.value(), " of timeline ", timeline_);
+}
+
+StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
+                                                      const OnProgress& on_progress) {
+  join::RestoredFile file{.path = JoinPath(dir, "snapshot")};
+  backup::RestoreRequest request{.env = &env_,
+                                 .clock = &clock_,
+                                 .store = target_.store.get(),
+                                 .keys = &target_.keys,
+                                 .timeline = timeline_,
+                                 .point = point_,
+                                 .work_dir = JoinPath(dir, "work"),
+                                 .output = file.path,
+                                 .parallel_reads = backup::kParallelSegmentReads,
+                                 .memory_limit_bytes = memory_limit_bytes_};
+  request.on_progress = [&](const backup::RestoreProgress& progress) {
+    return on_progress(ProgressText(progress));
+  };
+  request.on_warning = [](const std::string& warning) {
+    LOG_WARN("the restore found a problem in the backup", {"detail", warning});
+  };
+  const auto log_retry = [](const Status& error) {
+    LOG_WARN("the restore cannot read the backup; will retry", {"error", error});
+  };
+  target_.store->SetRetryPolicy(
+      {.timeout = backup::kRestoreRetryTimeout, .on_first_retry = log_retry});
+  const absl::Cleanup reset_policy = [this] { target_.store->SetRetryPolicy({}); };
+  ASSIGN_OR_RETURN(const backup::Restored restored, backup::Restore(request));
+  const int64_t revision = restored.revision.value();
+  file.origin =
+      StrCat("timeline ", timeline_, " at entry ", restored.index.value(), ", revision ", revision);
+  if (options_.bump_revision == 0) return file;
+  if (options_.bump_revision > kMaxBumpedRevision - revision) {
+    return absl::InvalidArgumentError(
+        "--backup-restore-bump-revision would exceed the maximum revision");
+  }
+  file.bump_to = Revision(revision + options_.bump_revision);
+  StrAppend(&file.origin, " bumped to ", file.bump_to->value());
+  return file;
+}
+
+}  // namespace kvorum::server

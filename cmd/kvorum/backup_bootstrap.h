@@ -1,0 +1,46 @@
+#pragma once
+// BackupBootstrap applies --backup-bootstrap and the --backup-restore-* flags to the backup at the
+// target, for a member that is about to found a cluster.
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/files/env.h"
+#include "base/status.h"
+#include "features/backup/options.h"
+#include "features/backup/restore/restore.h"
+#include "features/backup/target.h"
+#include "features/join/backup_source.h"
+
+namespace kvorum::server {
+
+class BackupBootstrap final : public join::BackupSource {
+ public:
+  // All pointers must outlive this object.
+  BackupBootstrap(backup::Options::Bootstrap options, const backup::Target* target, Env* env,
+                  const Clock* clock, int64_t memory_limit_bytes = 0)
+      : options_(std::move(options)),
+        target_(*target),
+        env_(*env),
+        clock_(*clock),
+        memory_limit_bytes_(memory_limit_bytes) {}
+
+  StatusOr<std::string> ChoosePoint() override;
+  StatusOr<join::RestoredFile> Restore(const std::string& dir,
+                                       const OnProgress& on_progress) override;
+
+ private:
+  const backup::Options::Bootstrap options_;
+  const backup::Target& target_;
+  Env& env_;
+  const Clock& clock_;
+  const int64_t memory_limit_bytes_;
+  bool warned_empty_ = false;
+  // The last choice.
+  std::string timeline_;
+  backup::RestorePoint point_;
+};
+
+}  // namespace kvorum::server

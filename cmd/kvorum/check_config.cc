@@ -1,0 +1,98 @@
+#include "cmd/kvorum/check_config.h"
+
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "base/files/env.h"
+#include "base/go/urls.h"
+#include "base/log/log.h"
+#include "base/log/log_descriptor.h"
+#include "base/net/ip_address.h"
+#include "base/net/socket_address.h"
+#include "base/strings.h"
+#include "cmd/kvorum/certificate_files.h"
+#include "features/audit/destination.h"
+#include "net/tls/differences.h"
+#include "server/bootstrap/cluster_plan.h"
+#include "server/bootstrap/data_paths.h"
+#include "server/discovery/find_cluster.h"
+#include "wal/wal.h"
+
+namespace kvorum::server {
+namespace {
+
+struct ListenAddress {
+  std::string url;
+  std::string ip;  // Empty for the unspecified address, which covers both IP versions.
+  uint16_t port = 0;
+};
+
+// The flags allow only IP addresses and "localhost" in listen URLs.
+std::string ListenIp(const std::string& host) {
+  const std::string ip = host == "localhost" ? "127.0.0.1" : CanonicalIp(host).value_or(host);
+  return ip == "0.0.0.0" || ip == "::" ? "" : ip;
+}
+
+Status CheckForNewMember(const Config& config, const discovery::Options& options) {
+  if (!discovery::IsConfigured(options)) return CheckInitialCluster(config);
+  RETURN_IF_ERROR(discovery::CheckSettings(options, config));
+  return CheckCertificateDates(DiscoveryCertificateFiles(options));
+}
+
+}  // namespace
+
+Status CheckAddressConflicts(const std::vector<std::string>& listen_urls) {
+  std::vector<ListenAddress> taken;
+  for (const std::string& text : listen_urls) {
+    ASSIGN_OR_RETURN(const Url url, ParseUrl(text));
+    if (url.is_unix()) continue;
+    ASSIGN_OR_RETURN(const uint16_t port, ParsePort(url.port()));
+    if (port == 0) continue;
+    const std::string ip = ListenIp(url.hostname());
+    for (const ListenAddress& other : taken) {
+      if (other.port != port || (other.ip != ip && !other.ip.empty() && !ip.empty())) continue;
+      return absl::InvalidArgumentError(
+          StrCat("cannot listen on both ", other.url, " and ", text, ": the addresses overlap"));
+    }
+    taken.push_back({.url = text, .ip = ip, .port = port});
+  }
+  return absl::OkStatus();
+}
+
+Status CheckCertificateDates(const std::vector<tls::CertificateFile>& files) {
+  Status status;
+  for (const tls::CertificateFile& file : files) {
+    status.Update(tls::CheckValidity(file, SystemClock().WallNow()));
+  }
+  return status;
+}
+
+void WarnOfCertificateDifferences(const Config& config) {
+  const auto warn = [](const tls::Options& options, std::string_view prefix) {
+    for (const std::string& finding : tls::FindDifferences(options, prefix)) {
+      LOG_WARN("a certificate may be rejected; see docs/certificates.md", {"finding", finding});
+    }
+  };
+  warn(config.client_tls, "");
+  warn(config.peer_tls, "peer-");
+}
+
+Status CheckAuditLogPath(const std::string& path) {
+  if (path.empty() || flags::AuditStreamOf(path)) return absl::OkStatus();
+  struct stat file = {};
+  const Status status = lstat(path.c_str(), &file) == 0 && !S_ISREG(file.st_mode)
+                            ? absl::InvalidArgumentError(StrCat(path, " is not a regular file"))
+                            : log::CheckLogFile(path);
+  return WithContext(status, "cannot open --audit-log");
+}
+
+Status CheckBootstrapSettings(const Config& config, const discovery::Options& options) {
+  if (config.auto_join) return absl::OkStatus();  // The list need not name this member.
+  Status status = CheckForNewMember(config, options);
+  if (status.ok() || !wal::Exists(PosixEnv(), DataPaths::Of(config).wal)) return status;
+  LOG_WARN("the bootstrap settings are invalid, but a member with existing data ignores them",
+           {"data-dir", config.data_dir}, {"error", status});
+  return absl::OkStatus();
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,34 @@
+kvorum_library(kvorum_flags
+  SOURCES
+    audit_options.cc
+    backup_options.cc
+    byte_size.cc
+    config_file.cc
+    config_keys.cc
+    config_settings.cc
+    config_value.cc
+    default_host.cc
+    discovery_options.cc
+    doubt_rules.cc
+    feature_gates.cc
+    flag_table.cc
+    flag_value.cc
+    flag_values.cc
+    flag_warnings.cc
+    flags.cc
+    go_flag.cc
+    help.cc
+    log_flags.cc
+    make_config.cc
+    old_flags.cc
+    passwords.cc
+    prefix_quota_flag.cc
+    removed_flags.cc
+    tls_config.cc
+    url_checks.cc
+    validate.cc
+    yaml.cc
+    yaml_scalar.cc
+  DEPS
+    kvorum_base kvorum_build_info absl::strings Boost::headers nlohmann_json::nlohmann_json
+    PkgConfig::PC_YAML)

@@ -1,0 +1,20 @@
+#pragma once
+// Validates the --audit-log* flags and converts them to AuditOptions.
+
+#include <string_view>
+
+#include "base/status.h"
+#include "cmd/kvorum/flags/flag_values.h"
+#include "server/config.h"
+
+namespace kvorum::server::flags {
+
+// Returns true for a value such as "syslog://host".
+bool BeginsWithUrlScheme(std::string_view path);
+
+Status ValidateAudit(const FlagValues& values);
+
+// REQUIRES: `values` is validated.
+AuditOptions MakeAuditOptions(const FlagValues& values);
+
+}  // namespace kvorum::server::flags

@@ -1,0 +1,24 @@
+#pragma once
+// The rules that find doubtful settings (doubts.h).
+
+#include <string>
+#include <vector>
+
+#include "cmd/kvorum/flags/flag_values.h"
+#include "features/health/doubts.h"
+
+namespace kvorum::server::flags {
+
+// Examines the values in effect, and the repetitions that they have replaced.
+// REQUIRES: `values` is validated.
+void DoubtValues(const FlagValues& values, Doubts* doubts);
+
+// Reports own flags and variables that the configuration file with the values `file` displaces.
+void DoubtSettingsBesideFile(FlagValues flags, const std::vector<std::string>& environment,
+                             const FlagValues& file, Doubts* doubts);
+
+// Reports variables such as KVORUM_AUDIT_LOG, which kvorum does not read.
+void DoubtVariableNames(const std::vector<std::string>& environment, const FlagValues& values,
+                        Doubts* doubts);
+
+}  // namespace kvorum::server::flags

@@ -1,0 +1,13 @@
+#pragma once
+// Warnings about flags that are deprecated, renamed or have no effect in kvorum.
+
+#include <vector>
+
+#include "cmd/kvorum/flags/flag_values.h"
+#include "cmd/kvorum/flags/flags.h"
+
+namespace kvorum::server::flags {
+
+void WarnOfFlags(const FlagValues& values, std::vector<LogLine>* lines);
+
+}  // namespace kvorum::server::flags

@@ -1,0 +1,73 @@
+#include "cmd/kvorum/flags/help.h"
+
+#include "base/build_info.h"
+#include "cmd/kvorum/flags/flag_table.h"
+#include "server/version.h"
+
+namespace kvorum::server::flags {
+namespace {
+
+// Returns Go's name for the CPU architecture.
+std::string GoArch() {
+#if defined(__x86_64__)
+  return "amd64";
+#elif defined(__aarch64__)
+  return "arm64";
+#else
+  return "unknown";
+#endif
+}
+
+}  // namespace
+
+std::string UsageText() {
+  return R"(Usage:
+
+  kvorum [flags]
+    Start a server. The flags and environment variables are the same as etcd's.
+
+  kvorum --config-file FILE
+    Start a server with a YAML configuration file in etcd's format. Flags and variables are ignored.
+
+  kvorum --check-config [flags]
+    Validate the flags, variables, configuration file and certificates without starting a server.
+
+  kvorum --preflight [flags]
+    Also check etcd's data directory and peers, and print how this member can migrate to kvorum.
+
+  kvorum --version
+    Print kvorum's version and commit, and the etcd version that it is compatible with.
+
+  kvorum -h | --help
+    List the flags.
+
+Each flag below has an environment variable: ETCD_LISTEN_CLIENT_URLS sets --listen-client-urls.
+
+The variable GOMAXPROCS sets the number of CPUs to use, overriding the affinity mask and CPU quota.
+
+)";
+}
+
+std::string FlagListText() {
+  std::string text;
+  std::string_view section;
+  for (const FlagDefinition& flag : AllFlags()) {
+    if (flag.section.empty()) continue;
+    if (flag.section != section) {
+      section = flag.section;
+      text += "\n" + std::string(section) + ":\n";
+    }
+    text += "  --" + std::string(flag.name) + " '" + std::string(flag.initial) + "'\n    " +
+            std::string(flag.help) + "\n";
+    if (flag.support == Support::kNoEffect) text += "    Has no effect in kvorum.\n";
+  }
+  return text + "\n";
+}
+
+std::string VersionText() {
+  return std::string("etcd Version: ") + kServerVersion + "\nGit SHA: " + kKvorumCommit +
+         " (this is kvorum)" + "\nGo Version: none (C++20)\nGo OS/Arch: linux/" + GoArch() +
+         "\nkvorum Version: " + kKvorumVersion + "\n";
+}
+
+}  // namespace kvorum::server::flags

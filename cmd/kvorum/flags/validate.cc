@@ -1,0 +1,187 @@
+// Checks the flag values for consistency; see flag_values.h. The checks run in etcd's order, so
+// that the same error is reported if there are several.
+
+#include <absl/strings/str_join.h>
+
+#include "base/go/go_duration.h"
+#include "base/go/go_value.h"
+#include "base/strings.h"
+#include "base/utf8.h"
+#include "cmd/kvorum/flags/audit_options.h"
+#include "cmd/kvorum/flags/backup_options.h"
+#include "cmd/kvorum/flags/discovery_options.h"
+#include "cmd/kvorum/flags/feature_gates.h"
+#include "cmd/kvorum/flags/flag_values.h"
+#include "cmd/kvorum/flags/prefix_quota_flag.h"
+#include "cmd/kvorum/flags/tls_config.h"
+#include "cmd/kvorum/flags/url_checks.h"
+
+namespace kvorum::server::flags {
+namespace {
+
+constexpr uint64_t kMaxElectionTimeoutMs = 50000;
+constexpr int64_t kMinMemoryLimitBytes = 128 << 20;
+
+Status ValidateUrls(const FlagValues& values) {
+  for (std::string_view flag : {"listen-peer-urls", "listen-client-urls", "listen-client-http-urls",
+                                "listen-metrics-urls"}) {
+    RETURN_IF_ERROR(CheckBindUrls(values.List(flag)));
+  }
+  const std::vector<std::string> peer = values.List("initial-advertise-peer-urls");
+  if (const Status status = CheckHostUrls(peer); !status.ok()) {
+    return Invalid("--initial-advertise-peer-urls " + GoQuote(absl::StrJoin(peer, ",")) +
+                   " must be \"host:port\" (" + std::string(status.message()) + ")");
+  }
+  const std::vector<std::string> client = values.List("advertise-client-urls");
+  if (const Status status = CheckHostUrls(client); !status.ok()) {
+    return Invalid("--advertise-client-urls " + GoQuote(absl::StrJoin(client, ",")) +
+                   " must be in the format \"host:port\", \"unix:/path/to/socket\" or "
+                   "\"unixs:/path/to/socket\" (" +
+                   std::string(status.message()) + ")");
+  }
+  return absl::OkStatus();
+}
+
+// The flag is restricted to these choices already, but a configuration file can contain any string.
+Status ValidateClusterState(const FlagValues& values) {
+  const std::string& state = values.Text("initial-cluster-state");
+  if (state == "new" || state == "existing") return absl::OkStatus();
+  return Invalid("unexpected clusterState " + GoQuote(state));
+}
+
+Status ValidateDiscovery(const FlagValues& values) {
+  // An explicitly empty list counts as a list with one empty endpoint.
+  const bool endpoints = values.IsSet("discovery-endpoints");
+  const bool service = !values.Text("discovery-srv").empty();
+  const bool cluster = !values.Text("initial-cluster").empty() && !IsFound(values);
+  if (static_cast<int>(cluster) + static_cast<int>(service) + static_cast<int>(endpoints) > 1) {
+    return Invalid(
+        "multiple discovery or bootstrap flags are set. Choose one of \"initial-cluster\", "
+        "\"discovery-endpoints\" or \"discovery-srv\"");
+  }
+  if (values.Text("discovery-token").empty() == endpoints) {
+    return Invalid("both --discovery-token and --discovery-endpoints must be set");
+  }
+  std::vector<std::string> list = values.List("discovery-endpoints");
+  if (endpoints && list.empty()) list.push_back("");
+  for (const std::string& endpoint : list) {
+    if (endpoint.find_first_not_of(" \t") != std::string::npos) continue;
+    return Invalid("--discovery-endpoints must not contain empty endpoints");
+  }
+  return absl::OkStatus();
+}
+
+Status ValidateTimes(const FlagValues& values) {
+  const uint64_t heartbeat = values.Uint("heartbeat-interval");
+  const uint64_t election = values.Uint("election-timeout");
+  if (heartbeat == 0) return Invalid("--heartbeat-interval must be >0 (set to 0ms)");
+  if (election == 0) return Invalid("--election-timeout must be >0 (set to 0ms)");
+  if (heartbeat > election / 5) {
+    return Invalid("--election-timeout[" + std::to_string(election) +
+                   "ms] should be at least as 5 times as --heartbeat-interval[" +
+                   std::to_string(heartbeat) + "ms]");
+  }
+  if (election > kMaxElectionTimeoutMs) {
+    return Invalid("--election-timeout[" + std::to_string(election) +
+                   "ms] is too long, and should be set less than " +
+                   std::to_string(kMaxElectionTimeoutMs) + "ms");
+  }
+  return absl::OkStatus();
+}
+
+Status ValidateCompaction(const FlagValues& values) {
+  const std::string& mode = values.Text("auto-compaction-mode");
+  if (mode.empty()) return Invalid("undefined auto-compaction-mode");
+  if (mode != "periodic" && mode != "revision") {
+    return Invalid("unknown auto-compaction-mode " + GoQuote(mode));
+  }
+  return absl::OkStatus();
+}
+
+// Below the minimum, even an empty member would reject requests.
+Status ValidateMemory(const FlagValues& values) {
+  const int64_t limit = values.Int("memory-limit-bytes");
+  if (limit == 0 || limit >= kMinMemoryLimitBytes) return absl::OkStatus();
+  return Invalid(
+      StrCat("--memory-limit-bytes[", limit, "] should be 0 or at least ", kMinMemoryLimitBytes));
+}
+
+Status ValidateFeatures(const FlagValues& values) {
+  const int64_t rate = values.Int("distributed-tracing-sampling-rate");
+  if (values.Bool("enable-distributed-tracing") && (rate < 0 || rate > 1000000)) {
+    return Invalid(std::string("distributed tracing configurition is not valid: (tracing sampling "
+                               "rate must be ") +
+                   (rate < 0 ? "positive)" : "less than 1000000)"));
+  }
+  const std::string& gates = values.Text("feature-gates");
+  if (FeatureEnabled(gates, "LeaseCheckpointPersist") &&
+      !FeatureEnabled(gates, "LeaseCheckpoint")) {
+    return Invalid(
+        "enabling feature gate LeaseCheckpointPersist requires enabling feature gate "
+        "LeaseCheckpoint");
+  }
+  const std::string& all = values.Text("corrupt-check-time");
+  if (all.starts_with('-')) return Invalid("--corrupt-check-time must be >=0 (set to " + all + ")");
+  const std::string& digest = values.Text("digest-check-time");
+  if (digest.starts_with('-')) {
+    return Invalid("--digest-check-time must be >=0 (set to " + digest + ")");
+  }
+  const std::string& check = values.Text("compact-hash-check-time");
+  if (check == "0s" || check.starts_with('-')) {
+    return Invalid("--compact-hash-check-time must be >0 (set to " + check + ")");
+  }
+  return absl::OkStatus();
+}
+
+Status ValidateConsole(const FlagValues& values) {
+  if (!values.Bool("enable-console") || values.Bool("enable-grpc-gateway")) return absl::OkStatus();
+  return Invalid(
+      "--enable-console requires --enable-grpc-gateway, because the console calls the JSON API");
+}
+
+Status ValidateTls(const FlagValues& values) {
+  const std::string& min = values.Text("tls-min-version");
+  const std::string& max = values.Text("tls-max-version");
+  ASSIGN_OR_RETURN(const auto low, TlsVersion(min));
+  ASSIGN_OR_RETURN(const auto high, TlsVersion(max));
+  if (low && high && *low > *high) {
+    return Invalid("min version (" + min + ") is greater than max version (" + max + ")");
+  }
+  if (low == tls::Version::kTls13 && !values.Text("cipher-suites").empty()) {
+    return Invalid("cipher suites cannot be configured when only TLS1.3 is enabled");
+  }
+  return absl::OkStatus();
+}
+
+// These values are written to the Raft log. Invalid UTF-8 there makes etcd 3.7 exit at every start.
+Status ValidateTexts(const FlagValues& values) {
+  for (const char* flag : {"name", "initial-advertise-peer-urls", "advertise-client-urls"}) {
+    const std::string& text = values.Text(flag);
+    if (!IsUtf8(text))
+      return Invalid(StrCat("--", flag, " ", GoQuote(text), " is not valid UTF-8"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+Status Validate(const FlagValues& values) {
+  RETURN_IF_ERROR(ValidateUrls(values));
+  RETURN_IF_ERROR(ValidateClusterState(values));
+  RETURN_IF_ERROR(ValidateDiscovery(values));
+  RETURN_IF_ERROR(ValidateTimes(values));
+  if (values.IsSet("listen-client-urls") && !values.IsSet("advertise-client-urls")) {
+    return Invalid(kAdvertiseClientUrlsMissing);
+  }
+  RETURN_IF_ERROR(ValidateCompaction(values));
+  RETURN_IF_ERROR(ValidateMemory(values));
+  RETURN_IF_ERROR(ParsePrefixQuotas(values.Text("prefix-quota")).status());
+  RETURN_IF_ERROR(ValidateFeatures(values));
+  RETURN_IF_ERROR(ValidateTls(values));
+  RETURN_IF_ERROR(ValidateBackup(values));
+  RETURN_IF_ERROR(ValidateAudit(values));
+  RETURN_IF_ERROR(ValidateConsole(values));
+  return ValidateTexts(values);
+}
+
+}  // namespace kvorum::server::flags

@@ -1,0 +1,433 @@
+// The kvorum server: parses the flags, runs one member and its network front end, and shuts down
+// gracefully.
+
+#include <absl/cleanup/cleanup.h>
+#include <absl/synchronization/mutex.h>
+#include <sys/resource.h>
+
+#include <atomic>
+#include <cstdio>
+#include <cstdlib>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "api/api.h"
+#include "base/build_info.h"
+#include "base/clock.h"
+#include "base/files/descriptor_limit.h"
+#include "base/files/env.h"
+#include "base/files/unsynced_env.h"
+#include "base/go/escape_controls.h"
+#include "base/log/crash_handler.h"
+#include "base/log/log.h"
+#include "base/log/log_setup.h"
+#include "base/random.h"
+#include "base/url_credentials.h"
+#include "cmd/kvorum/auto_tls.h"
+#include "cmd/kvorum/backup_bootstrap.h"
+#include "cmd/kvorum/certificate_files.h"
+#include "cmd/kvorum/check_config.h"
+#include "cmd/kvorum/cpu_report.h"
+#include "cmd/kvorum/flags/flags.h"
+#include "cmd/kvorum/guard_directories.h"
+#include "cmd/kvorum/init_daemon.h"
+#include "cmd/kvorum/memory_lock.h"
+#include "cmd/kvorum/preflight.h"
+#include "cmd/kvorum/release_pages.h"
+#include "cmd/kvorum/signals.h"
+#include "cmd/kvorum/thread_limit.h"
+#include "features/backup/open_target.h"
+#include "features/join/open_member.h"
+#include "features/join/settings.h"
+#include "features/join/waiting_port.h"
+#include "features/relay/relay.h"
+#include "features/traffic/traffic_service.h"
+#include "mvcc/backend/corruption.h"
+#include "net/http/proxy_selector.h"
+#include "net/tls/expiry_monitor.h"
+#include "net/tls/flag_errors.h"
+#include "server/apply/quota.h"
+#include "server/auth/token_provider.h"
+#include "server/bootstrap/cluster_exists.h"
+#include "server/bootstrap/data_lock.h"
+#include "server/bootstrap/has_member.h"
+#include "server/bootstrap/member_directories.h"
+#include "server/discovery/find_cluster.h"
+#include "server/exit_on_corruption.h"
+#include "server/jobs/auto_compactor.h"
+#include "server/memory_limit.h"
+#include "server/peer/transport.h"
+#include "server/server.h"
+#include "server/version.h"
+
+#ifdef KVORUM_FAILPOINTS
+#include "cmd/kvorum/failpoint_port.h"
+#endif
+
+namespace kvorum {
+namespace {
+
+using server::StopSignals;
+
+// File descriptors reserved for files and threads. The limit must be higher to serve any client.
+constexpr rlim_t kReservedDescriptors = 150;
+constexpr char kTooFewDescriptors[] =
+    "file descriptor limit of etcd process is too low; please set higher";
+
+// etcd labels every such failure "discovery failed", which misleads for all but one cause.
+int FailStart(const Status& status) {
+  log::Write(log::Level::kFatal, "failed to start", {{"error", status}});
+  return EXIT_FAILURE;
+}
+
+bool EnoughDescriptors() {
+  rlimit limit = {};
+  return getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur > kReservedDescriptors;
+}
+
+void LogStart(const server::Config& config, const server::CompactionRetention& retention) {
+  const bool by_revision = retention.mode == server::CompactionMode::kRevision;
+  // As in etcd, a retention in revisions is logged as a duration too.
+  const Duration kept = by_revision ? Duration(retention.revisions) : retention.period;
+  const int64_t quota =
+      config.quota_backend_bytes == 0 ? server::kDefaultQuotaBytes : config.quota_backend_bytes;
+  LOG_INFO(
+      "starting an etcd server", {"etcd-version", server::kServerVersion},
+      {"kvorum-version", kKvorumVersion}, {"git-sha", kKvorumCommit}, {"name", config.name},
+      {"data-dir", config.data_dir}, {"wal-dir", config.wal_dir},
+      {"force-new-cluster", config.force_new_cluster},
+      {"heartbeat-interval", Duration(std::chrono::milliseconds(config.heartbeat_interval_ms))},
+      {"election-timeout", Duration(std::chrono::milliseconds(config.election_timeout_ms))},
+      {"snapshot-count", config.snapshot_count}, {"max-wals", config.max_wals},
+      {"max-snapshots", config.max_snapshots},
+      {"snapshot-catchup-entries", config.snapshot_catchup_entries},
+      {"initial-advertise-peer-urls", config.initial_advertise_peer_urls},
+      {"listen-peer-urls", config.listen_peer_urls},
+      {"advertise-client-urls", config.advertise_client_urls},
+      {"listen-client-urls", config.listen_client_urls},
+      {"listen-metrics-urls", config.listen_metrics_urls}, {"cors", config.cors},
+      {"host-whitelist", config.host_whitelist}, {"initial-cluster", config.initial_cluster},
+      {"initial-cluster-state", config.initial_cluster_state},
+      {"initial-cluster-token", config.initial_cluster_token}, {"quota-backend-bytes", quota},
+      {"max-request-bytes", config.max_request_bytes},
+      {"initial-corrupt-check", config.initial_corrupt_check},
+      {"corrupt-check-time-interval", config.corrupt_check_time},
+      {"compact-check-time-interval", config.compact_hash_check_time},
+      {"auto-compaction-mode", config.auto_compaction_mode}, {"auto-compaction-retention", kept},
+      {"auto-compaction-interval", kept}, {"v2-deprecation", "write-only"});
+}
+
+// If a port could not be opened because of a bad TLS file, adds the file's flags to the error.
+template <typename T>
+StatusOr<T> NamingFlags(StatusOr<T> port, const server::tls::Options& tls,
+                        std::string_view prefix) {
+  if (port.ok()) return port;
+  return server::tls::WithFlags(port.status(), tls, prefix);
+}
+
+api::FrontEndOptions FrontEndOptionsOf(const server::Config& config,
+                                       const server::flags::Outcome& flags) {
+  api::FrontEndOptions options;
+  options.profiles = flags.profiles;
+  options.console = flags.console;
+  options.client_urls = config.listen_client_urls;
+  options.metrics_urls = config.listen_metrics_urls;
+  options.cors_origins = config.cors;
+  options.host_whitelist = config.host_whitelist;
+  options.tls = config.client_tls;
+  options.client_http_urls = config.listen_client_http_urls;
+  options.reuse_port = config.socket_reuse_port;
+  options.keepalive_min_time = config.grpc_keepalive_min_time;
+  options.keepalive_interval = config.grpc_keepalive_interval;
+  options.keepalive_timeout = config.grpc_keepalive_timeout;
+  options.max_concurrent_streams = config.max_concurrent_streams;
+  options.json_gateway = config.enable_grpc_gateway;
+  options.gateway_memory_bytes = config.MemoryFor(options.gateway_memory_bytes, 16);
+  options.grpc_memory_bytes = config.MemoryFor(options.grpc_memory_bytes, 4);
+  options.list_memory_bytes = config.MemoryFor(options.list_memory_bytes, 8);
+  return options;
+}
+
+std::shared_ptr<server::http::ProxySelector> ProxiesOf(const server::flags::Outcome& flags) {
+  return std::make_shared<server::http::ProxySelector>(server::http::ProxyRules::FromEnvironment(),
+                                                       flags.use_proxy_environment);
+}
+
+// Validates the settings that are parsed outside cmd/kvorum/flags. Returns the compaction retention.
+StatusOr<server::CompactionRetention> CheckMemberSettings(const server::Config& config) {
+  ASSIGN_OR_RETURN(const server::CompactionRetention retention,
+                   server::ParseCompactionRetention(config.auto_compaction_mode,
+                                                    config.auto_compaction_retention));
+  RETURN_IF_ERROR(
+      server::TokenProvider::New(config.auth_token, config.auth_token_ttl, &SystemClock())
+          .status());
+  return retention;
+}
+
+std::vector<server::tls::CertificateFile> AllCertificateFiles(
+    const server::Config& config, const server::discovery::Options& discovery) {
+  std::vector<server::tls::CertificateFile> files = server::PortCertificateFiles(config);
+  for (const auto& file : server::DiscoveryCertificateFiles(discovery)) files.push_back(file);
+  return files;
+}
+
+// Runs the checks of Serve in the same order, without writing files or using the network.
+Status CheckConfig(server::Config config, const server::flags::Outcome& flags) {
+  const server::discovery::Options& discovery = flags.discovery;
+  if (!EnoughDescriptors()) return absl::FailedPreconditionError(kTooFewDescriptors);
+  if (const Status locked = config.memory_mlock ? server::LockMemory() : Status(); !locked.ok()) {
+    // This is not an error, because a service usually has other limits than a shell.
+    LOG_WARN("a server with the limits of this process cannot start", {"error", locked});
+  }
+  RETURN_IF_ERROR(server::PreparePeerTls(&config, server::tls::IfMissing::kSkip));
+  RETURN_IF_ERROR(server::PrepareClientTls(&config, server::tls::IfMissing::kSkip));
+  if (const Status peers = server::peer::Transport::Check(config, *ProxiesOf(flags)); !peers.ok()) {
+    return server::tls::WithFlags(peers, config.peer_tls, "peer-");
+  }
+  ASSIGN_OR_RETURN(
+      std::vector<std::string> urls,
+      NamingFlags(api::FrontEnd::Check(FrontEndOptionsOf(config, flags)), config.client_tls, ""));
+  urls.insert(urls.begin(), config.listen_peer_urls.begin(), config.listen_peer_urls.end());
+  if (!config.socket_reuse_port) RETURN_IF_ERROR(server::CheckAddressConflicts(urls));
+  RETURN_IF_ERROR(CheckMemberSettings(config).status());
+  RETURN_IF_ERROR(server::join::CheckSettings(config, discovery));
+  RETURN_IF_ERROR(server::OpenBackupTarget(flags.backup, {}).status());
+  RETURN_IF_ERROR(server::CheckAuditLogPath(config.audit.path));
+  RETURN_IF_ERROR(server::CheckCertificateDates(server::PortCertificateFiles(config)));
+  server::WarnOfCertificateDifferences(config);
+  return server::CheckBootstrapSettings(config, discovery);
+}
+
+std::string ForTerminal(std::string_view text) {
+  return EscapeControls(MaskUrlCredentials(text), "\n\t");
+}
+
+// Prints the result of --check-config and returns the exit code.
+int ReportCheck(const server::flags::Outcome& outcome) {
+  if (!outcome.config) {
+    // The error has been printed already. The exit code is 0 after --help or --version.
+    if (outcome.exit_code != 0) std::fputs("The configuration is invalid.\n", stderr);
+    return outcome.exit_code;
+  }
+  const Status status = CheckConfig(*outcome.config, outcome);
+  log::Flush();  // Warnings must precede the result.
+  if (status.ok()) {
+    std::puts("The configuration is valid.");
+    return EXIT_SUCCESS;
+  }
+  std::fprintf(stderr, "The configuration is invalid: %s\n",
+               ForTerminal(ToStd(status.message())).c_str());
+  return EXIT_FAILURE;
+}
+
+// Prints the result of --preflight and returns the exit code.
+int ReportPreflight(const server::flags::Outcome& outcome) {
+  if (!outcome.config) return ReportCheck(outcome);
+  const Status settings = CheckConfig(*outcome.config, outcome);
+  server::PreflightReport report =
+      server::CheckForTakeover(*outcome.config, PosixEnv(), ProxiesOf(outcome));
+  if (!settings.ok()) {
+    report.obstacles.push_back("the configuration is invalid: " +
+                               MaskUrlCredentials(ToStd(settings.message())));
+  }
+  log::Flush();  // Warnings must precede the result.
+  const auto print = [](const char* label, const std::string& text) {
+    std::printf("%s%s\n", label, ForTerminal(text).c_str());
+  };
+  for (const std::string& fact : report.facts) print("", fact);
+  for (const server::flags::Doubt& doubt : outcome.doubts) print("WARNING: ", doubt.text);
+  for (const std::string& obstacle : report.obstacles) print("OBSTACLE: ", obstacle);
+  if (!report.obstacles.empty()) return EXIT_FAILURE;
+  std::puts("No obstacle was found.");
+  return EXIT_SUCCESS;
+}
+
+// Lets a supervisor recognize a removed member's directory. The server does not read the file.
+void MarkRemoved(const server::Config& config, Env& env) {
+  const std::string member = server::DataPaths::Of(config).member;
+  Status status = env.WriteFile(JoinPath(member, "REMOVED"), "");
+  if (status.ok()) status = env.SyncDir(member);
+  if (!status.ok()) LOG_WARN("auto-join failed to record the removal", {"error", status});
+}
+
+// If --auto-join has to wait, a WaitingPort takes the place of `*front`, which is then left null.
+StatusOr<std::unique_ptr<server::EtcdServer>> OpenServer(
+    const server::Config& config, const server::Dependencies& dependencies,
+    const server::discovery::Options& discovery, const server::backup::Options& backup,
+    std::unique_ptr<api::FrontEnd>* front) {
+  std::optional<server::WaitingPort> waiting;
+  server::join::Hooks hooks;
+  hooks.on_wait = [&](const std::string& reason) {
+    if (waiting) return waiting->SetReason(reason);
+    front->reset();
+    waiting.emplace(config, reason);
+  };
+  hooks.on_removed = [&] { MarkRemoved(config, *dependencies.env); };
+  if (!discovery.domain.empty()) {
+    hooks.discover = [&] { return server::discovery::LookUpCluster(discovery, config); };
+  }
+  std::optional<server::BackupBootstrap> bootstrap;
+  if (dependencies.backup != nullptr) {
+    hooks.backup = &bootstrap.emplace(backup.bootstrap, dependencies.backup, dependencies.env,
+                                      dependencies.clock, config.memory_limit_bytes);
+  }
+  return server::OpenMember(config, dependencies, hooks);
+}
+
+// The next start may not read the damaged block, so it needs a record to replace the member.
+void RecordDamageBeforeExit(const server::Config& config, Env* env) {
+  server::SetDamageListener([config, env](server::DamageKind kind) {
+    static std::once_flag once;
+    std::call_once(once, [&] {
+      const Status status = server::join::RecordDamage(config, *env, *NewSystemRandom(), kind);
+      if (!status.ok()) LOG_WARN("auto-join failed to record the damage", {"error", status});
+    });
+  });
+}
+
+// Serves clients once the member is ready, and returns like Serve. A member that loses a directory
+// before then serves them too, so that its data can be saved.
+StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, api::relay::Relay& relay,
+                           const server::DirectoryGuard& guard, StopSignals& signals) {
+  const bool ready = member.WaitReady();
+  if (!ready && !guard.lost()) return 0;
+  RETURN_IF_ERROR(front.Start(&member));
+  relay.Start();
+  const absl::Cleanup stop_relay = [&relay] { relay.Stop(); };
+  signals.SetReady();
+  if (ready) {
+    LOG_INFO("ready to serve client requests");
+    server::NotifyInitDaemon();
+    if (!member.config().memory_mlock) server::ReleaseStartPages();
+  }
+  const int signal = signals.Wait();
+  if (signal != 0) {
+    LOG_INFO("received signal; shutting down",
+             {"signal", signal == SIGINT ? "interrupt" : "terminated"});
+  }
+  return signal;
+}
+
+// Serves until a signal arrives and returns its number. Returns 0 if the member stops by itself.
+StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
+                    StopSignals& signals) {
+  const server::discovery::Options& discovery = flags.discovery;
+  const server::backup::Options& backup = flags.backup;
+  // This comes first, because automatic TLS writes to the data directory.
+  RETURN_IF_ERROR(server::CheckClusterExists(config, PosixEnv()));
+  RETURN_IF_ERROR(server::PreparePeerTls(&config));
+  RETURN_IF_ERROR(server::PrepareClientTls(&config));
+  api::FrontEndOptions front_options = FrontEndOptionsOf(config, flags);
+  server::MemoryLimit memory(config.memory_limit_bytes, &SystemClock());
+  front_options.memory = &memory;
+  server::tls::ExpiryMonitor expiry(AllCertificateFiles(config, discovery), &SystemClock());
+  front_options.collectors.emplace_back(
+      [&expiry](metrics::Samples* samples) { expiry.Collect(samples); });
+  front_options.certificates = [&expiry] { return expiry.Certificates(); };
+  // Bind the peer port before the client port, and both before any member data is written.
+  ASSIGN_OR_RETURN(const auto peers,
+                   NamingFlags(server::peer::Transport::Listen(config, ProxiesOf(flags)),
+                               config.peer_tls, "peer-"));
+  api::relay::Relay relay(peers.get());
+  front_options.services = {relay.NewService(), api::traffic::NewTrafficService};
+  ASSIGN_OR_RETURN(std::unique_ptr<api::FrontEnd> front,
+                   NamingFlags(api::FrontEnd::Listen(front_options), config.client_tls, ""));
+  // Invalid settings must fail the start before any member data is written.
+  ASSIGN_OR_RETURN(const server::CompactionRetention retention, CheckMemberSettings(config));
+  RETURN_IF_ERROR(server::join::CheckSettings(config, discovery));
+  // A secret that is missing for a moment must not keep a member with data out of its cluster.
+  const server::backup::StoreAccess access = {
+      .use_proxy_environment = flags.use_proxy_environment,
+      .defer_local_errors = !backup.url.empty() && server::HasMember(config, PosixEnv())};
+  ASSIGN_OR_RETURN(const auto backup_target, server::OpenBackupTarget(backup, access));
+  LogStart(config, retention);
+  server::ReportCpuBudget();
+  server::LogQuota(config.quota_backend_bytes);
+  RETURN_IF_ERROR(expiry.Start());
+  const auto directories =
+      std::make_shared<server::MemberDirectories>(server::DataPaths::Of(config));
+  const std::unique_ptr<Env> unsynced = NewUnsyncedEnv(directories->env());
+  Env& env = config.unsafe_no_fsync ? *unsynced : directories->env();
+  const std::shared_ptr<server::DirectoryGuard> guard = server::GuardDirectories(directories);
+  const absl::Cleanup stop_guard = [&guard] { guard->Stop(); };
+  ASSIGN_OR_RETURN(const auto lock, server::LockData(env, server::DataPaths::Of(config)));
+  RETURN_IF_ERROR(server::discovery::FindCluster(discovery, env, &config));
+  std::atomic<bool> removed = false;
+  const auto on_removed = [&removed, &signals] {
+    removed = true;
+    signals.Release();
+  };
+  const server::Dependencies dependencies = {.env = &env,
+                                             .clock = &SystemClock(),
+                                             .new_random = [] { return NewSystemRandom(); },
+                                             .memory = &memory,
+                                             .peers = peers.get(),
+                                             .backup = backup_target.get(),
+                                             .on_end = on_removed};
+  ASSIGN_OR_RETURN(const std::unique_ptr<server::EtcdServer> opened,
+                   OpenServer(config, dependencies, discovery, backup, &front));
+  if (front == nullptr) {
+    ASSIGN_OR_RETURN(front, api::FrontEnd::Listen(front_options));
+  }
+  if (config.auto_join) RecordDamageBeforeExit(config, &env);
+  // Before this point, corruption fails the start with an error instead.
+  mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
+  server::AttachToGuard(*guard, *opened);
+  server::Server& member = *opened;
+  member.Start();
+  front->ServeMetrics(&member);
+  StatusOr<int> signal = ServeClients(member, *front, relay, *guard, signals);
+  LOG_INFO("closing etcd server", {"name", config.name}, {"data-dir", config.data_dir});
+  front->Shutdown(config.request_timeout());
+  if (!guard->Stop()) server::ExitFenced(*opened, signal);
+  member.Stop();
+  front->Join();
+  if (removed && config.auto_join) MarkRemoved(config, env);
+  LOG_INFO("closed etcd server", {"name", config.name}, {"data-dir", config.data_dir});
+  return signal;
+}
+
+int Main(int argc, char** argv) {
+  InstallCrashHandler(kKvorumVersion);
+  server::ExitAtThreadLimit();
+  // The packaged Abseil records the order of all lock acquisitions to detect deadlocks. Tests keep
+  // that enabled, but in the server it would slow down every request.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  RaiseDescriptorLimit();
+  const server::flags::Outcome outcome =
+      server::flags::Parse(std::vector<std::string>(argv, argv + argc));
+  std::fputs(outcome.out.c_str(), stdout);
+  std::fputs(ForTerminal(outcome.err).c_str(), stderr);
+  if (outcome.preflight) return ReportPreflight(outcome);
+  if (outcome.check_config) return ReportCheck(outcome);
+  if (!outcome.config) return outcome.exit_code;
+  const server::Config& config = *outcome.config;
+  if (!EnoughDescriptors()) {
+    log::Write(log::Level::kFatal, kTooFewDescriptors, {});
+    return EXIT_FAILURE;
+  }
+#ifdef KVORUM_FAILPOINTS
+  const auto failpoints = server::StartFailpoints();
+  if (!failpoints.ok()) return FailStart(failpoints.status());
+#endif
+  if (config.memory_limit_bytes > 0) server::ReturnPagesSoon();
+  if (config.memory_mlock) {
+    if (const Status locked = server::LockMemory(); !locked.ok()) return FailStart(locked);
+  }
+  StatusOr<int> ended = EXIT_FAILURE;
+  {
+    StopSignals signals;
+    ended = Serve(config, outcome, signals);
+  }
+  if (!ended.ok()) return FailStart(ended.status());
+  if (*ended != 0) StopSignals::EndBy(*ended);
+  return EXIT_SUCCESS;  // The member was removed from the cluster.
+}
+
+}  // namespace
+}  // namespace kvorum
+
+int main(int argc, char** argv) { return kvorum::Main(argc, argv); }

@@ -1,0 +1,147 @@
+#include "cmd/kvorum/preflight.h"
+
+#include <utility>
+
+#include "base/go/human_bytes.h"
+#include "base/strings.h"
+#include "cmd/kvorum/auto_tls.h"
+#include "net/tls/context.h"
+#include "server/bootstrap/etcd_directory.h"
+#include "server/bootstrap/etcd_files.h"
+#include "server/bootstrap/takeover_plan.h"
+#include "server/bootstrap/verify_directory.h"
+#include "server/peer/peer_client.h"
+#include "wal/inspect.h"
+
+namespace kvorum::server {
+namespace {
+
+// A running etcd can overwrite a page of the bbolt file while it is being read.
+constexpr int kAttemptsWhileRunning = 5;
+// The copy of etcd's last WAL segment, kvorum's first segment, and the preallocated next one.
+constexpr uint64_t kTakeoverWalBytes = 3 * wal::kSegmentBytes;
+
+bool NeedsFullStop(const TakeoverPlan& plan) {
+  return plan.release < Release{.major = 3, .minor = 5};
+}
+
+// Returns nullopt if a start would not convert anything.
+StatusOr<std::optional<TakeoverPlan>> PlanIfNeeded(const Config& config, Env& env,
+                                                   const DataPaths& paths, bool running) {
+  RETURN_IF_ERROR(CheckEtcdDirectory(env, paths));
+  if (running) {
+    ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
+    ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
+    if (!has_database || own) return std::nullopt;
+  } else {
+    ASSIGN_OR_RETURN(const DirectoryState state, VerifyDataDirectory(env, paths));
+    if (!state.takes_over) return std::nullopt;
+  }
+  ASSIGN_OR_RETURN(
+      TakeoverPlan plan,
+      PlanTakeover(env, paths, {.max_learners = config.max_learners, .running = running}));
+  return plan;
+}
+
+std::string_view RouteOf(const TakeoverPlan& plan) {
+  if (plan.peers.empty()) return "in place; the only member is unavailable during the restart";
+  if (NeedsFullStop(plan)) return "in place, with all members stopped";
+  return "in place or by replacement, one member at a time (kvorum-migrate)";
+}
+
+// Returns the size of the files in `dir` that the backup of etcd's files must copy, because a hard
+// link cannot cross file systems.
+uint64_t BytesToCopy(Env& env, const DataPaths& paths, const std::string& dir) {
+  const StatusOr<FileInfo> member = env.Stat(paths.member);
+  const StatusOr<FileInfo> source = env.Stat(dir);
+  const StatusOr<std::vector<std::string>> names = env.List(dir);
+  if (!member.ok() || !source.ok() || !names.ok() || source->device == member->device) return 0;
+  uint64_t bytes = 0;
+  for (const std::string& name : *names) {
+    if (!name.ends_with(".wal") && !name.ends_with(".snap") && name != "db") continue;
+    // A running etcd may have purged the file.
+    const StatusOr<FileInfo> file = env.Stat(JoinPath(dir, name));
+    if (file.ok()) bytes += file->size;
+  }
+  return bytes;
+}
+
+void CheckDiskSpace(Env& env, const DataPaths& paths, const TakeoverPlan& plan,
+                    PreflightReport* report) {
+  const StatusOr<FileInfo> database = env.Stat(paths.etcd_database());
+  const StatusOr<uint64_t> free_bytes = env.FreeBytes(paths.member);
+  if (!database.ok() || !free_bytes.ok()) {
+    report->facts.emplace_back("Disk space: unknown");
+    return;
+  }
+  // At cluster version 3.5 and 3.6, the member also keeps a current bbolt file for a rollback, and
+  // writes each new one before it removes the last.
+  const bool keeps_bolt_file = !NeedsFullStop(plan) && plan.release.minor < 7;
+  const uint64_t needed = database->size * (keeps_bolt_file ? 3 : 1) + kTakeoverWalBytes +
+                          BytesToCopy(env, paths, paths.wal) + BytesToCopy(env, paths, paths.snap);
+  const std::string space =
+      StrCat("up to ", HumanBytes(needed), " needed, ", HumanBytes(*free_bytes), " free");
+  report->facts.push_back("Disk space: " + space);
+  if (*free_bytes >= needed) return;
+  report->obstacles.push_back(StrCat("not enough disk space in ", paths.member, ": ", space,
+                                     ". Enlarge the volume, or compact and defragment etcd"));
+}
+
+// Invalid TLS settings are reported with the configuration.
+void QueryPeers(Config config, const std::shared_ptr<http::ProxySelector>& proxies,
+                TakeoverPlan* plan) {
+  if (!PreparePeerTls(&config, tls::IfMissing::kSkip).ok()) return;
+  const auto context = tls::Context::New(config.peer_tls);
+  if (!context.ok()) return;
+  peer::PeerClient client(
+      {.dial = {
+           .local_address = config.member_local_address, .tls = *context, .proxies = proxies}});
+  CheckRunningPeers(
+      [&client](const std::vector<std::string>& urls, Duration timeout) -> StatusOr<std::string> {
+        ASSIGN_OR_RETURN(peer::Versions versions, client.GetVersions(urls, timeout));
+        return std::move(versions.server);
+      },
+      plan);
+}
+
+}  // namespace
+
+PreflightReport CheckForTakeover(Config config, Env& env,
+                                 const std::shared_ptr<http::ProxySelector>& proxies) {
+  const DataPaths paths = DataPaths::Of(config);
+  PreflightReport report{.facts = {"Data directory: " + paths.data}, .obstacles = {}};
+  if (!wal::Exists(env, paths.wal)) {
+    report.obstacles.push_back(StrCat("there is no WAL in ", paths.wal,
+                                      ". Set --data-dir and --wal-dir as they are set for etcd"));
+    return report;
+  }
+  const bool running = wal::IsLocked(env, paths.wal);
+  StatusOr<std::optional<TakeoverPlan>> planned = PlanIfNeeded(config, env, paths, running);
+  for (int i = 1; running && !planned.ok() && i < kAttemptsWhileRunning; ++i) {
+    planned = PlanIfNeeded(config, env, paths, running);
+  }
+  if (!planned.ok()) {
+    report.obstacles.emplace_back(ToStd(planned.status().message()));
+    return report;
+  }
+  if (!planned->has_value()) {
+    report.facts.emplace_back("Route: none is needed; kvorum starts on this directory as it is");
+    return report;
+  }
+  TakeoverPlan& plan = **planned;
+  report.facts.push_back("Cluster version: " + plan.release.minor_text());
+  report.facts.push_back(StrCat("Members: ", plan.peers.size() + 1));
+  report.facts.push_back(StrCat("Route: ", RouteOf(plan)));
+  CheckDiskSpace(env, paths, plan, &report);
+  // The peers of a running etcd 3.4 are expected to run too.
+  if (!running || !NeedsFullStop(plan)) QueryPeers(std::move(config), proxies, &plan);
+  if (running) {
+    report.facts.emplace_back(
+        "Not checked: the last WAL entries and the integrity of the files, because etcd is "
+        "running");
+  }
+  report.obstacles.insert(report.obstacles.end(), plan.obstacles.begin(), plan.obstacles.end());
+  return report;
+}
+
+}  // namespace kvorum::server

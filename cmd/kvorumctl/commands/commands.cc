@@ -1,0 +1,114 @@
+#include "cmd/kvorumctl/commands/commands.h"
+
+#include <string>
+#include <utility>
+
+#include "base/build_info.h"
+#include "cmd/cli/printable.h"
+#include "cmd/cli/program.h"
+#include "cmd/kvorumctl/client/environment.h"
+#include "cmd/kvorumctl/client/options.h"
+#include "cmd/kvorumctl/commands/console_command.h"
+#include "cmd/kvorumctl/commands/history_command.h"
+#include "cmd/kvorumctl/commands/online_command.h"
+#include "cmd/kvorumctl/commands/restore_keys_command.h"
+#include "cmd/kvorumctl/commands/status_command.h"
+#include "cmd/kvorumctl/commands/top_command.h"
+#include "cmd/kvorumctl/commands/usage_command.h"
+
+namespace kvorum::ctl {
+namespace {
+
+cli::Ending PrintVersion(const cli::Invocation&, const cli::CommandContext& context) {
+  *context.out << "kvorumctl version: " << kKvorumVersion << "\n"
+               << "Git SHA: " << kKvorumCommit << "\n";
+  return {};
+}
+
+cli::Ending RunOnline(OnlineCommand command, const Host& host, const cli::Invocation& invocation,
+                      const cli::CommandContext& context) {
+  const StatusOr<cli::FlagValues> flags =
+      ApplyEnvironment(invocation, host.environment, *context.err);
+  if (!flags.ok()) return cli::ErrorEnding(flags.status());
+  // "simple" is etcdctl's default, so ETCDCTL_WRITE_OUT may well have that value.
+  const std::string& format = flags->Text("write-out");
+  if (format != "table" && format != "json" && format != "simple") {
+    return {.code = cli::kExitBadFeature, .error = "unsupported output format"};
+  }
+  ClientOptions options;
+  if (cli::Ending ending = ReadClientOptions(*flags, host, *context.err, &options);
+      ending.code != 0) {
+    return ending;
+  }
+  Client client(std::move(options));
+  return command({.invocation = invocation,
+                  .context = context,
+                  .host = host,
+                  .client = client,
+                  .format = format == "json" ? OutputFormat::kJson : OutputFormat::kTable});
+}
+
+// Returns the cli::Command::run of `command`.
+auto Online(OnlineCommand command, const Host& host) {
+  return [command, &host](const cli::Invocation& invocation, const cli::CommandContext& context) {
+    cli::Ending ending = RunOnline(command, host, invocation, context);
+    ending.error = cli::Printable(ending.error);  // It may quote a server.
+    return ending;
+  };
+}
+
+}  // namespace
+
+cli::Command KvorumctlCommands(const Host& host) {
+  cli::Command root{.name = "kvorumctl", .use = "kvorumctl", .persistent_flags = ConnectionFlags()};
+  root.persistent_flags.push_back({.name = "write-out",
+                                   .shorthand = "w",
+                                   .initial = "table",
+                                   .help = "output format (json, table)",
+                                   .choices = {"json", "table"}});
+  root.commands = {
+      {.name = "console",
+       .use = "console",
+       .summary = "Serves the web console on a loopback port, and prints a one-time link to it",
+       .flags = ConsoleFlags(),
+       .exact_args = 0,
+       .run = Online(RunConsole, host)},
+      {.name = "history",
+       .use = "history <key>",
+       .summary =
+           "Shows the changes of a key or a prefix, with times and users from the audit logs",
+       .flags = HistoryFlags(),
+       .exact_args = 1,
+       .run = Online(RunHistory, host)},
+      {.name = "restore-keys",
+       .use =
+           "restore-keys --prefix <prefix> (--from-revision <revision> | --from-snapshot <file>)",
+       .summary = "Puts the keys of a prefix back, from an earlier revision or a snapshot",
+       .flags = RestoreKeysFlags(),
+       .exact_args = 0,
+       .run = Online(RunRestoreKeys, host)},
+      {.name = "status",
+       .use = "status",
+       .summary = "Shows all members of the cluster, and each problem with its remedy",
+       .exact_args = 0,
+       .run = Online(RunStatus, host)},
+      {.name = "top",
+       .use = "top [prefix]",
+       .summary = "Shows live request rates by prefix and by client, and the slowest watchers",
+       .flags = TopFlags(),
+       .run = Online(RunTop, host)},
+      {.name = "usage",
+       .use = "usage [prefix]",
+       .summary = "Shows which prefixes and keys fill the database",
+       .flags = UsageFlags(),
+       .run = Online(RunUsage, host)},
+      {.name = "version",
+       .use = "version",
+       .summary = "Prints the version of kvorumctl",
+       .run = PrintVersion},
+  };
+  cli::AddStandardCommands(&root);
+  return root;
+}
+
+}  // namespace kvorum::ctl

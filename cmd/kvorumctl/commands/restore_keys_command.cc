@@ -1,0 +1,145 @@
+#include "cmd/kvorumctl/commands/restore_keys_command.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/strings.h"
+#include "cmd/kvorumctl/client/session.h"
+#include "cmd/kvorumctl/restore/apply.h"
+#include "cmd/kvorumctl/restore/report.h"
+
+namespace kvorum::ctl {
+namespace {
+
+using restore::Plan;
+using restore::State;
+
+Status CheckSourceFlags(const cli::FlagValues& flags) {
+  if (flags.changed("from-revision") == flags.changed("from-snapshot")) {
+    return absl::InvalidArgumentError(
+        "exactly one of --from-revision and --from-snapshot is required");
+  }
+  if (flags.changed("from-revision") && flags.Int("from-revision") <= 0) {
+    return absl::InvalidArgumentError("--from-revision must be positive");
+  }
+  return absl::OkStatus();
+}
+
+StatusOr<Plan> ReadAndCompare(const cli::FlagValues& flags, Env& env, restore::Cluster& cluster) {
+  const std::string& prefix = flags.Text("prefix");
+  const restore::Policy policy{.overwrite = flags.Bool("overwrite"), .prune = flags.Bool("prune")};
+  ASSIGN_OR_RETURN(restore::KeySet source,
+                   flags.changed("from-revision")
+                       ? restore::ReadRevision(cluster, prefix, flags.Int("from-revision"))
+                       : restore::ReadSnapshot(env, flags.Text("from-snapshot"), prefix));
+  if (policy.prune && source.keys.empty()) {
+    return absl::FailedPreconditionError(
+        "--prune is refused because the source is empty: it has no keys with this prefix, so every "
+        "current key would be deleted");
+  }
+  ASSIGN_OR_RETURN(restore::KeySet current, restore::ReadCurrent(cluster, prefix));
+  Plan plan = restore::MakePlan(std::move(source), std::move(current), policy);
+  RETURN_IF_ERROR(restore::SkipExpiredLeases(cluster, &plan));
+  return plan;
+}
+
+Status Confirm(const OnlineInvocation& online, const Plan& plan) {
+  if (online.invocation.flags.Bool("yes")) return absl::OkStatus();
+  if (!online.host.confirm) {
+    return absl::FailedPreconditionError(
+        "nothing was written: --yes is required when standard input is not a terminal");
+  }
+  // The question goes to stderr, so the differences must be visible there or on stdout.
+  if (online.format == OutputFormat::kJson) {
+    *online.context.err << restore::PlanText(plan, /*complete=*/false);
+  }
+  if (online.host.confirm("Write these changes?")) return absl::OkStatus();
+  return absl::CancelledError("nothing was written: the changes were not confirmed");
+}
+
+// Returns an error unless every planned key was written or has an expired lease.
+Status WritePlan(restore::Cluster& cluster, Plan* plan) {
+  if (const Status status = restore::ApplyPlan(cluster, plan); !status.ok()) {
+    const auto unknown = std::ranges::count_if(plan->differences, [](const auto& difference) {
+      return difference.state == State::kPending && difference.ambiguous;
+    });
+    return {status.code(),
+            StrCat(status.message(), "; stopped with ", restore::WrittenText(*plan),
+                   unknown > 0 ? StrCat(", and possibly ", unknown, " more written") : "",
+                   "; remove the cause and repeat the command to continue")};
+  }
+  if (const size_t count = plan->Count(State::kTooLarge); count > 0) {
+    return absl::ResourceExhaustedError(
+        StrCat("keys skipped because they are too large: ", count,
+               "; raise --max-request-bytes of the members and of this command"));
+  }
+  if (const size_t count = plan->Count(State::kConflict); count > 0) {
+    return absl::AbortedError(StrCat("keys skipped because they changed after they were shown: ",
+                                     count, "; use --dry-run to see the remaining differences"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::vector<cli::FlagSpec> RestoreKeysFlags() {
+  const auto toggle = [](const char* name, const char* help) {
+    return cli::FlagSpec{
+        .name = name, .kind = cli::FlagKind::kBool, .initial = "false", .help = help};
+  };
+  return {
+      toggle("dry-run", "list all differences and write nothing"),
+      {.name = "from-revision",
+       .kind = cli::FlagKind::kInt,
+       .initial = "0",
+       .help = "take the keys from this revision of the cluster"},
+      {.name = "from-snapshot", .help = "take the keys from this snapshot file"},
+      toggle("overwrite",
+             "also revert keys whose value or lease has changed; by default, only "
+             "missing keys are re-created"),
+      {.name = "prefix",
+       .help = "restore the keys with this prefix; an empty prefix selects all keys",
+       .required = true},
+      toggle("prune", "also delete keys that the source does not have"),
+      toggle("yes", "write without asking; required without a terminal"),
+  };
+}
+
+cli::Ending RunRestoreKeys(const OnlineInvocation& online) {
+  // These flags come from the command line only, so that no variable can imply --yes or --prune.
+  const cli::FlagValues& flags = online.invocation.flags;
+  if (const Status status = CheckSourceFlags(flags); !status.ok()) {
+    return cli::ErrorEnding(status, cli::kExitBadArgs);
+  }
+  Session session(online.client);
+  if (const Status status = session.Open(); !status.ok()) {
+    return cli::ErrorEnding(status, kExitBadConnection);
+  }
+  restore::RemoteCluster cluster(session);
+  StatusOr<Plan> plan = ReadAndCompare(flags, *online.context.env, cluster);
+  if (!plan.ok()) return cli::ErrorEnding(plan.status());
+
+  if (plan->differences.empty() && plan->unchanged == 0) {
+    *online.context.err << "Warning: no key has this prefix, in the source or now. --prefix takes "
+                           "one literal prefix, without wildcards.\n";
+  }
+  std::ostream& out = *online.context.out;
+  const bool json = online.format == OutputFormat::kJson;
+  const bool dry_run = flags.Bool("dry-run");
+  if (!json) out << restore::PlanText(*plan, /*complete=*/dry_run) << std::flush;
+  Status status;
+  std::string result = dry_run ? "Dry run: nothing was written.\n" : "Nothing to write.\n";
+  if (!dry_run && plan->Count(State::kPending) > 0) {
+    status = Confirm(online, *plan);
+    result.clear();
+    if (status.ok()) {
+      status = WritePlan(cluster, &*plan);
+      result = restore::ResultText(*plan);
+    }
+  }
+  out << (json ? restore::PlanJson(*plan, dry_run) : result) << std::flush;
+  return status.ok() ? cli::Ending{} : cli::ErrorEnding(status);
+}
+
+}  // namespace kvorum::ctl

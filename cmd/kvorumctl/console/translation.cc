@@ -1,0 +1,105 @@
+#include "cmd/kvorumctl/console/translation.h"
+
+#include <absl/strings/escaping.h>
+#include <absl/strings/numbers.h>
+#include <google/protobuf/util/json_util.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <utility>
+
+#include "base/strings.h"
+#include "cmd/kvorumctl/client/options.h"
+#include "features/console/site.h"
+#include "net/http/rpc_mapping.h"
+#include "net/protojson/json_parser.h"
+#include "proto/kvorum.pb.h"
+#include "proto/rpc.pb.h"
+
+namespace kvorum::ctl::console {
+namespace {
+
+constexpr int kBadGateway = 502;
+constexpr Duration kLongestTimeout = std::chrono::hours(24);
+
+StatusOr<Duration> ParseTimeoutHeader(const std::string& text) {
+  const std::optional<Duration> unit = server::http::GrpcTimeoutUnit(text.back());
+  int64_t count = 0;
+  if (!unit || !absl::SimpleAtoi(text.substr(0, text.size() - 1), &count) || count < 0) {
+    return absl::InvalidArgumentError("invalid grpc-timeout: " + text);
+  }
+  return *unit * std::min(count, kLongestTimeout / *unit);
+}
+
+std::string ErrorObject(const Status& error) {
+  const std::string_view message =
+      absl::IsDeadlineExceeded(error) ? "context deadline exceeded" : ToStd(error.message());
+  return server::http::RpcErrorJson(error.raw_code(), message);
+}
+
+}  // namespace
+
+StatusOr<CallHeaders> ReadCallHeaders(const server::http::Request& request) {
+  CallHeaders headers = {.token = request.HeaderText("authorization"),
+                         .require_leader = request.HeaderText("grpc-metadata-hasleader") == "true"};
+  if (!IsValidToken(headers.token)) {
+    return absl::InvalidArgumentError("the Authorization header has an unprintable character");
+  }
+  if (const std::string text = request.HeaderText("grpc-timeout"); !text.empty()) {
+    ASSIGN_OR_RETURN(const Duration timeout, ParseTimeoutHeader(text));
+    if (timeout > Duration::zero()) headers.timeout = timeout;
+  }
+  return headers;
+}
+
+StatusOr<std::unique_ptr<google::protobuf::Message>> ParseRpcRequest(const RpcRoute& route,
+                                                                     const std::string& json) {
+  std::unique_ptr<google::protobuf::Message> request(route.request->New());
+  if (!json.empty()) RETURN_IF_ERROR(server::protojson::ParseJsonText(json, request.get()));
+  if (route.kind == RpcRoute::Kind::kWatch &&
+      !static_cast<const etcdserverpb::WatchRequest&>(*request).has_create_request()) {
+    return absl::InvalidArgumentError("the body of a watch must be one create_request");
+  }
+  return request;
+}
+
+StatusOr<std::string> PrintMessage(const google::protobuf::Message& message) {
+  google::protobuf::util::JsonPrintOptions options;
+  options.preserve_proto_field_names = true;
+  std::string json;
+  const auto printed = google::protobuf::util::MessageToJsonString(message, &json, options);
+  if (!printed.ok()) return absl::InternalError(printed.ToString());
+  return json;
+}
+
+bool IsUnreachable(const Status& error) {
+  return absl::IsUnavailable(error) && !ToStd(error.message()).starts_with("etcdserver: ");
+}
+
+server::http::Reply JsonReply(int status, std::string json) {
+  server::http::Reply reply = {
+      .status = status, .headers = kvorum::console::SecurityHeaders(), .body = std::move(json)};
+  reply.headers.emplace_back("Content-Type", "application/json");
+  reply.headers.emplace_back("Cache-Control", "no-store");
+  return reply;
+}
+
+server::http::Reply ErrorReply(const Status& error) {
+  return JsonReply(IsUnreachable(error) ? kBadGateway : server::http::HttpStatusOfRpc(error.code()),
+                   ErrorObject(error));
+}
+
+std::string ErrorLine(const Status& error) { return "{\"error\":" + ErrorObject(error) + "}\n"; }
+
+StatusOr<std::string> CertificateHeader(const server::tls::Validity& served) {
+  kvorumpb::Certificate certificate;
+  certificate.set_flag("cert-file");
+  certificate.set_subject(served.subject);
+  certificate.set_not_before(served.not_before);
+  certificate.set_not_after(served.not_after);
+  ASSIGN_OR_RETURN(const std::string json, PrintMessage(certificate));
+  return absl::Base64Escape(json);
+}
+
+}  // namespace kvorum::ctl::console

@@ -1,0 +1,20 @@
+#pragma once
+// Builds the history of a prefix, and a history that is filtered by time or user.
+//
+// Here the audit logs decide which changes are listed. MVCC confirms the range deletes that may
+// have found none of the keys. Without a filter, it also supplies the revisions that the logs lack.
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "cmd/kvorumctl/history/join.h"
+
+namespace kvorum::ctl::history {
+
+// Returns the `limit` newest changes up to the revision `last`. `source` reads the keys of `query`.
+// `members` must have been searched with a higher limit.
+History JoinFromAudit(const Query& query, KeySource& source, int64_t last,
+                      std::vector<MemberAudit> members, size_t limit);
+
+}  // namespace kvorum::ctl::history

@@ -1,0 +1,55 @@
+// kvorumctl, the online tool.
+
+#include <absl/strings/ascii.h>
+#include <absl/synchronization/mutex.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <iostream>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/files/env.h"
+#include "base/log/log.h"
+#include "cmd/kvorumctl/client/password_prompt.h"
+#include "cmd/kvorumctl/ctl.h"
+
+namespace {
+
+bool ConfirmOnTerminal(const std::string& question) {
+  std::cerr << question << " [y/N] ";
+  std::string answer;
+  std::getline(std::cin, answer);
+  if (!std::cin.good()) std::cerr << "\n";  // The terminal has echoed no newline.
+  absl::StripAsciiWhitespace(&answer);
+  absl::AsciiStrToLower(&answer);
+  return answer == "y" || answer == "yes";
+}
+
+int ScreenLines() {
+  winsize size = {};
+  return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_row : 0;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  // Silences the libraries' log lines, which are useful only in a server.
+  if (!kvorum::log::Configure({.level = kvorum::log::Level::kFatal}).ok()) return 1;
+  kvorum::ctl::Host host{.read_password = kvorum::ctl::PromptForPassword,
+                         .look_up_srv = kvorum::server::discovery::LookUpSrv,
+                         .screen_lines = ScreenLines};
+  if (isatty(STDIN_FILENO) != 0) host.confirm = ConfirmOnTerminal;
+  for (char** entry = environ; *entry != nullptr; ++entry) host.environment.emplace_back(*entry);
+  const kvorum::cli::CommandContext context{.env = &kvorum::PosixEnv(),
+                                            .clock = &kvorum::SystemClock(),
+                                            .out = &std::cout,
+                                            .err = &std::cerr,
+                                            .err_is_terminal = isatty(STDERR_FILENO) != 0};
+  const int code = kvorum::ctl::Run(std::vector<std::string>(argv, argv + argc), host, context);
+  std::cout.flush();
+  return std::cout.good() ? code : kvorum::cli::kExitError;
+}

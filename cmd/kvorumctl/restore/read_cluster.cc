@@ -1,0 +1,79 @@
+#include <algorithm>
+#include <utility>
+
+#include "base/strings.h"
+#include "cmd/kvorumctl/restore/key_set.h"
+#include "mvcc/prefix_end.h"
+
+namespace kvorum::ctl::restore {
+namespace {
+
+constexpr int64_t kFirstPageKeys = 64;
+constexpr int64_t kPageKeysMax = 10000;
+constexpr int64_t kPageBytes = 4 << 20;
+// The next values may be much larger than the last ones, so pages grow gradually.
+constexpr int64_t kPageGrowth = 4;
+constexpr int kCurrentReadsMax = 20;
+
+bool IsCompacted(const Status& status) {
+  return status.message() == "etcdserver: mvcc: required revision has been compacted";
+}
+
+// Revision 0 stands for the revision of the first page.
+StatusOr<KeySet> ReadPages(Cluster& cluster, const std::string& prefix, int64_t revision) {
+  KeySet set{.revision = revision};
+  etcdserverpb::RangeRequest request;
+  request.set_key(prefix.empty() ? std::string(1, '\0') : prefix);
+  request.set_range_end(mvcc::PrefixEnd(prefix));
+  request.set_limit(kFirstPageKeys);
+  while (true) {
+    request.set_revision(set.revision);
+    StatusOr<etcdserverpb::RangeResponse> page = cluster.Range(request);
+    if (IsTooLarge(page.status()) && request.limit() > 1) {
+      request.set_limit(request.limit() / 2);
+      continue;
+    }
+    RETURN_IF_ERROR(page.status());
+    if (set.revision == 0) set.revision = page->header().revision();
+    const auto bytes = static_cast<int64_t>(page->ByteSizeLong());
+    for (mvccpb::KeyValue& kv : *page->mutable_kvs()) {
+      set.keys.emplace_hint(set.keys.end(), kv.key(),
+                            Entry{std::move(*kv.mutable_value()), kv.lease(), kv.mod_revision()});
+    }
+    if (!page->more()) return set;
+    if (page->kvs().empty() || page->kvs().rbegin()->key() < request.key()) {
+      return absl::InternalError("the server announced more keys but did not return them");
+    }
+    request.set_key(page->kvs().rbegin()->key() + '\0');
+    request.set_limit(std::clamp<int64_t>(kPageBytes * page->kvs_size() / bytes, 1,
+                                          std::min(request.limit() * kPageGrowth, kPageKeysMax)));
+  }
+}
+
+}  // namespace
+
+StatusOr<KeySet> ReadRevision(Cluster& cluster, const std::string& prefix, int64_t revision) {
+  StatusOr<KeySet> set = ReadPages(cluster, prefix, revision);
+  if (set.ok()) return set;
+  if (IsCompacted(set.status())) {
+    return absl::OutOfRangeError(StrCat(
+        "revision ", revision, " has been compacted; use a later revision, or --from-snapshot"));
+  }
+  if (set.status().message() == "etcdserver: mvcc: required revision is a future revision") {
+    return absl::OutOfRangeError(
+        StrCat("revision ", revision, " is a future revision; the cluster has not reached it"));
+  }
+  return WithContext(set.status(), StrCat("cannot read revision ", revision));
+}
+
+StatusOr<KeySet> ReadCurrent(Cluster& cluster, const std::string& prefix) {
+  for (int reads = 1;; ++reads) {
+    StatusOr<KeySet> set = ReadPages(cluster, prefix, 0);
+    if (set.ok()) return set;
+    if (!IsCompacted(set.status()) || reads == kCurrentReadsMax) {
+      return WithContext(set.status(), "cannot read the current keys");
+    }
+  }
+}
+
+}  // namespace kvorum::ctl::restore

@@ -1,0 +1,90 @@
+#include "cmd/kvorumctl/status/probe.h"
+
+#include "features/health/responses.h"
+#include "proto/kvorum.pb.h"
+#include "proto/rpc.pb.h"
+
+namespace kvorum::ctl {
+namespace {
+
+using diagnosis::Member;
+using diagnosis::MemberState;
+using diagnosis::Program;
+
+constexpr char kStatusMethod[] = "/etcdserverpb.Maintenance/Status";
+constexpr char kMemberListMethod[] = "/etcdserverpb.Cluster/MemberList";
+constexpr char kDescribeMethod[] = "/kvorumpb.Diagnostics/Describe";
+
+// Tells etcd from the releases of kvorum that predate Describe, which identify themselves only over
+// HTTP. They link the descriptor of OpenTelemetry's trace service, so they reject an RPC of that
+// service as an unknown method, whereas etcd rejects it as an unknown service.
+void IdentifyWithoutDescribe(Connection& connection, const CallOptions& call, MemberState* state) {
+  kvorumpb::DescribeResponse unused;
+  const Status status =
+      connection.Call("/opentelemetry.proto.collector.trace.v1.TraceService/Identify",
+                      kvorumpb::DescribeRequest(), &unused, call);
+  if (!absl::IsUnimplemented(status)) {
+    state->describe_error = std::string(status.message());
+    return;
+  }
+  const bool knows_service = std::string(status.message()).starts_with("unknown method");
+  state->program = knows_service ? Program::kKvorum : Program::kEtcd;
+}
+
+Status TestLinearizableRead(MemberRoute& route, CallOptions call) {
+  call.require_leader = true;
+  etcdserverpb::MemberListRequest request;
+  request.set_linearizable(true);
+  etcdserverpb::MemberListResponse response;
+  Status status = route.Call(kMemberListMethod, request, &response, call);
+  if (status.message() != "etcdserver: leader changed") return status;
+  return route.Call(kMemberListMethod, request, &response, call);
+}
+
+}  // namespace
+
+StatusOr<MemberState> ReadMemberState(MemberRoute& route, const CallOptions& call) {
+  const etcdserverpb::StatusRequest request;
+  etcdserverpb::StatusResponse response;
+  CallOptions with_leader = call;
+  with_leader.require_leader = true;
+  const Status status = route.Call(kStatusMethod, request, &response, with_leader);
+  if (status.ok()) return diagnosis::StateOf(response);
+  if (IsNoLeader(status) && route.Call(kStatusMethod, request, &response, call).ok()) {
+    return diagnosis::StateOf(response);
+  }
+  return status;
+}
+
+void CompleteMemberState(MemberRoute& route, const CallOptions& call, MemberState* state) {
+  kvorumpb::DescribeResponse response;
+  const Status status = route.Call(kDescribeMethod, kvorumpb::DescribeRequest(), &response, call);
+  Connection* const direct = route.direct();
+  if (status.ok()) {
+    AddDescription(response, state);
+  } else if (absl::IsUnimplemented(status) && direct != nullptr) {
+    IdentifyWithoutDescribe(*direct, call, state);
+  } else {
+    state->describe_error = std::string(status.message());
+  }
+  const auto served = direct != nullptr ? direct->server_certificate() : std::nullopt;
+  if (served && !status.ok()) {
+    AddServedCertificate(served->subject, served->not_before, served->not_after, state);
+  }
+  if (!state->is_learner && state->leader != MemberId()) {
+    state->read_error = std::string(TestLinearizableRead(route, call).message());
+  }
+}
+
+StatusOr<std::vector<Member>> ReadMemberList(MemberRoute& route, const CallOptions& call) {
+  etcdserverpb::MemberListResponse response;
+  RETURN_IF_ERROR(
+      route.Call(kMemberListMethod, etcdserverpb::MemberListRequest(), &response, call));
+  std::vector<Member> members;
+  for (const etcdserverpb::Member& member : response.members()) {
+    members.push_back(diagnosis::MemberOf(member));
+  }
+  return members;
+}
+
+}  // namespace kvorum::ctl

@@ -1,0 +1,153 @@
+#include "cmd/kvorumutl/commands/export.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/files/durable_dirs.h"
+#include "base/sha256.h"
+#include "base/strings.h"
+#include "cmd/cli/progress.h"
+#include "cmd/kvorumutl/database/export_source.h"
+#include "cmd/kvorumutl/database/member_database.h"
+#include "cmd/kvorumutl/database/output_dirs.h"
+#include "cmd/kvorumutl/database/rebased_log.h"
+#include "mvcc/boltfile/export.h"
+#include "mvcc/store/store.h"
+#include "server/bootstrap/copy_log.h"
+#include "wal/segment.h"
+
+namespace kvorum::utl {
+namespace {
+
+// Marks unfinished output. The name is distinctive because the next run removes such a leftover.
+constexpr std::string_view kPartSuffix = ".kvorumutl-part";
+
+// Writes the store as a bbolt file and syncs it. `with_sum` appends the SHA-256 hash that a
+// snapshot ends with.
+Status WriteDatabase(const mvcc::Store& store, const std::string& path, bool with_sum,
+                     const cli::CommandContext& context) {
+  mvcc::boltfile::DatabaseExport database(store.NewTwoPassIterator());
+  RETURN_IF_ERROR(database.PlanAll());
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, context.env->Open(path, OpenMode::kCreateNew));
+  cli::Progress progress(context, "writing " + path, database.bytes());
+  Sha256 sum;
+  RETURN_IF_ERROR(database.WriteTo(*file, [&](std::string_view chunk) {
+    if (with_sum) sum.Update(chunk);
+    progress.Add(chunk.size());
+  }));
+  if (with_sum) RETURN_IF_ERROR(file->WriteAt(database.bytes(), sum.Finish()));
+  RETURN_IF_ERROR(file->Sync());
+  return file->Close();
+}
+
+// Fails if `path` exists, even as a dangling symbolic link, which a rename would replace.
+Status CheckOutputIsNew(Env& env, const std::string& path) {
+  ASSIGN_OR_RETURN(const bool exists, env.CheckExists(path));
+  const auto siblings = env.List(ParentDir(path)).value_or(std::vector<std::string>());
+  if (exists || std::ranges::binary_search(siblings, path.substr(path.rfind('/') + 1))) {
+    return absl::AlreadyExistsError(StrCat(path, " already exists"));
+  }
+  return absl::OkStatus();
+}
+
+// Calls `write` with a temporary path, and renames the result to `path` once it is complete.
+template <typename Write>
+Status MakeWhole(const std::string& path, Env& env, const Write& write) {
+  RETURN_IF_ERROR(CheckOutputIsNew(env, path));
+  CreatedPaths created(env);
+  RETURN_IF_ERROR(created.EnsureDir(ParentDir(path)));
+  const std::string part = StrCat(path, kPartSuffix);
+  RETURN_IF_ERROR(env.RemoveAll(part));
+  created.Add(part);
+  RETURN_IF_ERROR(write(part));
+  RETURN_IF_ERROR(env.Rename(part, path));
+  created.Keep();
+  return env.SyncDir(ParentDir(path));
+}
+
+Status Export(const server::DataPaths& from, const std::string& output, Duration timeout,
+              const cli::CommandContext& context) {
+  Env& env = *context.env;
+  ASSIGN_OR_RETURN(const ExportSource source, OpenForExport(env, from, timeout));
+  const auto write_member = [&](const std::string& member_dir) -> Status {
+    mvcc::Backend* const backend = source.store ? &source.store->backend() : nullptr;
+    RETURN_IF_ERROR(
+        source.missing ? WriteRebasedLog(env, from, backend, *source.missing, member_dir)
+                       : server::CopyLog(env, from, member_dir, server::LogCopyMode::kIndependent));
+    // Without a database, etcd applies the WAL from its first entry.
+    if (!source.store) return absl::OkStatus();
+    const std::string snap = JoinPath(member_dir, "snap");
+    RETURN_IF_ERROR(
+        WriteDatabase(*source.store, JoinPath(snap, "db"), /*with_sum=*/false, context));
+    return env.SyncDir(snap);
+  };
+  // An existing directory may be a mount point, which a rename cannot replace.
+  if (IsUnusedDirectory(env, output, /*ignored=*/StrCat("member", kPartSuffix))) {
+    RETURN_IF_ERROR(MakeWhole(JoinPath(output, "member"), env, write_member));
+  } else {
+    RETURN_IF_ERROR(
+        MakeWhole(wal::WithoutTrailingSlashes(output), env,
+                  [&](const std::string& part) { return write_member(JoinPath(part, "member")); }));
+  }
+  if (!source.warning.empty()) *context.err << "Warning: " << source.warning << "\n";
+  return absl::OkStatus();
+}
+
+Status Save(const server::DataPaths& from, const std::string& output, Duration timeout,
+            const cli::CommandContext& context) {
+  ASSIGN_OR_RETURN(const ExportSource source, OpenForSnapshot(*context.env, from, timeout));
+  RETURN_IF_ERROR(MakeWhole(output, *context.env, [&](const std::string& part) {
+    return WriteDatabase(*source.store, part, /*with_sum=*/true, context);
+  }));
+  if (!source.warning.empty()) *context.err << "Warning: " << source.warning << "\n";
+  return absl::OkStatus();
+}
+
+using Work = Status (*)(const server::DataPaths&, const std::string&, Duration,
+                        const cli::CommandContext&);
+
+cli::Ending Run(Work work, std::string_view done, const cli::Invocation& invocation,
+                const cli::CommandContext& context) {
+  const cli::FlagValues& flags = invocation.flags;
+  const std::string& output = invocation.args[0];
+  const Status status = work(MemberPaths(flags.Text("data-dir"), flags.Text("wal-dir")), output,
+                             flags.Time("timeout"), context);
+  if (!status.ok()) return cli::ErrorEnding(status);
+  *context.out << done << output << "\n";
+  return {};
+}
+
+cli::FlagSpec DataDirFlag() {
+  return {.name = "data-dir",
+          .help = "Required. Data directory of a stopped kvorum member",
+          .required = true,
+          .directory = true};
+}
+
+}  // namespace
+
+cli::Command ExportCommand() {
+  return {.name = "export",
+          .use = "export <directory> --data-dir {data dir}",
+          .summary = "Exports a data directory with which etcd can replace this member",
+          .flags = {DataDirFlag(), WalDirFlag()},
+          .exact_args = 1,
+          .run = [](const cli::Invocation& invocation, const cli::CommandContext& context) {
+            return Run(Export, "Data directory for etcd written to ", invocation, context);
+          }};
+}
+
+cli::Command SaveCommand() {
+  return {.name = "save",
+          .use = "save <filename> --data-dir {data dir}",
+          .summary = "Saves a snapshot from the data directory of a stopped kvorum member",
+          .flags = {DataDirFlag(), WalDirFlag()},
+          .exact_args = 1,
+          .run = [](const cli::Invocation& invocation, const cli::CommandContext& context) {
+            return Run(Save, "Snapshot saved at ", invocation, context);
+          }};
+}
+
+}  // namespace kvorum::utl

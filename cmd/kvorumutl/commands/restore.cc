@@ -1,0 +1,274 @@
+#include "cmd/kvorumutl/commands/restore.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/files/durable_dirs.h"
+#include "base/go/go_quote.h"
+#include "base/sha256.h"
+#include "base/strings.h"
+#include "cmd/cli/progress.h"
+#include "cmd/kvorumutl/database/backup_archive.h"
+#include "cmd/kvorumutl/database/database_file.h"
+#include "cmd/kvorumutl/database/output_dirs.h"
+#include "features/backup/restore/snapshot_output.h"
+#include "mvcc/backend/schema.h"
+#include "mvcc/boltfile/file_checksum.h"
+#include "mvcc/boltfile/reader.h"
+#include "mvcc/boltfile/snapshot_sum.h"
+#include "mvcc/revision.h"
+#include "wal/segment.h"
+#include "wal/snap/snapshotter.h"
+#include "wal/wal.h"
+
+namespace kvorum::utl {
+namespace {
+
+namespace bolt = mvcc::boltfile;
+
+// The WAL is built in this subdirectory of the WAL directory, which may be a mount point.
+constexpr std::string_view kWalStagingDir = "kvorumutl-restore.tmp";
+// The largest revision accepted, which leaves headroom for later writes.
+constexpr int64_t kRevisionMax = int64_t{1} << 62;
+
+std::string BigEndian(uint64_t number) {
+  std::string bytes;
+  AppendBigEndian64(&bytes, number);
+  return bytes;
+}
+
+class Restorer {
+ public:
+  Restorer(const RestoreOptions& options, const cli::CommandContext& context)
+      : options_(options),
+        env_(*context.env),
+        context_(context),
+        log_(*context.err, *context.clock),
+        member_dir_(JoinPath(options.data_dir, "member")),
+        snap_dir_(JoinPath(member_dir_, "snap")) {}
+
+  // Plans the cluster and checks the directories.
+  Status Prepare();
+  Status Run();
+
+ private:
+  Status CheckDirectories();
+  cli::ConsoleLog& Log();
+  void LogStep(std::string_view message, const log::Location& where = log::Location::Current());
+  Status OpenSnapshot();
+  Status Write(File& snapshot);
+  StatusOr<DatabaseChange> PlanChange(File& snapshot);
+  Status PlanBump(const bolt::Reader& reader, DatabaseChange* change);
+  Status PlanClearingAlarms(const bolt::Reader& reader, DatabaseChange* change);
+  Status WriteDatabase(File& snapshot, const DatabaseChange& change);
+  Status WriteLog(CreatedPaths& created);
+
+  const RestoreOptions& options_;
+  Env& env_;
+  const cli::CommandContext& context_;
+  cli::ConsoleLog log_;
+  const std::string member_dir_;
+  const std::string snap_dir_;
+  RestoredCluster cluster_;
+  std::unique_ptr<File> snapshot_;
+  uint64_t snapshot_bytes_ = 0;
+  std::optional<cli::Progress> progress_;
+};
+
+Status Restorer::CheckDirectories() {
+  ASSIGN_OR_RETURN(const bool has_data_dir, env_.CheckExists(options_.data_dir));
+  if (has_data_dir && !IsUnusedDirectory(env_, options_.data_dir, options_.ignored_entry)) {
+    return absl::AlreadyExistsError(
+        StrCat("data-dir ", GoQuote(options_.data_dir), " not empty or could not be read"));
+  }
+  ASSIGN_OR_RETURN(const bool has_wal_dir, env_.CheckExists(options_.wal_dir));
+  if (!has_wal_dir || IsUnusedDirectory(env_, options_.wal_dir, options_.ignored_entry)) {
+    return absl::OkStatus();
+  }
+  return absl::AlreadyExistsError(StrCat("wal-dir ", GoQuote(options_.wal_dir), " exists"));
+}
+
+cli::ConsoleLog& Restorer::Log() {
+  if (progress_) progress_->Hide();
+  return log_;
+}
+
+void Restorer::LogStep(std::string_view message, const log::Location& where) {
+  Log().Info(message,
+             {{"path", options_.snapshot},
+              {"wal-dir", options_.wal_dir},
+              {"data-dir", options_.data_dir},
+              {"snap-dir", snap_dir_},
+              {"initial-memory-map-size", options_.initial_memory_map_size}},
+             where);
+}
+
+Status Restorer::OpenSnapshot() {
+  ASSIGN_OR_RETURN(snapshot_, env_.Open(options_.snapshot, OpenMode::kRead));
+  ASSIGN_OR_RETURN(const FileInfo info, env_.Stat(options_.snapshot));
+  if (info.is_directory) {
+    return absl::InternalError(StrCat("read ", options_.snapshot, ": is a directory"));
+  }
+  // The target volume is the one place that must be writable and large enough anyway.
+  ASSIGN_OR_RETURN(snapshot_,
+                   ExtractIfArchive(std::move(snapshot_), options_.snapshot,
+                                    ClosestExistingDir(env_, options_.data_dir), context_));
+  ASSIGN_OR_RETURN(snapshot_bytes_, snapshot_->Size());
+  if (snapshot_bytes_ < Sha256::kSize) {
+    return absl::InternalError(StrCat("seek ", options_.snapshot, ": invalid argument"));
+  }
+  return absl::OkStatus();
+}
+
+Status Restorer::PlanBump(const bolt::Reader& reader, DatabaseChange* change) {
+  mvcc::RowRevision latest;
+  const std::string bucket(BucketName(mvcc::Bucket::kKey));
+  if (const bolt::BucketInfo* const info = reader.FindBucket(bucket)) {
+    bolt::Cursor row = reader.NewCursor(*info);
+    for (row.SeekToFirst(); row.Valid(); row.Next()) {
+      const std::optional<mvcc::RowKey> key = mvcc::ParseRowKey(row.key());
+      if (!key) return absl::DataLossError("damaged record in bucket key");
+      latest = std::max(latest, key->revision);
+    }
+    RETURN_IF_ERROR(row.status());
+  }
+  const int64_t main = latest.main.value();
+  if (main < 0 || main > kRevisionMax ||
+      options_.bump_revision > static_cast<uint64_t>(kRevisionMax - main)) {
+    return absl::InvalidArgumentError("--bump-revision would exceed the maximum revision");
+  }
+  const Revision bumped(main + static_cast<int64_t>(options_.bump_revision));
+  Log().Info("bumping latest revision", {{"latest-revision", main},
+                                         {"bump-amount", options_.bump_revision},
+                                         {"new-latest-revision", bumped.value()}});
+  (*change)[bucket].rows[mvcc::EncodeRowKey({bumped})] = "";
+  Log().Info("marking revision compacted", {{"revision", bumped.value()}});
+  (*change)[std::string(BucketName(mvcc::Bucket::kMeta))]
+      .rows[std::string(mvcc::kScheduledCompactKey)] = mvcc::EncodeRowKey({bumped});
+  return absl::OkStatus();
+}
+
+Status Restorer::PlanClearingAlarms(const bolt::Reader& reader, DatabaseChange* change) {
+  const std::string bucket(BucketName(mvcc::Bucket::kAlarm));
+  (*change)[bucket].clear = true;
+  const bolt::BucketInfo* const info = reader.FindBucket(bucket);
+  if (info == nullptr) return absl::OkStatus();
+  if (progress_) progress_->Hide();
+  bolt::Cursor row = reader.NewCursor(*info);
+  for (row.SeekToFirst(); row.Valid(); row.Next()) {
+    *context_.err << "Warning: " << server::backup::ClearedAlarmWarning(row.key()) << "\n";
+  }
+  return row.status();
+}
+
+StatusOr<DatabaseChange> Restorer::PlanChange(File& snapshot) {
+  ASSIGN_OR_RETURN(const bolt::Reader reader, bolt::Reader::Open(snapshot));
+  DatabaseChange change;
+  // Creates any missing buckets, because a server expects all of them.
+  for (const mvcc::Bucket bucket : mvcc::kEtcdBuckets) change[std::string(BucketName(bucket))];
+  Log().Info("Trimming membership information from the backend...");
+  change[std::string(BucketName(mvcc::Bucket::kMembersRemoved))].clear = true;
+  change[std::string(BucketName(mvcc::Bucket::kMembers))] = cluster_.member_rows;
+  auto& meta = change[std::string(BucketName(mvcc::Bucket::kMeta))].rows;
+  meta[std::string(mvcc::kConsistentIndexKey)] = BigEndian(cluster_.hard_state.commit.value());
+  meta[std::string(mvcc::kTermKey)] = BigEndian(cluster_.hard_state.term.value());
+  if (options_.clear_alarms) RETURN_IF_ERROR(PlanClearingAlarms(reader, &change));
+  if (options_.bump_revision > 0) RETURN_IF_ERROR(PlanBump(reader, &change));
+  return change;
+}
+
+Status Restorer::WriteDatabase(File& snapshot, const DatabaseChange& change) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> database,
+                   env_.Open(JoinPath(snap_dir_, "db"), OpenMode::kCreateNew));
+  // Once this name is durable, no server mistakes the directory for that of a new member.
+  RETURN_IF_ERROR(env_.SyncDir(snap_dir_));
+  RETURN_IF_ERROR(RewriteDatabase(snapshot, change, *database));
+  RETURN_IF_ERROR(bolt::AddFileChecksum(env_, JoinPath(snap_dir_, "db")));
+  RETURN_IF_ERROR(database->Sync());
+  return database->Close();
+}
+
+Status Restorer::WriteLog(CreatedPaths& created) {
+  const std::string staging = JoinPath(options_.wal_dir, kWalStagingDir);
+  RETURN_IF_ERROR(created.CreatePrivateDir(staging));
+  const std::string part = JoinPath(staging, "wal");
+  ASSIGN_OR_RETURN(
+      const std::unique_ptr<wal::Wal> log,
+      wal::Wal::Create(env_, part, {.node = cluster_.self, .cluster = cluster_.cluster}));
+  RETURN_IF_ERROR(log->Save(cluster_.hard_state, cluster_.entries));
+  RETURN_IF_ERROR(log->SaveSnapshot({.index = cluster_.hard_state.commit,
+                                     .term = cluster_.hard_state.term,
+                                     .conf_state = cluster_.snapshot.metadata().conf_state()}));
+  RETURN_IF_ERROR(log->Close());
+  ASSIGN_OR_RETURN(const std::vector<wal::SegmentName> segments, wal::ListSegments(env_, part));
+  if (segments.size() != 1) return absl::InvalidArgumentError("--initial-cluster is too large");
+  const std::string name = segments.front().ToString();
+  const std::string segment = JoinPath(options_.wal_dir, name);
+  RETURN_IF_ERROR(env_.Rename(JoinPath(part, name), segment));
+  created.Add(segment);
+  RETURN_IF_ERROR(env_.SyncDir(options_.wal_dir));
+  RETURN_IF_ERROR(env_.RemoveAll(staging));
+  return env_.SyncDir(options_.wal_dir);
+}
+
+Status Restorer::Write(File& snapshot) {
+  CreatedPaths created(env_);
+  RETURN_IF_ERROR(created.CreatePrivateDir(member_dir_));
+  RETURN_IF_ERROR(created.EnsureDir(snap_dir_));
+  RETURN_IF_ERROR(created.EnsureDir(ParentDir(options_.wal_dir)));
+  StatusOr<DatabaseChange> change = PlanChange(snapshot);
+  if (absl::IsDataLoss(change.status())) {
+    return absl::FailedPreconditionError(
+        StrCat("failed to open database: ", ToStd(change.status().message())));
+  }
+  RETURN_IF_ERROR(change.status());
+  RETURN_IF_ERROR(WriteDatabase(snapshot, *change));
+  for (const server::MemberInfo& member : cluster_.members) {
+    Log().Info("added member", {{"cluster-id", HexId(cluster_.cluster)},
+                                {"local-member-id", "0"},
+                                {"added-peer-id", HexId(member.id)},
+                                {"added-peer-peer-urls", member.peer_urls},
+                                {"added-peer-is-learner", member.is_learner}});
+  }
+  RETURN_IF_ERROR(wal::snap::Snapshotter(env_, snap_dir_).SaveSnap(cluster_.snapshot));
+  RETURN_IF_ERROR(WriteLog(created));
+  created.Keep();
+  return absl::OkStatus();
+}
+
+Status Restorer::Prepare() {
+  ASSIGN_OR_RETURN(cluster_, PlanRestoredCluster(options_.cluster, *context_.clock));
+  return CheckDirectories();
+}
+
+Status Restorer::Run() {
+  RETURN_IF_ERROR(Prepare());
+  LogStep("restoring snapshot");
+  RETURN_IF_ERROR(OpenSnapshot());
+  // The file is read to verify its hash, to size the new file, and to write it.
+  constexpr uint64_t kPasses = 3;
+  progress_.emplace(context_, "restoring " + options_.snapshot, snapshot_bytes_ * kPasses);
+  const std::unique_ptr<File> watched = cli::WatchReads(*snapshot_, *progress_);
+  if (!options_.skip_hash_check)
+    RETURN_IF_ERROR(mvcc::boltfile::CheckSnapshotSum(*watched, snapshot_bytes_));
+  RETURN_IF_ERROR(Write(*watched));
+  LogStep("restored snapshot");
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+Status CheckRestoreOptions(const RestoreOptions& options, const cli::CommandContext& context) {
+  if (options.bump_revision > static_cast<uint64_t>(kRevisionMax)) {
+    return absl::InvalidArgumentError("--bump-revision would exceed the maximum revision");
+  }
+  return WithGoErrorText(Restorer(options, context).Prepare());
+}
+
+Status Restore(const RestoreOptions& options, const cli::CommandContext& context) {
+  return WithGoErrorText(Restorer(options, context).Run());
+}
+
+}  // namespace kvorum::utl

@@ -1,0 +1,52 @@
+#pragma once
+// `snapshot restore` creates the data directory for a member of a new cluster from a snapshot.
+//
+// It writes the same files as etcdutl, so both etcd and kvorum can start on them. With n members:
+//
+//   <data>/member/snap/db            The data, with the new members, at index n of term 1.
+//   <data>/member/snap/<1>-<n>.snap  The membership.
+//   <wal>/0...0-0...0.wal            n entries that add the members, and the snapshot record.
+//
+// The WAL is renamed into place last, after everything else is synced. A restore that is killed or
+// loses power therefore leaves a directory without a WAL, which kvorum refuses instead of starting
+// as a new, empty member.
+//
+// The data directory and the WAL directory may exist if they are empty or hold only lost+found.
+// Either may be a mount point, because nothing is renamed into them from outside.
+
+#include <cstdint>
+#include <string>
+
+#include "base/files/env.h"
+#include "base/status.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/console_log.h"
+#include "cmd/kvorumutl/database/restored_cluster.h"
+
+namespace kvorum::utl {
+
+struct RestoreOptions {
+  std::string snapshot;  // The path of a bbolt file or a backup archive.
+  std::string data_dir;
+  std::string wal_dir;
+  ClusterFlags cluster;
+  bool skip_hash_check = false;
+  bool clear_alarms = false;  // etcdutl keeps them, although they name the former members.
+  uint64_t initial_memory_map_size = 0;  // Only logged; it has no effect.
+  // If nonzero, the revision is increased by this amount, and all earlier revisions are marked as
+  // compacted.
+  uint64_t bump_revision = 0;
+  // The name of the caller's temporary directory, which the two directories may contain.
+  std::string ignored_entry;
+};
+
+// Returns the error with which Restore would reject the directories or the cluster's flags. It
+// neither reads the snapshot nor writes anything.
+Status CheckRestoreOptions(const RestoreOptions& options, const cli::CommandContext& context);
+
+// Restores the snapshot. Errors have etcdutl's messages. FailedPrecondition means that the file is
+// not a database, a case in which etcdutl panics. On error, everything that was created is removed.
+// Memory use is that of RewriteDatabase.
+Status Restore(const RestoreOptions& options, const cli::CommandContext& context);
+
+}  // namespace kvorum::utl

@@ -1,0 +1,35 @@
+#pragma once
+// Verifies every file of a data directory and collects all problems. Nothing here writes.
+//
+// It runs the checks of startup (server/bootstrap/verify_directory.h), which stop at the first
+// problem, and then reads each WAL segment, SST file and snapshot file on its own.
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cmd/cli/command.h"
+#include "server/bootstrap/data_paths.h"
+#include "server/bootstrap/verify_directory.h"
+
+namespace kvorum::utl {
+
+struct Finding {
+  std::string file;
+  std::string cause;
+  std::string next_step;
+};
+
+struct DirectoryReport {
+  std::vector<Finding> errors;
+  std::vector<Finding> notices;                 // Conditions that are not damage.
+  std::optional<server::DirectoryState> state;  // Absent if startup would refuse the directory.
+  int wal_segments = 0;
+  int sst_files = 0;
+  int snapshot_files = 0;
+};
+
+// Uses as much memory as a server for the key index. REQUIRES: no server runs on the directory.
+DirectoryReport CheckDirectory(const server::DataPaths& paths, const cli::CommandContext& context);
+
+}  // namespace kvorum::utl

@@ -1,0 +1,199 @@
+#include "cmd/kvorumutl/database/export_source.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/strings.h"
+#include "cmd/kvorumutl/database/wal_contents.h"
+#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/version_view.h"
+#include "mvcc/boltfile/import.h"
+#include "server/bootstrap/returned_directory.h"
+#include "server/bootstrap/verify_directory.h"
+#include "server/membership/membership.h"
+
+namespace kvorum::utl {
+namespace {
+
+Status SupersededByEtcd(const server::DataPaths& paths) {
+  return absl::FailedPreconditionError(StrCat(
+      "etcd or its tools have changed ", paths.etcd_database(),
+      " since kvorum last ran, so kvorum's backend is out of date. etcd can run on ", paths.data,
+      " as it is. To continue with kvorum's tools, start kvorum there once and stop it. To "
+      "use that file as a snapshot, restore it with --skip-hash-check"));
+}
+
+// Fails if startup would replace the backend with member/snap/db or with a received snapshot.
+// `replayable` is true if the WAL has the entries that an older backend lacks.
+Status CheckBackendIsCurrent(Env& env, const server::DataPaths& paths,
+                             const mvcc::CommitPosition& applied, const WalContents& wal,
+                             bool replayable) {
+  const StatusOr<bool> replaced = server::DatabaseReplacesStore(
+      env, paths, wal.replay.metadata.node, {.term = applied.term, .index = applied.index},
+      wal.start, wal.replay.entries);
+  // ResourceExhausted means that the replacement is due, but that the disk is too full for it.
+  if (replaced.value_or(false) || absl::IsResourceExhausted(replaced.status())) {
+    return SupersededByEtcd(paths);
+  }
+  RETURN_IF_ERROR(replaced.status());
+  if (applied.index >= wal.start.index || replayable) return absl::OkStatus();
+  return absl::FailedPreconditionError(StrCat(
+      "the backend in ", paths.member, " is out of date: it ends at index ", applied.index.value(),
+      ", but the WAL begins after index ", wal.start.index.value(),
+      ". Start kvorum there once and stop it, so that it installs a received snapshot or "
+      "reports what is missing. To save only the backend, run `kvorumutl snapshot save` with "
+      "an empty directory as --wal-dir"));
+}
+
+// Without a readable WAL, only the applied indexes can show that etcd has run since.
+Status CheckNoLaterEtcdDatabase(Env& env, const server::DataPaths& paths, Index applied) {
+  const auto head = mvcc::boltfile::ReadDatabaseSummary(env, paths.etcd_database());
+  if (!head.ok() || head->position.index <= applied) return absl::OkStatus();
+  return SupersededByEtcd(paths);
+}
+
+StatusOr<DirectoryLock> LockSource(Env& env, const server::DataPaths& paths, Duration timeout) {
+  StatusOr<DirectoryLock> lock = LockForReading(env, paths, timeout);
+  if (absl::IsFailedPrecondition(lock.status())) {
+    return WithContext(lock.status(), "failed to open database: timeout");
+  }
+  RETURN_IF_ERROR(lock.status());
+  if (absl::IsNotFound(mvcc::CurrentStoreDir(env, paths.member).status())) {
+    return absl::NotFoundError(StrCat("no kvorum backend found in ", paths.member));
+  }
+  return lock;
+}
+
+// Returns the rollback after which startup would continue with the backend, or null.
+const server::BackendRollback* RollbackOf(const StatusOr<server::DirectoryState>& state) {
+  return state.ok() && state->applied && state->rollback ? &*state->rollback : nullptr;
+}
+
+std::string DescribeIncomplete(const server::BackendRollback& rollback) {
+  return StrCat("the RocksDB backend is incomplete: ", rollback.store.cause);
+}
+
+// Opens the backend or its newest complete version as `source->store`, and checks it against the
+// WAL if that is readable.
+Status OpenSourceStore(Env& env, const server::DataPaths& paths, const StatusOr<WalContents>& wal,
+                       const StatusOr<server::DirectoryState>& state, ExportSource* source) {
+  if (const server::BackendRollback* const rollback = RollbackOf(state)) {
+    if (!rollback->store.newest_complete) {
+      return absl::FailedPreconditionError(
+          StrCat(DescribeIncomplete(*rollback),
+                 ". Start kvorum on this directory and stop it, which rebuilds the backend from "
+                 "the WAL, or use `kvorumutl export` to write a data directory for etcd"));
+    }
+    ASSIGN_OR_RETURN(const std::string dir, mvcc::CurrentStoreDir(env, paths.member));
+    source->view = mvcc::NewVersionView(env, dir, *rollback->store.newest_complete);
+  }
+  mvcc::BackendOptions options{.env = source->view ? source->view.get() : &env, .read_only = true};
+  std::unique_ptr<mvcc::Backend> backend;
+  if (wal.ok()) {
+    const wal::Metadata& owner = wal->replay.metadata;
+    ASSIGN_OR_RETURN(
+        backend, mvcc::OpenStoreDir({.env = options.env,
+                                     .member_dir = paths.member,
+                                     .identity = {.cluster = owner.cluster, .member = owner.node},
+                                     .backend = options}));
+  } else {
+    ASSIGN_OR_RETURN(options.directory, mvcc::CurrentStoreDir(env, paths.member));
+    ASSIGN_OR_RETURN(backend, mvcc::OpenBackend(options));
+  }
+  ASSIGN_OR_RETURN(source->store, mvcc::Store::Open(std::move(backend), {}));
+  const mvcc::CommitPosition& applied = source->store->opened_at();
+  const bool replayable = state.ok() && state->applied && state->missing;
+  return wal.ok() ? CheckBackendIsCurrent(env, paths, applied, *wal, replayable)
+                  : CheckNoLaterEtcdDatabase(env, paths, applied.index);
+}
+
+bool HasSingleVoter(const mvcc::CommitPosition& applied) {
+  const StatusOr<raftpb::ConfState> members =
+      server::ParseConfStateJson(applied.conf_state.value_or(""));
+  return members.ok() && members->voters_size() == 1;
+}
+
+// Compares the backend with an intact WAL. Returns a warning, or "" if the WAL has nothing more.
+StatusOr<std::string> CheckBackendIsComplete(const server::DataPaths& paths,
+                                             const mvcc::CommitPosition& applied,
+                                             const wal::Replay& wal) {
+  Index last_request = applied.index;
+  for (const LogEntry& entry : wal.entries) {
+    if (!entry.data.view().empty()) last_request = std::max(last_request, entry.index);
+  }
+  // The recorded commit index can lag. A single voter has committed every entry that it synced.
+  const Index committed =
+      std::max(wal.hard_state.commit, HasSingleVoter(applied) ? last_request : Index(0));
+  if (applied.index < committed) {
+    return absl::FailedPreconditionError(
+        StrCat("the RocksDB backend in ", paths.member, " ends at index ", applied.index.value(),
+               ", but the WAL is committed up to index ", committed.value(),
+               ", because the server did not shut down cleanly or the backend is an older copy. "
+               "Start kvorum on this directory and stop it, or use `kvorumutl export` to write a "
+               "data directory for etcd"));
+  }
+  if (last_request == applied.index) return std::string();
+  return StrCat("the snapshot ends at index ", applied.index.value(),
+                ". It lacks the WAL entries up to index ", last_request.value(),
+                ", which the other members may have committed.");
+}
+
+}  // namespace
+
+StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, Duration timeout) {
+  ExportSource source;
+  ASSIGN_OR_RETURN(source.lock, LockSource(env, paths, timeout));
+  const StatusOr<server::DirectoryState> state = server::VerifyDataDirectory(env, paths);
+  RETURN_IF_ERROR(state.status());
+  const StatusOr<WalContents> wal = ReadWalContents(env, paths.wal);
+  RETURN_IF_ERROR(wal.status(), paths.wal);
+  source.missing = state->missing;
+  if (const server::BackendRollback* const rollback = RollbackOf(state)) {
+    source.warning = DescribeIncomplete(*rollback) + ". The exported WAL has the missing entries.";
+    if (!rollback->store.newest_complete) return source;
+  }
+  RETURN_IF_ERROR(OpenSourceStore(env, paths, wal, state, &source));
+  return source;
+}
+
+StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths, Duration timeout) {
+  ExportSource source;
+  ASSIGN_OR_RETURN(source.lock, LockSource(env, paths, timeout));
+  // A forgotten --wal-dir must not be mistaken for a lost WAL.
+  if (const Status listed = env.List(paths.wal).status(); !listed.ok()) {
+    return Status(
+        listed.code(),
+        StrCat("cannot read the WAL directory: ", ToStd(listed.message()),
+               ". Pass the member's --wal-dir or, if the WAL is lost, an empty directory"));
+  }
+  const StatusOr<WalContents> wal = ReadWalContents(env, paths.wal);
+  // An error such as EACCES says nothing about the contents, so it does not count as damage either.
+  if (absl::IsInternal(wal.status())) {
+    return absl::InternalError(
+        StrCat("cannot read the WAL: ", ToStd(wal.status().message()),
+               ". Check the file's permissions or, if the WAL is lost, pass an empty directory as "
+               "--wal-dir"));
+  }
+  const StatusOr<server::DirectoryState> state = server::VerifyDataDirectory(env, paths);
+  Status damage = state.status();
+  damage.Update(wal.status());
+  RETURN_IF_ERROR(OpenSourceStore(env, paths, wal, state, &source));
+  const mvcc::CommitPosition& applied = source.store->opened_at();
+  if (damage.ok()) {
+    ASSIGN_OR_RETURN(source.warning, CheckBackendIsComplete(paths, applied, wal->replay));
+    if (const server::BackendRollback* const rollback = RollbackOf(state)) {
+      source.warning = StrCat(DescribeIncomplete(*rollback), "; saved its newest complete version",
+                              source.warning.empty() ? "." : ", and ", source.warning);
+    }
+  } else {
+    source.warning =
+        StrCat("the snapshot holds only the RocksDB backend, up to index ", applied.index.value(),
+               " (revision ", source.store->current_revision().value(),
+               "). All later writes are missing, even acknowledged ones, because the WAL cannot be "
+               "used: ",
+               ToStd(damage.message()));
+  }
+  return source;
+}
+
+}  // namespace kvorum::utl

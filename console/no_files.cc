@@ -1,9 +1,0 @@
-// Replaces the embedded files in a build that cannot bundle them.
-
-#include "console/files.h"
-
-namespace kvorum::console {
-
-std::span<const EmbeddedFile> EmbeddedFiles() { return {}; }
-
-}  // namespace kvorum::console

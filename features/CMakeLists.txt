@@ -1,0 +1,89 @@
+# What kvorum adds to etcd, one folder each. CONTRIBUTING.md shows how a feature is attached.
+#
+# The parts that run in a member are one library, so that small features share a unity batch. The
+# parts that the tools need too are libraries of their own, in the subfolders.
+kvorum_library(kvorum_features
+  SOURCES
+    backup/open_target.cc
+    backup/upload/apply_history.cc
+    backup/upload/base_uploader.cc
+    backup/upload/committed_log.cc
+    backup/upload/doubt_recorder.cc
+    backup/upload/drill_monitor.cc
+    backup/upload/history_matcher.cc
+    backup/upload/housekeeper.cc
+    backup/upload/key_guard.cc
+    backup/upload/member_file.cc
+    backup/upload/progress.cc
+    backup/upload/segment_uploader.cc
+    backup/upload/service.cc
+    backup/upload/timekeeper.cc
+    backup/upload/timeline_finder.cc
+    backup/upload/witnessed_time.cc
+    join/admission.cc
+    join/cluster_match.cc
+    join/decision.cc
+    join/directory.cc
+    join/follower_health.cc
+    join/id_check.cc
+    join/join_route.cc
+    join/joiner.cc
+    join/members.cc
+    join/messages.cc
+    join/open_member.cc
+    join/restored_member.cc
+    join/service.cc
+    join/settings.cc
+    join/survey.cc
+    join/waiting_port.cc
+    maintenance/auto_maintenance.cc
+    maintenance/maintenance_policy.cc
+    audit/audit_check.cc
+    audit/audit_log.cc
+    audit/audit_service.cc
+    audit/call_audit.cc
+    audit/change_filter.cc
+    audit/denied_target.cc
+    audit/key_filter.cc
+    audit/log_file.cc
+    audit/log_stream.cc
+    audit/lost_records.cc
+    audit/pending_proposals.cc
+    audit/record.cc
+    audit/reverse_reader.cc
+    audit/search.cc
+    audit/startup_gap.cc
+    audit/subject.cc
+    audit/writer.cc
+    prefix_quota/prefix_growth.cc
+    prefix_quota/prefix_quota_check.cc
+    prefix_quota/prefix_quotas.cc
+    usage/measure_usage.cc
+    usage/usage_service.cc
+    activity/accesses.cc
+    activity/activity_recorder.cc
+    activity/activity_service.cc
+    activity/heavy_hitters.cc
+    activity/monitor.cc
+    activity/sample.cc
+    lease_keys/lease_keys_service.cc
+    traffic/history.cc
+    traffic/traffic_service.cc
+    relay/member_environment.cc
+    relay/methods.cc
+    relay/protocol.cc
+    relay/receiver.cc
+    relay/relay.cc
+    relay/relay_service.cc
+    relay/sender.cc
+    console/console_endpoint.cc
+    health/diagnostics_service.cc
+    health/doubts.cc
+  DEPS
+    kvorum_api kvorum_backup_catalog kvorum_backup_format kvorum_backup_store kvorum_console
+    kvorum_server absl::time)
+kvorum_allow_own_types(kvorum_features)
+
+foreach(part backup health console)
+  add_subdirectory(${part})
+endforeach()

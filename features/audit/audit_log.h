@@ -1,0 +1,106 @@
+#pragma once
+// AuditLog records who changed what, as JSON lines in the file that --audit-log names
+// (docs/audit.md). It only observes the replicated state. Without the flag it does not exist.
+//
+// Guarantees:
+//   1. A change is recorded when it is applied, by the process that proposed it, whether or not its
+//      client still waits. No other member records it, and neither does a replay of the WAL.
+//   2. A change that this member proposed and did not record lies within a recorded gap.
+//   3. In strict mode, a client's change reaches Raft only after its intent is durable. The
+//      member's own proposals, such as lease expiry, never wait.
+//   4. Only Open, Close, Search and the writer stage wait for the disk.
+//
+// All methods are thread-safe, unless their comment names a thread.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "features/audit/pending_proposals.h"
+#include "features/audit/record.h"
+#include "features/audit/startup_gap.h"
+#include "features/audit/writer.h"
+#include "server/apply/apply_observer.h"
+#include "server/config.h"
+
+namespace kvorumpb {
+class AuditSearchRequest;
+class AuditSearchResponse;
+}  // namespace kvorumpb
+
+namespace kvorum::server::audit {
+
+class AuditLog final : public ApplyObserver {
+ public:
+  // The pointers must outlive the log.
+  struct Deps {
+    Env* env = nullptr;
+    const Clock* clock = nullptr;
+    MemberId member;
+    ClusterId cluster;
+    Index committed;                     // The commit index at startup.
+    std::function<Revision()> revision;  // Returns the store's current revision.
+  };
+  // Receives kOk if the proposal may go to Raft, and otherwise the error for its client. Returns
+  // whether Raft has received the proposal. It runs on the caller's or the writer's thread.
+  using Proceed = std::function<bool(Error)>;
+
+  // Records the start, and a gap if the last run left one. Fails if the file cannot be written,
+  // unless the reason is a full disk. The reader of a stream cannot fail the start.
+  static StatusOr<std::unique_ptr<AuditLog>> Open(const Config& config, Deps deps);
+  // Records a clean stop. REQUIRES: all stages have stopped, including the writer.
+  void Close(Index committed);
+
+  // These announce a proposal and call `proceed`, which holds `bytes` of memory, once. `caller` is
+  // null for the member's own requests. An intent that is not durable by `deadline` has failed.
+  void OnPropose(const etcdserverpb::InternalRaftRequest& request,
+                 const std::shared_ptr<const Caller>& caller, size_t bytes, TimePoint deadline,
+                 Proceed proceed);
+  void OnPropose(const raftpb::ConfChange& change, const std::shared_ptr<const Caller>& caller,
+                 TimePoint deadline, Proceed proceed);
+  // Records the client of a change that the leader will propose and record.
+  void OnForward(const raftpb::ConfChange& change, const Caller* caller);
+
+  // These four are for the apply stage.
+  void OnApplied(const etcdserverpb::InternalRaftRequest& request,
+                 const ApplyResult& result) override;
+  void OnApplied(const raftpb::ConfChange& change, Error error) override;
+  // A snapshot has replaced the store, and may contain proposals of this member.
+  void OnSnapshot();
+  // A proposal of this process has been applied, so none of an earlier process can follow.
+  void OnCaughtUp();
+
+  // Records a permitted read. REQUIRES: IsAudited is true for each operation (key_filter.h).
+  void RecordRead(const Caller* caller, Subject subject);
+  // Records a denied request. Anybody can cause such a record, so its keys are truncated.
+  void RecordDenial(const Caller& caller, std::string_view result, Subject subject,
+                    uint64_t request_id = 0);
+  // Records a copy of the database at `revision`. `caller` is null for the continuous backup.
+  void RecordBackup(const Caller* caller, Revision revision);
+
+  // See search.h. It includes the records that are still queued, and blocks for up to two seconds.
+  Status Search(const kvorumpb::AuditSearchRequest& request,
+                kvorumpb::AuditSearchResponse* response);
+
+  const AuditOptions& options() const { return options_; }
+  Writer& writer() { return writer_; }
+
+ private:
+  AuditLog(const Config& config, Deps deps);
+  Record NewRecord(std::string_view type, const Caller* caller, uint64_t id, Subject subject) const;
+  void ProposeAfterIntent(const Record& intent, size_t bytes, TimePoint deadline, Proceed proceed);
+  // Removes the operations that are not audited, and moves the reads to the result.
+  std::vector<KeyOp> SplitOffReads(Subject* subject) const;
+
+  const AuditOptions options_;
+  const Deps deps_;
+  Writer writer_;
+  PendingProposals pending_;
+
+  // Accessed only by the apply stage.
+  std::optional<StartupGap> startup_gap_;
+  Revision applied_revision_;
+};
+
+}  // namespace kvorum::server::audit

@@ -1,0 +1,216 @@
+#include "features/backup/restore/replica.h"
+
+#include <limits>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "base/random.h"
+#include "base/strings.h"
+#include "base/threads/notification.h"
+#include "features/backup/format/envelope.h"
+#include "features/backup/restore/reporting.h"
+#include "mvcc/boltfile/import.h"
+#include "server/apply/legacy_request.h"
+#include "server/version.h"
+
+namespace kvorum::server::backup {
+namespace {
+
+constexpr uint64_t kReplicaBatchBytes = 1 << 20;
+constexpr int64_t kUnlimitedQuota = -1;
+constexpr Duration kBusyFilesPause = std::chrono::milliseconds(5);
+
+Status DownloadBase(const RestoreRequest& request, const std::string& object,
+                    const std::string& path) {
+  ASSIGN_OR_RETURN(const auto reader, EnvelopeReader::Open(*request.store, *request.keys, object));
+  ASSIGN_OR_RETURN(const auto file, request.env->Open(path, OpenMode::kCreateNew));
+  for (uint64_t bytes = 0;;) {
+    RETURN_IF_ERROR(
+        ReportProgress(request, {.phase = RestoreProgress::Phase::kDownload, .done = bytes}));
+    ASSIGN_OR_RETURN(const std::string chunk, reader->Next());
+    if (chunk.empty()) return file->Close();
+    RETURN_IF_ERROR(file->WriteAt(bytes, chunk));
+    bytes += chunk.size();
+  }
+}
+
+// Builds a backend in `dir` from the bbolt file `database`, and removes that file.
+StatusOr<std::unique_ptr<mvcc::Backend>> ImportBase(Env& env, const std::string& database,
+                                                    const std::string& dir) {
+  const mvcc::StoreDirOptions options{.env = &env, .member_dir = dir};
+  const Status imported =
+      mvcc::boltfile::ImportDatabase({.database = database, .store = options}).status();
+  if (absl::IsFailedPrecondition(imported)) return absl::DataLossError(imported.message());
+  RETURN_IF_ERROR(imported);
+  RETURN_IF_ERROR(env.RemoveFile(database));
+  RETURN_IF_ERROR(mvcc::PublishStoreDir(env, dir, 0));
+  return mvcc::OpenStoreDir(options);
+}
+
+StatusOr<std::unique_ptr<ReplicatedState>> OpenBaseState(const RestoreRequest& request,
+                                                         const std::string& database,
+                                                         const std::string& dir) {
+  Config config;
+  config.memory_limit_bytes = request.memory_limit_bytes;
+  config.auth_token_ttl = Duration(1);  // Nobody uses the tokens of replayed logins.
+  // Replica::Apply enforces the recorded settings, so the state gets the loosest possible ones.
+  config.election_timeout_ms = config.heartbeat_interval_ms;
+  config.max_learners = std::numeric_limits<int64_t>::max();
+  Recovered recovered;
+  ASSIGN_OR_RETURN(recovered.backend, ImportBase(*request.env, database, dir));
+  recovered.membership = std::make_unique<Membership>(MemberId(), config.max_learners);
+  RETURN_IF_ERROR(recovered.membership->Load(*recovered.backend));
+  return ReplicatedState::Open(recovered, config, *request.clock, NewSeededRandom(0));
+}
+
+Status CheckRequestApplies(std::string_view data) {
+  etcdserverpb::InternalRaftRequest request;
+  if (std::optional<etcdserverpb::InternalRaftRequest> legacy = ParseLegacyRequest(data)) {
+    request = *std::move(legacy);
+  } else if (!ParseLogged(data, &request)) {
+    return absl::FailedPreconditionError("its request cannot be parsed");
+  }
+  if (request.id() == 0 && !request.has_header()) {
+    return absl::FailedPreconditionError("its request has no header");
+  }
+  if (KindOf(request) == RequestKind::kNone) {
+    return absl::FailedPreconditionError("its request type is unknown; use a newer release");
+  }
+  if (request.has_cluster_version_set() &&
+      ParseMinorVersion(request.cluster_version_set().ver()) > ParseMinorVersion(kServerVersion)) {
+    return absl::FailedPreconditionError(
+        StrCat("it raises the cluster version above ", kServerVersion, "; use a newer release"));
+  }
+  return absl::OkStatus();
+}
+
+// Returns an error for the entries on which EntryApplier exits the process.
+Status CheckEntryApplies(const LogEntry& entry) {
+  if (entry.type == EntryType::kNormal) {
+    return entry.data.empty() ? absl::OkStatus() : CheckRequestApplies(entry.data.view());
+  }
+  if (entry.type != EntryType::kConfChange) {
+    return absl::FailedPreconditionError("its entry type is not supported");
+  }
+  raftpb::ConfChange change;
+  if (!ParseLogged(entry.data.view(), &change) || !ContextOf(change).ok()) {
+    return absl::FailedPreconditionError("its membership change cannot be parsed");
+  }
+  return absl::OkStatus();
+}
+
+// REQUIRES: CheckEntryApplies has accepted `entry`.
+bool ExceedsLearnerLimit(const LogEntry& entry, const Membership& membership, int64_t limit) {
+  if (entry.type != EntryType::kConfChange) return false;
+  raftpb::ConfChange change;
+  CHECK(ParseLogged(entry.data.view(), &change));
+  MemberTable table = membership.Table();
+  table.max_learners = limit;
+  return table.Refusal(change, *ContextOf(change)) == Error::kTooManyLearners;
+}
+
+}  // namespace
+
+ApplyResult Replica::MinimumTtlApplier::Apply(const etcdserverpb::InternalRaftRequest& request,
+                                              const ApplyContext& context) {
+  if (context.kind != RequestKind::kLeaseGrant || request.lease_grant().ttl() >= seconds_) {
+    return next_.Apply(request, context);
+  }
+  etcdserverpb::InternalRaftRequest raised = request;
+  raised.mutable_lease_grant()->set_ttl(seconds_);
+  return next_.Apply(raised, context);
+}
+
+Replica::Replica(const RestoreRequest& request, std::unique_ptr<ReplicatedState> state)
+    : request_(request),
+      state_(std::move(state)),
+      store_(state_->store().Get()),
+      compactor_(*store_, *request.clock),
+      applier_(*state_, kUnlimitedQuota),
+      no_waiters_(*request.clock),
+      entries_(minimum_ttl_, state_->membership(), no_waiters_),
+      index_(store_->opened_at().index),
+      term_(store_->opened_at().term) {}
+
+StatusOr<std::unique_ptr<Replica>> Replica::Load(const RestoreRequest& request,
+                                                 const BaseName& base) {
+  const std::string object = base.Path(request.timeline);
+  const std::string dir = JoinPath(request.work_dir, "replica");
+  const std::string database = JoinPath(dir, "base.db");
+  RETURN_IF_ERROR(request.env->RemoveAll(dir));
+  RETURN_IF_ERROR(request.env->CreateDir(dir));
+  RETURN_IF_ERROR(DownloadBase(request, object, database));
+  RETURN_IF_ERROR(ReportProgress(request, {.phase = RestoreProgress::Phase::kImport}));
+  StatusOr<std::unique_ptr<ReplicatedState>> state = OpenBaseState(request, database, dir);
+  RETURN_IF_ERROR(state.status(), StrCat("cannot load ", object));
+  std::unique_ptr<Replica> replica(new Replica(request, *std::move(state)));
+  const Revision revision = replica->store().current_revision();
+  if (replica->index() != base.index || revision != base.revision) {
+    return absl::DataLossError(StrCat(object, " holds index ", replica->index().value(),
+                                      " and revision ", revision.value(), ", but its name says ",
+                                      base.index.value(), " and ", base.revision.value()));
+  }
+  return replica;
+}
+
+Status Replica::Apply(const LogEntry& entry, const ApplySettings& settings) {
+  RETURN_IF_ERROR(CheckEntryApplies(entry));
+  minimum_ttl_.set_seconds(settings.min_lease_ttl_seconds);
+  if (!ExceedsLearnerLimit(entry, state_->membership(), settings.max_learners)) {
+    entries_.Apply(entry, store_->backend().batch(), &batch_);
+  }
+  batch_.results.clear();  // A response may hold many previous values.
+  batch_bytes_ += LogBytes(entry);
+  index_ = entry.index;
+  term_ = entry.term;
+  return absl::OkStatus();
+}
+
+bool Replica::NeedsSettling() const { return batch_bytes_ >= kReplicaBatchBytes; }
+
+Status Replica::Commit() {
+  mvcc::CommitPosition position{.index = index_, .term = term_};
+  if (!batch_.conf_changes.empty()) {
+    position.conf_state = EncodeConfStateJson(state_->membership().conf_state());
+  }
+  RETURN_IF_ERROR(store_->Commit(position));
+  batch_ = {};
+  batch_bytes_ = 0;
+  return absl::OkStatus();
+}
+
+Status Replica::FinishCompactions() {
+  using Progress = mvcc::Compactor::Progress;
+  for (;;) {
+    ASSIGN_OR_RETURN(const Progress progress, compactor_.Step());
+    switch (progress) {
+      case Progress::kIdle:
+        return absl::OkStatus();
+      case Progress::kMore:
+        break;
+      case Progress::kWaitCommit:
+        RETURN_IF_ERROR(Commit());
+        break;
+      case Progress::kWaitDurable:
+        RETURN_IF_ERROR(store_->backend().Flush());
+        break;
+      case Progress::kWaitReaders:
+      case Progress::kWaitFiles:
+        Notification().WaitFor(kBusyFilesPause);
+        break;
+    }
+  }
+}
+
+Status Replica::Settle() {
+  RETURN_IF_ERROR(Commit());
+  // Nobody watches, but the watch stage must empty its queue.
+  const TimePoint now = request_.clock->Now();
+  for (TimePoint next = now; next <= now;) {
+    ASSIGN_OR_RETURN(next, state_->watches().Step(now));
+  }
+  return FinishCompactions();
+}
+
+}  // namespace kvorum::server::backup

@@ -1,0 +1,213 @@
+#include "features/backup/store/s3_client.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/random.h"
+#include "base/strings.h"
+#include "features/backup/store/blocking_client.h"
+#include "features/backup/store/credential_chain.h"
+#include "features/backup/store/s3_error.h"
+#include "features/backup/store/signature.h"
+#include "net/http/proxy_rules.h"
+
+namespace kvorum::server::backup {
+namespace {
+
+// A broken download is retried with a quarter of its range, down to this size.
+constexpr size_t kMinRetriedRangeBytes = 64 << 10;
+constexpr char kSseHeader[] = "x-amz-server-side-encryption";
+constexpr char kSseKeyHeader[] = "x-amz-server-side-encryption-aws-kms-key-id";
+
+ConnectionOptions ConnectionOptionsOf(const S3Location& location, const GetVariable& variable,
+                                      const S3Options& options) {
+  return {.ca_file = location.ca_file,
+          .stall_timeout = options.stall_timeout,
+          .proxy_rules = std::make_shared<const http::ProxyRules>(
+              [&](const std::string& name) { return variable(name.c_str()); }),
+          .use_proxy = options.use_proxy_environment,
+          .resolver = options.resolver};
+}
+
+// Some services ignore headers that they do not implement.
+Status CheckEncryptionConfirmed(const http::Reply& reply) {
+  if (http::FindHeader(reply.headers, kSseHeader) != nullptr) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the service stored an object without confirming server-side encryption; remove sse from the "
+      "backup URL, and encrypt with --backup-key-file");
+}
+
+}  // namespace
+
+struct S3Client::Digests {
+  std::string sha256;
+  std::string md5;  // Empty if the header is omitted.
+};
+
+S3Client::S3Client(S3Location location, const GetVariable& variable, S3Options options)
+    : location_(std::move(location)),
+      options_(std::move(options)),
+      connection_(ConnectionOptionsOf(location_, variable, options_)),
+      choose_provider_([settings = CredentialSettings{variable, location_.region, connection_}] {
+        return ChooseCredentialProvider(settings);
+      }),
+      credentials_(choose_provider_),
+      timeouts_(options_) {}
+
+S3Client::~S3Client() = default;
+
+Status S3Client::CheckLocalSettings() {
+  if (const Status status = choose_provider_().status(); !status.ok()) {
+    return absl::FailedPreconditionError(StrCat("no S3 credentials: ", status.message()));
+  }
+  return Http().status();
+}
+
+void S3Client::SetRetryPolicy(RetryPolicy policy) {
+  absl::MutexLock lock(&mutex_);
+  policy_ = std::move(policy);
+}
+
+Status S3Client::LatentError() {
+  RETURN_IF_ERROR(credentials_.error());
+  absl::MutexLock lock(&mutex_);
+  return encryption_error_;
+}
+
+void S3Client::Cancel() {
+  cancellation_.Cancel();
+  credentials_.Cancel();
+}
+
+std::string S3Client::Describe(std::string_view name) const {
+  return StrCat("s3://", location_.bucket, "/", location_.prefix, name);
+}
+
+StatusOr<S3Response> S3Client::Send(S3Request request) {
+  Digests digests = {.sha256 = HexSha256(request.body)};
+  // Without MD5, as in FIPS mode, the signed SHA-256 still protects the body.
+  if (request.method == "PUT" || !request.body.empty()) {
+    digests.md5 = ContentMd5(request.body).value_or("");
+  }
+  const TimePoint start = SystemClock().Now();
+  Duration backoff = options_.first_backoff;
+  for (int attempt = 1;; ++attempt, backoff = std::min(2 * backoff, options_.max_backoff)) {
+    const StatusOr<Credentials> credentials = credentials_.Get();
+    StatusOr<S3Response> response =
+        credentials.ok() ? Attempt(request, digests, *credentials, attempt) : credentials.status();
+    if (response.ok() || request.is_cleanup) return response;
+    const Status& status = response.status();
+    const bool retriable = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+                           (absl::IsUnauthenticated(status) && credentials_.Replace(*credentials));
+    RETURN_IF_ERROR(cancellation_.status());
+    if (!retriable || !MayRetry(status, attempt, SystemClock().Now() - start)) return response;
+    const Duration jitter(NewSystemRandom()->Uniform(backoff.count() / 2 + 1));
+    RETURN_IF_ERROR(cancellation_.Pause(backoff - jitter));
+  }
+}
+
+bool S3Client::MayRetry(const Status& error, int attempt, Duration elapsed) {
+  if (attempt < options_.attempts && elapsed < options_.request_timeout) return true;
+  std::function<void(const Status&)> on_retry;
+  {
+    absl::MutexLock lock(&mutex_);
+    if (!endpoint_found_ || elapsed >= policy_.timeout) return false;
+    on_retry = std::exchange(policy_.on_first_retry, nullptr);
+  }
+  if (on_retry) on_retry(error);
+  return true;
+}
+
+StatusOr<BlockingClient*> S3Client::Http() {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (http_ != nullptr) return http_.get();
+  }
+  ASSIGN_OR_RETURN(auto http, BlockingClient::New(location_.endpoint, connection_, cancellation_));
+  absl::MutexLock lock(&mutex_);
+  if (http_ == nullptr) http_ = std::move(http);
+  return http_.get();
+}
+
+S3Timeouts::Limits S3Client::TimeoutsOf(const S3Request& request, int attempt) {
+  absl::MutexLock lock(&mutex_);
+  return timeouts_.Of(request, attempt);
+}
+
+std::string S3Client::Serialize(const S3Request& request, const Digests& digests,
+                                const Credentials& credentials) const {
+  SignableRequest signable = {.method = request.method,
+                              .path = location_.path_style ? "/" + location_.bucket : "",
+                              .query = request.query,
+                              .headers = {{"host", location_.host_header}},
+                              .payload_sha256 = digests.sha256};
+  if (!request.name.empty()) StrAppend(&signable.path, "/", location_.prefix, request.name);
+  if (signable.path.empty()) signable.path = "/";
+  if (const auto& range = request.range) {
+    signable.headers["range"] =
+        StrCat("bytes=", range->offset, "-", range->offset + range->bytes - 1);
+  }
+  if (!digests.md5.empty()) signable.headers["content-md5"] = digests.md5;
+  if (request.creates_object && !location_.sse.empty()) {
+    signable.headers[kSseHeader] = location_.sse;
+    if (!location_.sse_kms_key_id.empty()) {
+      signable.headers[kSseKeyHeader] = location_.sse_kms_key_id;
+    }
+  }
+  SignRequest(credentials, location_.region, SystemClock().WallNow(), &signable);
+
+  signable.headers.erase("host");  // RequestHead writes it.
+  http::Headers headers(signable.headers.begin(), signable.headers.end());
+  headers.emplace_back("user-agent", "kvorum");
+  if (request.method == "PUT" && request.body.empty()) headers.emplace_back("content-length", "0");
+  std::string bytes = http::RequestHead(request.method, signable.Target(), location_.host_header,
+                                        headers, {.bytes = request.body.size()});
+  bytes.append(request.body);
+  return bytes;
+}
+
+StatusOr<S3Response> S3Client::Attempt(S3Request& request, const Digests& digests,
+                                       const Credentials& credentials, int attempt) {
+  ASSIGN_OR_RETURN(BlockingClient* const http, Http());
+  const S3Timeouts::Limits timeouts = TimeoutsOf(request, attempt);
+  const TimePoint start = SystemClock().Now();
+  StatusOr<http::Reply> reply = http->Send(
+      {.request = std::make_shared<const std::string>(Serialize(request, digests, credentials)),
+       .response_timeout = timeouts.headers,
+       .max_body_bytes = request.max_response_bytes},
+      timeouts.total, request.is_cleanup);
+  if (!reply.ok()) {
+    if (auto& range = request.range; range && range->bytes > kMinRetriedRangeBytes) {
+      range->bytes = std::max(range->bytes / 4, kMinRetriedRangeBytes);
+    }
+    return reply.status();
+  }
+  const Duration latency = SystemClock().Now() - start;
+  const bool overloaded = reply->status == 429 || reply->status >= 500;
+  StatusOr<S3Response> response = Interpret(request, *std::move(reply), credentials);
+  absl::MutexLock lock(&mutex_);
+  endpoint_found_ |= response.ok() || overloaded;
+  RETURN_IF_ERROR(response.status());
+  timeouts_.Record(request.body.size(), latency);
+  if (request.creates_object && request.method == "PUT" && !location_.sse.empty()) {
+    encryption_error_ = CheckEncryptionConfirmed(response->reply);
+    RETURN_IF_ERROR(encryption_error_);
+  }
+  return response;
+}
+
+StatusOr<S3Response> S3Client::Interpret(const S3Request& request, http::Reply reply,
+                                         const Credentials& credentials) const {
+  if (reply.status / 100 != 2) return S3ResponseError(reply, credentials.session_token);
+  S3Response response = {.reply = std::move(reply)};
+  if (request.result_element.empty()) return response;
+  response.result = ParseXml(response.reply.body).value_or(XmlElement());
+  if (response.result.name == request.result_element) return response;
+  if (response.result.name == "Error") {
+    return S3ResponseError(response.reply, credentials.session_token);
+  }
+  return absl::UnavailableError(StrCat("the response is not a valid ", request.result_element,
+                                       "; check the endpoint and style in the backup URL"));
+}
+
+}  // namespace kvorum::server::backup

@@ -1,0 +1,161 @@
+#include "features/backup/upload/base_uploader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log/log.h"
+#include "features/audit/audit_log.h"
+
+namespace kvorum::server::backup {
+namespace {
+
+constexpr size_t kBaseChunkBytes = 1 << 20;
+// Replaying an entry costs about as much as importing this many bytes of a base snapshot.
+constexpr uint64_t kBaseBytesPerEntry = 64;
+constexpr int kMaxBackoffChecks = 6;
+constexpr int kPollsPerSegment = 10;
+
+}  // namespace
+
+BaseUploader::BaseUploader(const LocalMember& member, const ApplyHistory& history,
+                           Progress& progress, const Timekeeper& timekeeper,
+                           std::unique_ptr<Random> random)
+    : member_(member),
+      target_(*member.target),
+      history_(history),
+      progress_(progress),
+      random_(std::move(random)),
+      log_(*member.env, member.paths.wal, history, member.start, member.start_term),
+      housekeeper_(member, history, progress, timekeeper, *random_) {}
+
+TimePoint BaseUploader::Step(TimePoint now) {
+  if (stopped_) {
+    transfer_.reset();
+    return TimePoint::max();
+  }
+  const Schedule& schedule = target_.schedule;
+  if (AwaitsSegments(now)) return now + schedule.segment_interval / kPollsPerSegment;
+  const StatusOr<bool> more = Work(now);
+  if (!more.ok() || !*more) progress_.Report(Progress::Activity::kBases, more.status());
+  if (!more.ok()) {
+    transfer_.reset();
+    backoff_ = std::min(2 * backoff_ + schedule.segment_interval,
+                        kMaxBackoffChecks * schedule.check_interval);
+    return member_.clock->Now() + backoff_;
+  }
+  if (*more) return AfterPause(*member_.clock, now);
+  backoff_ = Duration::zero();
+  // Nothing is restorable without a base snapshot, so one must follow a new timeline promptly.
+  const bool urgent = progress_.timeline().NeedsBase();
+  return now + schedule.segment_interval / (urgent ? kPollsPerSegment : 1);
+}
+
+StatusOr<bool> BaseUploader::Work(TimePoint now) {
+  if (transfer_) {
+    RETURN_IF_ERROR(ContinueTransfer(now));
+    return true;
+  }
+  const TimelineState timeline = progress_.timeline();
+  if (!progress_.uploading() || timeline.name.empty()) {
+    housekeeper_.Reset();
+    return false;
+  }
+  // Deletions come first after a failure, because the target may be full.
+  const bool failed = backoff_ > Duration::zero();
+  // A new uploader first compares its key with that of its predecessor's base snapshot.
+  const bool audit_first = !housekeeper_.has_audited() && !timeline.NeedsBase();
+  // A base snapshot that takes longer than the interval is always due, so it waits for deletions.
+  const bool urgent = housekeeper_.base_wanted() || timeline.NeedsBase();
+  if (!BaseIsDue(now, timeline) || audit_first ||
+      (housekeeper_.DeletionIsDue(now) && (failed || !urgent))) {
+    return housekeeper_.Work(now, timeline);
+  }
+  housekeeper_.OnBaseStarted();
+  transfer_ = {.timeline = timeline.name, .database = member_.export_database()};
+  // After a step back of the clock, the base snapshot must not be dated before its own entries.
+  transfer_->name.time = std::max({TimestampNow(*member_.clock), history_.LatestTime(),
+                                   timeline.tip ? timeline.tip->time : Timestamp()});
+  return true;
+}
+
+bool BaseUploader::BaseIsDue(TimePoint now, const TimelineState& timeline) const {
+  if (history_.applied() < timeline.end()) return false;  // It could not close a gap.
+  if (housekeeper_.base_wanted() || timeline.NeedsBase()) return true;
+  const Index last = history_.last_write();
+  if (last <= timeline.base->index) return false;
+  const Schedule& schedule = target_.schedule;
+  // The age is negative if a clock was ahead, and then stays so for the next base snapshot too.
+  const auto age = TimestampNow(*member_.clock) - timeline.base->time;
+  if (age >= schedule.base_interval) return true;
+  if (uploaded_at_ ? age.count() < 0 && now - *uploaded_at_ >= schedule.base_interval
+                   : -age >= schedule.base_interval) {
+    return true;
+  }
+  const uint64_t entries = last - timeline.base->index;
+  return entries >= schedule.base_entries &&
+         entries >= static_cast<uint64_t>(member_.database_bytes()) / kBaseBytesPerEntry;
+}
+
+// A base snapshot beyond the last segment would look as if segments were lost. The wait is bounded,
+// because a backlog must not prevent base snapshots.
+bool BaseUploader::AwaitsSegments(TimePoint now) const {
+  if (!transfer_ || !transfer_->planned_at || transfer_->writer != nullptr) return false;
+  const TimelineState timeline = progress_.timeline();
+  return progress_.uploading() && timeline.base && timeline.end() < transfer_->name.index &&
+         now < *transfer_->planned_at + target_.schedule.check_interval;
+}
+
+Status BaseUploader::ContinueTransfer(TimePoint now) {
+  auto& [timeline, name, database, planned_at, writer] = *transfer_;
+  if (!planned_at) {
+    bool planned = false;
+    RETURN_IF_ERROR(FromDatabaseError(database->Plan(&planned)));
+    if (!planned) return absl::OkStatus();
+    planned_at = now;
+    name.index = database->index();
+    name.revision = database->revision();
+    name.upload = NewUploadId();
+    progress_.SetBaseInProgress(name.index);
+    return absl::OkStatus();
+  }
+  const TimelineState current = progress_.timeline();
+  if (current.name != timeline ||
+      (writer == nullptr && (!progress_.uploading() || name.index < current.last_missing))) {
+    transfer_.reset();
+    return absl::OkStatus();
+  }
+  if (writer == nullptr) {
+    RETURN_IF_ERROR(UploadAnchor(timeline, name));
+    ASSIGN_OR_RETURN(writer, EnvelopeWriter::Create(*target_.store, target_.keys,
+                                                    name.Path(timeline), database->bytes()));
+  }
+  std::string chunk;
+  RETURN_IF_ERROR(FromDatabaseError(database->Read(kBaseChunkBytes, &chunk)));
+  if (!chunk.empty()) return writer->Append(chunk);
+  ASSIGN_OR_RETURN(const uint64_t bytes, writer->Commit());
+  LOG_INFO("uploaded a base snapshot", {"timeline", timeline}, {"index", name.index.value()},
+           {"revision", name.revision.value()}, {"size-bytes", bytes});
+  if (member_.audit_log != nullptr) member_.audit_log->RecordBackup(nullptr, name.revision);
+  progress_.CountUpload(bytes);
+  progress_.Learn({.name = timeline, .base = name});
+  transfer_.reset();
+  uploaded_at_ = now;
+  housekeeper_.OnBaseUploaded();
+  backoff_ = Duration::zero();
+  progress_.Report(Progress::Activity::kBases, absl::OkStatus());
+  return absl::OkStatus();
+}
+
+Status BaseUploader::UploadAnchor(const std::string& timeline, const BaseName& base) {
+  const StatusOr<std::optional<Anchor>> anchor = log_.AnchorAt(base.index);
+  log_.Close();
+  // A base snapshot is the remedy for a WAL that lacks entries, so it cannot depend on the WAL.
+  if (!anchor.ok() || !*anchor) return absl::OkStatus();
+  ASSIGN_OR_RETURN(
+      const uint64_t bytes,
+      WriteObject(*target_.store, target_.keys, base.AnchorPath(timeline), (*anchor)->Encode()));
+  progress_.CountUpload(bytes);
+  return absl::OkStatus();
+}
+
+}  // namespace kvorum::server::backup

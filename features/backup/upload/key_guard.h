@@ -1,0 +1,62 @@
+#pragma once
+// KeyGuard keeps a member from continuing an encrypted backup without its key.
+//
+// The backup's keys are those of the timeline's newest objects. If those are not encrypted or have
+// vanished, the key in the file member/BACKUP-KEY counts. A member that has neither a timeline nor
+// that file needs the keys of the newest timeline in the target.
+//
+// Not thread-safe. All methods block.
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "features/backup/upload/member.h"
+#include "features/backup/upload/member_file.h"
+#include "features/backup/upload/timeline_finder.h"
+
+namespace kvorum::server::backup {
+
+class KeyGuard {
+ public:
+  struct Verdict {
+    std::string refusal;  // Why the member must not upload, or "".
+    // True if the member has a key, but the newest object of its timeline is not encrypted.
+    bool unencrypted = false;
+  };
+
+  // `member` must outlive this.
+  explicit KeyGuard(const LocalMember& member);
+
+  // `found` and `newest_listed` are the results of a TimelineFinder.
+  StatusOr<Verdict> Check(const std::optional<TimelineFinder::Found>& found,
+                          const std::string& newest_listed);
+  // Records that the member has uploaded the segment at `path`.
+  void OnUploaded(const std::string& path);
+
+ private:
+  // The key ID of an object, which is empty without encryption and unset if it is unreadable.
+  struct Header {
+    std::string path;
+    std::optional<std::string> key_id;
+  };
+
+  // Returns the key IDs of the objects from which a restore of the latest state starts and ends.
+  StatusOr<std::vector<std::string>> KeysOf(const std::string& timeline,
+                                            const std::optional<BaseName>& base,
+                                            const std::optional<SegmentName>& tip);
+  StatusOr<std::vector<std::string>> KeysOfOther(const std::string& timeline);
+  Status ReadHeader(const std::string& path, Header* cached);
+  bool IsRetired(const std::string& key_id) const;
+  std::string RefusalFor(const std::string& key_id) const;
+  void Remember(const std::string& key_id);
+
+  const Target& target_;
+  MemberFile file_;
+  std::optional<std::string> remembered_;  // The contents of that file, once it is read.
+  bool unsaved_ = false;
+  Header base_;
+  Header tip_;
+};
+
+}  // namespace kvorum::server::backup

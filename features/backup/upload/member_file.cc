@@ -1,0 +1,27 @@
+#include "features/backup/upload/member_file.h"
+
+#include "base/log/log.h"
+
+namespace kvorum::server::backup {
+
+MemberFile::MemberFile(Env& env, const DataPaths& paths, std::string_view name)
+    : env_(env), directory_(paths.member), path_(JoinPath(paths.member, name)) {}
+
+StatusOr<std::string> MemberFile::Read() const {
+  StatusOr<std::string> bytes = env_.ReadFile(path_);
+  if (absl::IsNotFound(bytes.status())) return std::string();
+  return bytes;
+}
+
+bool MemberFile::Write(std::string_view bytes) {
+  Status status = env_.WriteFile(path_ + ".tmp", bytes);
+  if (status.ok()) status = env_.Rename(path_ + ".tmp", path_);
+  if (status.ok()) status = env_.SyncDir(directory_);
+  if (!status.ok() && !failing_) {
+    LOG_WARN("failed to record the state of the backup", {"error", status});
+  }
+  failing_ = !status.ok();
+  return status.ok();
+}
+
+}  // namespace kvorum::server::backup

@@ -1,0 +1,53 @@
+#pragma once
+// Service is the continuous backup of a running member. It runs SegmentUploader, BaseUploader and
+// Timekeeper on one thread each. DrillMonitor shares the thread of BaseUploader.
+//
+// The member never waits for it, except briefly at shutdown. The apply stage only updates the
+// history, and the entries are read back from the WAL.
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "features/backup/upload/base_uploader.h"
+#include "features/backup/upload/drill_monitor.h"
+#include "features/backup/upload/segment_uploader.h"
+
+namespace kvorum::server::backup {
+
+class Service {
+ public:
+  // How long Stop waits for the upload of the last entries.
+  static constexpr Duration kStopTimeout = std::chrono::seconds(3);
+
+  Service(LocalMember member, const std::function<std::unique_ptr<Random>()>& new_random);
+
+  void Start();
+  // Uploads the last entries if the target responds in time, and cancels the target's store.
+  // REQUIRES: the member fails new read index requests.
+  void Stop();
+  // Makes a new leader take over the uploads at once. Does not block.
+  void OnElected() { segments_.RunSoon(); }
+
+  ApplyHistory& history() { return history_; }
+  BackupStatus status() const;
+  void CollectMetrics(metrics::Samples* samples) const;
+
+ private:
+  const LocalMember member_;
+  ApplyHistory history_;
+  Progress progress_;
+  Timekeeper timekeeper_;
+  SegmentUploader segments_;
+  BaseUploader bases_;
+  DrillMonitor drills_{*member_.target, *member_.clock,
+                       [this] { return progress_.timeline().name; }};
+  JobStage clock_stage_;
+  JobStage segment_stage_;
+  JobStage base_stage_;
+  std::optional<StageThread> clock_thread_;
+  std::optional<StageThread> segment_thread_;
+  std::optional<StageThread> base_thread_;
+};
+
+}  // namespace kvorum::server::backup

@@ -1,0 +1,113 @@
+#include "features/console/diagnose_request.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/strings.h"
+#include "features/health/responses.h"
+#include "net/protojson/json_parser.h"
+#include "proto/console.pb.h"
+
+namespace kvorum::console {
+namespace {
+
+using kvorumpb::SurveyedMember;
+
+int CountEntries(const SurveyedMember& surveyed) {
+  int conditions = 0;
+  for (const kvorumpb::Condition& condition : surveyed.describe().conditions()) {
+    conditions += std::max(condition.members_size(), 1);
+  }
+  return conditions + surveyed.describe().prefix_quotas_size() + surveyed.member().peerurls_size() +
+         surveyed.member().clienturls_size() + surveyed.status().errors_size() +
+         surveyed.describe().disks_size() + surveyed.describe().certificates_size() +
+         surveyed.failures_size();
+}
+
+Status CheckMembers(const kvorumpb::DiagnoseRequest& request) {
+  if (request.members_size() > kMaxMembers) {
+    return absl::InvalidArgumentError(StrCat("there are more than ", kMaxMembers, " members"));
+  }
+  std::set<uint64_t> ids;
+  int total = 0;
+  for (const SurveyedMember& surveyed : request.members()) {
+    const uint64_t id = surveyed.member().id();
+    if (!ids.insert(id).second) {
+      return absl::InvalidArgumentError(StrCat("member ", HexId(id), " occurs twice"));
+    }
+    const int entries = CountEntries(surveyed);
+    total += entries;
+    if (entries > kMaxEntriesPerMember || total > kMaxEntries) {
+      return absl::InvalidArgumentError(
+          "there are too many URLs, errors, disks, certificates and failures");
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Returns the cluster of the first member that has responded for itself, or 0.
+ClusterId ClusterOf(const kvorumpb::DiagnoseRequest& request) {
+  for (const SurveyedMember& surveyed : request.members()) {
+    const etcdserverpb::ResponseHeader& header = surveyed.status().header();
+    if (surveyed.has_status() && header.member_id() == surveyed.member().id()) {
+      return ClusterId(header.cluster_id());
+    }
+  }
+  return {};
+}
+
+diagnosis::MemberState SurveyedState(const SurveyedMember& surveyed) {
+  diagnosis::MemberState state = diagnosis::StateOf(surveyed.status());
+  state.read_error = surveyed.read_error();
+  if (surveyed.has_describe()) {
+    diagnosis::AddDescription(surveyed.describe(), &state);
+    return state;
+  }
+  if (surveyed.program() == "etcd") state.program = diagnosis::Program::kEtcd;
+  if (surveyed.program() == "kvorum") state.program = diagnosis::Program::kKvorum;
+  state.describe_error = surveyed.describe_error();
+  if (surveyed.has_served_certificate()) {
+    const kvorumpb::Certificate& served = surveyed.served_certificate();
+    AddServedCertificate(served.subject(), served.not_before(), served.not_after(), &state);
+  }
+  return state;
+}
+
+diagnosis::Member ConvertMember(const SurveyedMember& surveyed, ClusterId cluster) {
+  diagnosis::Member member = diagnosis::MemberOf(surveyed.member());
+  if (surveyed.has_status()) {
+    diagnosis::MemberState state = SurveyedState(surveyed);
+    if (state.cluster == cluster && state.id == member.id) {
+      member.state = std::move(state);
+      member.endpoint = surveyed.endpoint();
+      return member;
+    }
+    member.failures.push_back(Misdirected(surveyed.endpoint(), state, cluster));
+  }
+  for (const kvorumpb::EndpointFailure& failure : surveyed.failures()) {
+    member.failures.push_back({.endpoint = failure.endpoint(),
+                               .cause = failure.cause(),
+                               .leaderless = failure.leaderless(),
+                               .running = failure.running()});
+  }
+  return member;
+}
+
+}  // namespace
+
+StatusOr<diagnosis::ClusterView> ParseDiagnoseRequest(std::string_view json) {
+  kvorumpb::DiagnoseRequest request;
+  RETURN_IF_ERROR(server::protojson::ParseJsonText(json, &request));
+  RETURN_IF_ERROR(CheckMembers(request));
+  diagnosis::ClusterView view = {.id = ClusterOf(request),
+                                 .list_error = request.list_error(),
+                                 .committed = Index(request.committed())};
+  for (const SurveyedMember& surveyed : request.members()) {
+    view.members.push_back(ConvertMember(surveyed, view.id));
+  }
+  CompleteView(&view);
+  return view;
+}
+
+}  // namespace kvorum::console

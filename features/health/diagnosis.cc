@@ -1,0 +1,112 @@
+#include "features/health/diagnosis.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+
+#include "base/strings.h"
+#include "features/health/diagnosis_rules.h"
+
+namespace kvorum::diagnosis {
+namespace {
+
+void DiagnoseVersions(const ClusterView& view, Findings* findings) {
+  std::map<std::string, std::vector<MemberId>> programs;
+  std::string downgrade_target;
+  for (const Member& member : view.members) {
+    if (!member.state) continue;
+    const MemberState& state = *member.state;
+    if (!state.downgrade_target.empty()) downgrade_target = state.downgrade_target;
+    if (state.program != Program::kUnknown) {
+      programs[ProgramOf(state)].push_back(member.id);
+      continue;
+    }
+    findings->push_back(
+        {.code = "member-incomplete",
+         .members = {member.id},
+         .summary =
+             StrCat("Member ", NameOf(member),
+                    " did not report its disks and certificates: ", state.describe_error, "."),
+         .remedy = "Run the command again, with a higher --command-timeout if it timed out.",
+         .page = "docs/kvorumctl.md#how-members-are-found"});
+  }
+  if (programs.size() > 1) {
+    std::vector<std::string> groups;
+    groups.reserve(programs.size());
+    for (const auto& [program, ids] : programs) {
+      groups.push_back(StrCat(program, " (", MembersText(view, ids), ")"));
+    }
+    findings->push_back(
+        {.severity = Severity::kNotice,
+         .code = "mixed-versions",
+         .summary = StrCat("The cluster runs ", ListText(groups), "."),
+         .remedy = "This is supported. Finish the upgrade or migration one member at a time.",
+         .page = "docs/compatibility.md#mixed-clusters"});
+  }
+  if (!downgrade_target.empty()) {
+    findings->push_back(
+        {.severity = Severity::kNotice,
+         .code = "downgrade",
+         .summary = StrCat("A downgrade to ", downgrade_target, " is in progress."),
+         .remedy = "Replace the remaining members' programs, or run `etcdctl downgrade cancel`.",
+         .page = "docs/downgrade.md"});
+  }
+}
+
+}  // namespace
+
+Findings Diagnose(const ClusterView& view) {
+  Findings findings;
+  DiagnoseConditions(view, &findings);
+  DiagnoseAvailability(view, &findings);
+  DiagnoseSpace(view, &findings);
+  DiagnoseBackup(view, &findings);
+  DiagnoseDrills(view, &findings);
+  DiagnoseCertificates(view, &findings);
+  DiagnoseClusterSize(view, &findings);
+  DiagnoseVersions(view, &findings);
+  std::ranges::stable_sort(findings, std::greater(), &Finding::severity);
+  return findings;
+}
+
+Severity WorstOf(const Findings& findings) {
+  Severity worst = Severity::kNotice;
+  for (const Finding& finding : findings) worst = std::max(worst, finding.severity);
+  return worst;
+}
+
+const char* SeverityName(Severity severity) {
+  if (severity == Severity::kNotice) return "notice";
+  return severity == Severity::kWarning ? "warning" : "critical";
+}
+
+std::string MembersText(const ClusterView& view, const std::vector<MemberId>& ids) {
+  std::vector<std::string> names;
+  for (const MemberId id : ids) {
+    const auto member = std::ranges::find(view.members, id, &Member::id);
+    names.push_back(member == view.members.end() ? HexId(id) : NameOf(*member));
+  }
+  return StrCat(ids.size() == 1 ? "member " : "members ", ListText(names));
+}
+
+std::string ListText(const std::vector<std::string>& items) {
+  std::string text;
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (i > 0) text += i + 1 == items.size() ? " and " : ", ";
+    text += items[i];
+  }
+  return text;
+}
+
+std::string QuotedText(const std::string& text) {
+  constexpr size_t kMaxBytes = 500;
+  std::string quoted = text.substr(0, kMaxBytes);
+  std::ranges::replace(quoted, '`', '\'');
+  return text.size() > quoted.size() ? quoted + "..." : quoted;
+}
+
+std::string CountText(uint64_t count, std::string_view noun) {
+  return StrCat(count, " ", noun, count == 1 ? "" : "s");
+}
+
+}  // namespace kvorum::diagnosis

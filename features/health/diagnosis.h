@@ -1,0 +1,42 @@
+#pragma once
+// Finds the problems in a ClusterView. The diagnosis is a pure function, and its findings are
+// plain text without markup, except that commands are in backticks. A command contains no text
+// from the cluster, so it is safe to paste. The thresholds are those of deploy/monitoring.
+//
+// `kvorumctl status` and the web console share this folder, which does no I/O.
+
+#include <string>
+#include <vector>
+
+#include "base/types.h"
+#include "features/health/cluster_view.h"
+
+namespace kvorum::diagnosis {
+
+enum class Severity {
+  kNotice,    // Needs no action now.
+  kWarning,   // The cluster serves, but needs attention.
+  kCritical,  // The cluster rejects requests, will soon, or has inconsistent data.
+};
+
+struct Finding {
+  Severity severity = Severity::kWarning;
+  std::string code;  // A stable identifier for scripts; docs/kvorumctl.md lists them.
+  std::vector<MemberId> members;
+  std::string summary;
+  std::string remedy;
+  std::string page;  // The documentation, such as "docs/space.md#the-disk-is-full".
+};
+
+using Findings = std::vector<Finding>;
+
+// Returns the findings, the most severe first.
+Findings Diagnose(const ClusterView& view);
+
+// Returns the highest severity, or kNotice if there is no finding.
+Severity WorstOf(const Findings& findings);
+
+// Returns "notice", "warning" or "critical".
+const char* SeverityName(Severity severity);
+
+}  // namespace kvorum::diagnosis

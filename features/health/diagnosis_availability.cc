@@ -1,0 +1,331 @@
+// The rules about the quorum, and about members that are missing or behind.
+
+#include <absl/strings/str_join.h>
+
+#include <algorithm>
+
+#include "base/strings.h"
+#include "features/health/diagnosis_rules.h"
+
+namespace kvorum::diagnosis {
+namespace {
+
+constexpr char kFindingMembersPage[] = "docs/kvorumctl.md#how-members-are-found";
+constexpr char kReplacePage[] = "docs/replace-member.md#the-cluster-still-has-a-quorum";
+
+// Counts the voting members.
+struct Voters {
+  size_t total = 0;
+  size_t responding = 0;
+  size_t untested = 0;  // Those that respond without their state. They are assumed to work.
+  size_t serving = 0;   // Those that completed a linearizable read, which proves a quorum.
+  size_t working = 0;   // Those of them that can also write to their disks.
+  size_t faulty = 0;    // Those that report a disk fault.
+
+  size_t quorum() const { return total / 2 + 1; }
+};
+
+Voters CountVoters(const ClusterView& view) {
+  Voters voters;
+  for (const Member& member : view.members) {
+    if (member.is_learner) continue;
+    const Role role = RoleOf(member);
+    ++voters.total;
+    if (role == Role::kUnreachable || role == Role::kUnstarted) continue;
+    ++voters.responding;
+    if (role == Role::kRunning) {
+      ++voters.untested;
+      ++voters.working;
+      continue;
+    }
+    if (HasDiskFault(member)) ++voters.faulty;
+    if (role == Role::kLeaderless || !member.state->read_error.empty()) continue;
+    ++voters.serving;
+    if (!HasDiskFault(member)) ++voters.working;
+  }
+  return voters;
+}
+
+// Learners serve no linearizable reads. Their leader counts only if no voter could be tested.
+bool HasQuorum(const ClusterView& view, const Voters& voters) {
+  if (voters.responding > voters.untested) return voters.serving > 0;
+  return std::ranges::any_of(view.members,
+                             [](const Member& member) { return RoleOf(member) == Role::kLearner; });
+}
+
+bool UsesAutoJoin(const ClusterView& view) {
+  return std::ranges::any_of(
+      view.members, [](const Member& member) { return member.state && member.state->auto_join; });
+}
+
+std::string FailuresText(const std::vector<Failure>& failures) {
+  return absl::StrJoin(failures, "; ", [](std::string* out, const Failure& failure) {
+    StrAppend(out, failure.endpoint, ": ", failure.cause);
+  });
+}
+
+Finding NoQuorum(const ClusterView& view, const Voters& voters) {
+  Finding finding = {
+      .severity = Severity::kCritical,
+      .code = "no-quorum",
+      .summary = "No member that responds has a quorum, so writes and linearizable reads fail.",
+      .remedy =
+          "Start the stopped members, and check the network between their peer URLs. Only if a "
+          "majority is permanently lost, recover from a surviving member or a backup.",
+      .page = UsesAutoJoin(view) ? "docs/auto-join.md#quorum-loss"
+                                 : "docs/replace-member.md#recover-from-quorum-loss"};
+  if (view.members.empty()) {
+    finding.summary +=
+        " The members cannot be shown, because a login needs a quorum; a client certificate or "
+        "--auth-jwt-token does not.";
+  } else if (view.list_error.empty()) {
+    StrAppend(&finding.summary, " The cluster needs ", voters.quorum(), " of its ",
+              CountText(voters.total, "voting member"), ", and ", voters.responding,
+              voters.responding == 1 ? " responds." : " respond.");
+    if (voters.responding >= voters.quorum()) {
+      finding.remedy =
+          "Run the command again, because an election may be in progress. Otherwise check the "
+          "network and TLS between the peer URLs, and the members' disks and server logs.";
+    }
+  }
+  return finding;
+}
+
+Finding NoWritableQuorum(const Voters& voters) {
+  const std::string cause = voters.total == 1
+                                ? "the only voting member"
+                                : StrCat("the cluster needs ", voters.quorum(), " of its ",
+                                         voters.total, " voting members, and ", voters.faulty);
+  return {.severity = Severity::kCritical,
+          .code = "no-quorum",
+          .summary = "Writes fail or soon will, because " + cause + " cannot write to disk.",
+          .remedy = "Follow the remedies for those members. Do not restart the others.",
+          .page = "docs/health.md#conditions"};
+}
+
+void DiagnoseQuorum(const ClusterView& view, const Voters& voters, Findings* findings) {
+  if (view.list_error.empty() && voters.faulty > 0 &&
+      voters.total - voters.faulty < voters.quorum()) {
+    return findings->push_back(NoWritableQuorum(voters));
+  }
+  if (!HasQuorum(view, voters)) return findings->push_back(NoQuorum(view, voters));
+  if (!view.list_error.empty()) return;
+  if (voters.working < voters.total && voters.working == voters.quorum()) {
+    findings->push_back(
+        {.code = "quorum-at-risk",
+         .summary = StrCat("Only ", voters.working, " of ", voters.total,
+                           " voting members are known to work, so one more failure may stop the "
+                           "cluster."),
+         .remedy = "Do not restart or upgrade a working member until the others are back.",
+         .page = kReplacePage});
+  }
+}
+
+bool HasChangedDirectory(const ClusterView& view) {
+  return std::ranges::any_of(view.members, [](const Member& member) {
+    return member.state && std::ranges::any_of(member.state->conditions, [](const Condition& c) {
+             return c.type == "directory_changed";
+           });
+  });
+}
+
+Finding Unreachable(const ClusterView& view, const Voters& voters, const Member& member) {
+  Finding finding = {
+      .code = "member-unreachable",
+      .members = {member.id},
+      .summary =
+          StrCat("Member ", NameOf(member), " cannot be reached from this host (",
+                 member.failures.empty() ? "no client URL" : FailuresText(member.failures), ")."),
+      .remedy =
+          "Start the member if it is stopped. If it runs, check its server log, or add an address "
+          "that works from here to --endpoints.",
+      .page = kFindingMembersPage};
+  if (!HasQuorum(view, voters)) return finding;  // Replacing a member needs a quorum.
+  if (!member.is_learner && voters.responding < voters.quorum()) {
+    finding.remedy =
+        "The cluster has a quorum, so some of the unreachable members are running. Add addresses "
+        "that work from here to --endpoints, or correct --advertise-client-urls.";
+    return finding;
+  }
+  if (HasChangedDirectory(view)) {
+    finding.remedy += " Do not replace it, because it may hold the only copy of the data.";
+    return finding;
+  }
+  const bool auto_join = UsesAutoJoin(view);
+  finding.remedy += auto_join ? " If its data is lost, start it with an empty data directory, and "
+                                "--auto-join replaces it."
+                              : " If its data is lost, replace it.";
+  finding.page = auto_join ? "docs/auto-join.md#replace-a-member-that-lost-its-data" : kReplacePage;
+  return finding;
+}
+
+Finding WithoutDetails(const Member& member) {
+  const auto failure = std::ranges::find_if(member.failures, &Failure::running);
+  return {.severity = Severity::kNotice,
+          .code = "member-incomplete",
+          .members = {member.id},
+          .summary = StrCat("Member ", NameOf(member),
+                            " is running, but was not examined: ", failure->cause, "."),
+          .remedy =
+              "To examine it, run `kvorumctl status` or `kvorumctl console` on a host that "
+              "can reach its client URL.",
+          .page = kFindingMembersPage};
+}
+
+Finding OnlyRelayed(const Member& member) {
+  const bool affects_clients = std::ranges::any_of(member.failures, &Failure::affects_clients);
+  return {.severity = affects_clients ? Severity::kWarning : Severity::kNotice,
+          .code = "member-relayed",
+          .members = {member.id},
+          .summary = StrCat("Member ", NameOf(member), " responds only through another member (",
+                            FailuresText(member.failures), ")."),
+          .remedy =
+              "If clients on this host should reach it, correct its --advertise-client-urls or "
+              "the network.",
+          .page = kFindingMembersPage};
+}
+
+Finding Unstarted(const Member& member) {
+  return {
+      .code = "member-unstarted",
+      .members = {member.id},
+      .summary = StrCat("Member ", HexId(member.id), " (", absl::StrJoin(member.peer_urls, ", "),
+                        ") was added but has never started",
+                        member.is_learner ? "." : ", and already counts towards the quorum."),
+      .remedy =
+          StrCat("Start it, or remove it with `etcdctl member remove ", HexId(member.id), "`."),
+      .page = "docs/cluster.md#add-a-member"};
+}
+
+// REQUIRES: the member has responded, and the cluster has a quorum.
+void DiagnoseProgress(const ClusterView& view, const Member& member, Findings* findings) {
+  const std::string subject = StrCat("Member ", NameOf(member));
+  if (RoleOf(member) == Role::kLeaderless) {
+    return findings->push_back(
+        {.code = "member-isolated",
+         .members = {member.id},
+         .summary = StrCat(subject, " has no leader, although the cluster has one."),
+         .remedy = "Check the network and TLS between its peer URLs and the others', and its "
+                   "server log.",
+         .page = "docs/slow-writes.md#search-the-server-log"});
+  }
+  const MemberState& state = *member.state;
+  const uint64_t lag = LagOf(state, view);
+  if (lag > kLagEntriesMax) {
+    findings->push_back(
+        {.code = "member-lagging",
+         .members = {member.id},
+         .summary = StrCat(subject, " is ", lag, " Raft entries behind."),
+         .remedy = "If it has just started, wait for it to catch up. If the lag does not shrink, "
+                   "check its disk, CPU and network.",
+         .page = "docs/slow-writes.md"});
+  } else if (!state.read_error.empty()) {
+    findings->push_back(
+        {.code = "member-not-serving",
+         .members = {member.id},
+         .summary = StrCat(subject, " failed a linearizable read: ", state.read_error, "."),
+         .remedy = "Check its disk, its connection to the leader, and its server log.",
+         .page = "docs/slow-writes.md"});
+  } else if (member.is_learner) {
+    findings->push_back(
+        {.severity = Severity::kNotice,
+         .code = "learner",
+         .members = {member.id},
+         .summary = StrCat(subject, " is a learner, so it does not vote."),
+         .remedy = StrCat(state.auto_join ? "If it joined by itself, it is promoted automatically. "
+                                            "Otherwise, to make it a voter, run "
+                                          : "To make it a voter, run ",
+                          "`etcdctl member promote ", HexId(member.id), "`."),
+         .page = "docs/cluster.md#add-a-learner"});
+  }
+}
+
+void DiagnoseEndpoints(const ClusterView& view, Findings* findings) {
+  if (!view.list_error.empty()) {
+    findings->push_back(
+        {.code = "members-unknown",
+         .summary = StrCat("Only the members at the given endpoints are shown, because none of "
+                           "them returned the member list: ",
+                           view.list_error, "."),
+         .remedy = "Add a voting member to --endpoints.",
+         .page = kFindingMembersPage});
+  }
+  for (const Outsider& outsider : view.outsiders) {
+    if (outsider.cluster != view.id) {
+      findings->push_back(
+          {.severity = Severity::kCritical,
+           .code = "different-cluster",
+           .summary = StrCat("Endpoint ", outsider.endpoint, " belongs to cluster ",
+                             HexId(outsider.cluster), ", not to ", HexId(view.id),
+                             ". Clients that use these endpoints see two different databases."),
+           .remedy = "Correct the list of endpoints. If that server should be a member, stop it, "
+                     "keep a copy of its data, and add it again as a new member.",
+           .page = kReplacePage});
+    } else {
+      findings->push_back(
+          {.code = "removed-member",
+           .summary = StrCat("Endpoint ", outsider.endpoint, " is served by ", HexId(outsider.id),
+                             ", which is not in the member list."),
+           .remedy = "If it has been removed, stop it and delete it from the clients' endpoints.",
+           .page = "docs/cluster.md#remove-a-member"});
+    }
+  }
+  for (const Failure& failure : view.failed_endpoints) {
+    findings->push_back(
+        {.severity = Severity::kNotice,
+         .code = "endpoint-failed",
+         .summary = StrCat("Endpoint ", failure.endpoint,
+                           " did not report its status: ", failure.cause, "."),
+         .remedy = failure.leaderless
+                       ? "Its server is running. Add the other members to --endpoints, because "
+                         "they may have a quorum without it."
+                       : "If it no longer belongs to a member, delete it from --endpoints.",
+         .page = kFindingMembersPage});
+  }
+}
+
+}  // namespace
+
+void DiagnoseAvailability(const ClusterView& view, Findings* findings) {
+  const Voters voters = CountVoters(view);
+  for (const Member& member : view.members) {
+    const Role role = RoleOf(member);
+    if (role == Role::kUnstarted) {
+      findings->push_back(Unstarted(member));
+    } else if (role == Role::kRunning) {
+      findings->push_back(WithoutDetails(member));
+    } else if (role == Role::kUnreachable) {
+      findings->push_back(Unreachable(view, voters, member));
+    } else if (HasQuorum(view, voters) && !HasDiskFault(member)) {
+      DiagnoseProgress(view, member, findings);
+    }
+    if (member.state && !member.failures.empty()) findings->push_back(OnlyRelayed(member));
+  }
+  DiagnoseQuorum(view, voters, findings);
+  DiagnoseEndpoints(view, findings);
+}
+
+// The size is that of the current member list. Nothing records the size that the operator intends,
+// and --initial-cluster is outdated after any scaling.
+void DiagnoseClusterSize(const ClusterView& view, Findings* findings) {
+  const Voters voters = CountVoters(view);
+  if (!view.list_error.empty() || !HasQuorum(view, voters)) return;
+  if (voters.total == 0 || voters.total % 2 == 1) return;
+  Finding finding = {.severity = Severity::kNotice,
+                     .code = "even-voters",
+                     .summary = StrCat("A cluster of ", voters.total,
+                                       " voting members tolerates no more failures than one of ",
+                                       voters.total - 1, "."),
+                     .remedy = "Add or remove a member, so that their number is odd.",
+                     .page = "docs/cluster.md#add-a-member"};
+  if (voters.total == 2) {
+    finding.severity = Severity::kWarning;
+    finding.summary = "The cluster has only 2 voting members, so the failure of either stops it.";
+    finding.remedy =
+        "Add a third voting member, or finish the replacement or scaling that is in progress. Do "
+        "not restart a member until then.";
+  }
+  findings->push_back(finding);
+}
+
+}  // namespace kvorum::diagnosis

@@ -1,0 +1,81 @@
+// The rules about certificates. Members often share one, such as their CA, which is reported once.
+
+#include <absl/algorithm/container.h>
+
+#include <map>
+#include <set>
+#include <tuple>
+
+#include "base/strings.h"
+#include "features/health/diagnosis_rules.h"
+#include "features/health/time_text.h"
+#include "net/tls/expiry.h"
+
+namespace kvorum::diagnosis {
+namespace {
+
+constexpr int64_t kExpiryCriticalDays = 7;
+
+struct CertificateUse {
+  Certificate certificate;
+  bool retired = true;
+  std::set<std::string> flags;
+  std::vector<MemberId> members;
+};
+
+void DiagnoseCertificate(const ClusterView& view, const CertificateUse& use, Findings* findings) {
+  const Certificate& certificate = use.certificate;
+  const int64_t left = certificate.not_after - view.now;
+  Finding finding = {
+      .severity = Severity::kCritical,
+      .members = use.members,
+      .summary = StrCat(certificate.is_ca ? "The CA \"" : "The certificate \"", certificate.subject,
+                        "\" in ", ListText({use.flags.begin(), use.flags.end()}), " of ",
+                        MembersText(view, use.members), " "),
+      .remedy = certificate.is_ca
+                    ? "Rotate the CA, and then remove it from the bundle."
+                    : "Renew it and replace the file. New connections use it without a restart.",
+      .page = certificate.is_ca ? "docs/tls.md#rotate-the-ca"
+                                : "docs/tls.md#renew-and-revoke-certificates"};
+  if (left <= 0) {
+    finding.code = "certificate-expired";
+    StrAppend(&finding.summary, "expired at ", UtcTimeText(certificate.not_after), ".");
+    if (use.retired) {
+      finding.severity = Severity::kNotice;
+      finding.remedy = "The bundle has a valid CA too. Remove the expired one.";
+    }
+  } else if (view.now < certificate.not_before) {
+    // A future CA is harmless until it signs a certificate.
+    if (certificate.is_ca) finding.severity = Severity::kWarning;
+    finding.code = "certificate-not-yet-valid";
+    StrAppend(&finding.summary, "is not valid before ", UtcTimeText(certificate.not_before), ".");
+    finding.remedy = "Check the clocks of this host, the members and the issuer.";
+  } else if (left < server::tls::kExpiryWarningDays * kSecondsPerDay) {
+    if (left >= kExpiryCriticalDays * kSecondsPerDay) finding.severity = Severity::kWarning;
+    finding.code = "certificate-expiring";
+    StrAppend(&finding.summary, "expires in ", TimeLeftText(left), ", at ",
+              UtcTimeText(certificate.not_after), ".");
+  } else {
+    return;
+  }
+  findings->push_back(finding);
+}
+
+}  // namespace
+
+void DiagnoseCertificates(const ClusterView& view, Findings* findings) {
+  std::map<std::tuple<int64_t, int64_t, std::string, bool>, CertificateUse> uses;
+  for (const Member& member : view.members) {
+    if (!member.state) continue;
+    for (const Certificate& c : member.state->certificates) {
+      CertificateUse& use = uses[{c.not_after, c.not_before, c.subject, c.is_ca}];
+      use.certificate = c;
+      use.retired = use.retired && IsRetiredCa(c, *member.state, view.now);
+      use.flags.insert("--" + c.flag);
+      if (!absl::c_linear_search(use.members, member.id)) use.members.push_back(member.id);
+    }
+  }
+  for (const auto& [key, use] : uses) DiagnoseCertificate(view, use, findings);
+}
+
+}  // namespace kvorum::diagnosis

@@ -1,0 +1,40 @@
+// The rules about restore drills. A backup that has never had a drill causes no finding.
+
+#include "base/strings.h"
+#include "features/health/diagnosis_rules.h"
+#include "features/health/time_text.h"
+
+namespace kvorum::diagnosis {
+namespace {
+
+constexpr int64_t kMaxVerifiedAgeMilliseconds = 3 * kSecondsPerDay * 1000;
+constexpr char kDrillPage[] = "docs/restore-drill.md#when-a-drill-fails-or-is-old";
+
+}  // namespace
+
+void DiagnoseDrills(const ClusterView& view, Findings* findings) {
+  const Member* const reporter = BackupReporterOf(view);
+  if (reporter == nullptr) return;
+  const BackupState backup = ClusterBackupOf(view, *reporter);
+  if (const auto& last = backup.last_drill; last && !last->error.empty()) {
+    findings->push_back(
+        {.code = "backup-drill-failed",
+         .summary = StrCat("The restore drill of ", UtcTimeText(last->time),
+                           " did not verify the backup: ", QuotedText(last->error), "."),
+         .remedy = "Fix the cause and run the drill again. Until it succeeds, save snapshots with "
+                   "`etcdctl snapshot save`.",
+         .page = kDrillPage});
+  }
+  const std::optional<DrillState>& verified = backup.last_verified_drill;
+  if (verified && verified->age_milliseconds > kMaxVerifiedAgeMilliseconds) {
+    findings->push_back(
+        {.code = "backup-drill-old",
+         .summary = StrCat("The last verified restore was ",
+                           TimeLeftText(verified->age_milliseconds / 1000), " ago."),
+         .remedy = "Check that the timer or CronJob of the restore drill runs, and that it can "
+                   "write to the target.",
+         .page = kDrillPage});
+  }
+}
+
+}  // namespace kvorum::diagnosis

@@ -1,0 +1,31 @@
+#pragma once
+// The groups of rules that Diagnose applies, and their shared phrases.
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "features/health/cluster_view.h"
+#include "features/health/diagnosis.h"
+
+namespace kvorum::diagnosis {
+
+void DiagnoseAvailability(const ClusterView& view, Findings* findings);
+void DiagnoseClusterSize(const ClusterView& view, Findings* findings);
+void DiagnoseConditions(const ClusterView& view, Findings* findings);
+void DiagnoseSpace(const ClusterView& view, Findings* findings);
+void DiagnoseBackup(const ClusterView& view, Findings* findings);
+void DiagnoseDrills(const ClusterView& view, Findings* findings);
+void DiagnoseCertificates(const ClusterView& view, Findings* findings);
+
+// Returns "member a" or "members a, b and c".
+std::string MembersText(const ClusterView& view, const std::vector<MemberId>& ids);
+// Returns "a, b and c".
+std::string ListText(const std::vector<std::string>& items);
+// Shortens a text from the cluster, and replaces its backticks, which would mark a command of ours.
+std::string QuotedText(const std::string& text);
+// Returns, for example, "1 day" or "2 days".
+std::string CountText(uint64_t count, std::string_view noun);
+
+}  // namespace kvorum::diagnosis

@@ -1,0 +1,199 @@
+// The rules about alarms, the quota and disk space.
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "base/go/human_bytes.h"
+#include "base/strings.h"
+#include "features/health/diagnosis_rules.h"
+
+namespace kvorum::diagnosis {
+namespace {
+
+constexpr double kQuotaShareMax = 0.9;
+constexpr uint64_t kFreeDiskBytesMin = 1'000'000'000;
+constexpr uint64_t kFreeInodesMin = 1000;
+constexpr uint64_t kInodesExhausted = 16;
+// Defragmentation is suggested if it frees half of the database and at least this much.
+constexpr int64_t kReclaimableBytesMin = 100 << 20;
+
+constexpr char kQuotaPage[] = "docs/space.md#the-quota-is-exceeded";
+constexpr char kDiskFullPage[] = "docs/space.md#the-disk-is-full";
+
+std::string SizeText(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(bytes)); }
+
+double QuotaShare(int64_t bytes, const MemberState& state) {
+  if (state.quota_bytes <= 0) return 0;
+  return static_cast<double>(bytes) / static_cast<double>(state.quota_bytes);
+}
+
+Finding AlarmFinding(const ClusterView& view, const std::string& type,
+                     const std::vector<MemberId>& ids) {
+  Finding finding = {
+      .severity = Severity::kCritical,
+      .code = "alarm",
+      .members = ids,
+      .summary = StrCat("The ", type, " alarm is active for ", MembersText(view, ids), "."),
+      .remedy = "Find the cause in the server logs, and then run `etcdctl alarm disarm`.",
+      .page = "docs/kvorumctl.md#findings"};
+  if (type == "NOSPACE") {
+    finding.code = "alarm-nospace";
+    finding.summary += " The cluster rejects writes, except for deletions.";
+    const bool automatic = std::ranges::all_of(view.members, [](const Member& member) {
+      return member.state && member.state->auto_maintenance;
+    });
+    finding.remedy = StrCat(
+        "Delete unneeded keys and discard history with `etcdctl compact REVISION`, or raise "
+        "--quota-backend-bytes. ",
+        automatic ? "--auto-maintenance then defragments the members and clears the alarm."
+                  : "Then run `etcdctl defrag --cluster` and `etcdctl alarm disarm`.");
+    finding.page = kQuotaPage;
+  } else if (type == "CORRUPT") {
+    finding.code = "alarm-corrupt";
+    finding.summary += " The members' data differs, and the cluster rejects requests for keys.";
+    finding.remedy =
+        "Find the member that differs with `etcdctl endpoint hashkv --cluster`, and replace it. "
+        "Disarm the alarm only afterwards.";
+    finding.page = "docs/corruption.md#recover";
+  }
+  return finding;
+}
+
+std::string QuotaRemedy(const MemberState& state) {
+  if (QuotaShare(state.db_in_use_bytes, state) <= 0.5) {
+    return "Run `etcdctl defrag --cluster` to release the unused space.";
+  }
+  if (state.auto_compaction.value_or(false)) {
+    return "Delete unneeded keys or lower --auto-compaction-retention, and then run `etcdctl "
+           "defrag --cluster`. Alternatively, raise --quota-backend-bytes.";
+  }
+  return "Discard history with `etcdctl compact REVISION` or --auto-compaction-retention, and then "
+         "run `etcdctl defrag --cluster`. Alternatively, raise --quota-backend-bytes.";
+}
+
+void DiagnoseDatabase(const Member& member, const MemberState& state, Findings* findings) {
+  const int64_t unused = state.db_size_bytes - state.db_in_use_bytes;
+  if (QuotaShare(state.db_size_bytes, state) > kQuotaShareMax) {
+    findings->push_back(
+        {.code = "quota-low",
+         .members = {member.id},
+         .summary = StrCat("The database of member ", NameOf(member), " takes ",
+                           SizeText(state.db_size_bytes), " of its quota of ",
+                           SizeText(state.quota_bytes), ", and ", SizeText(state.db_in_use_bytes),
+                           " of that is in use. At the quota, the cluster rejects writes."),
+         .remedy = QuotaRemedy(state),
+         .page = kQuotaPage});
+  } else if (unused >= std::max(kReclaimableBytesMin, state.db_in_use_bytes) &&
+             !state.auto_maintenance) {
+    findings->push_back({.severity = Severity::kNotice,
+                         .code = "fragmented",
+                         .members = {member.id},
+                         .summary = StrCat("The database of member ", NameOf(member), " has ",
+                                           SizeText(unused), " of unused space."),
+                         .remedy = "Run `etcdctl defrag --cluster` to release it.",
+                         .page = kQuotaPage});
+  }
+}
+
+void DiagnoseDisk(const Member& member, const MemberState& state, Findings* findings) {
+  constexpr char kRemedy[] = "Free or add disk space. Never delete files in the data directory.";
+  bool full = false;
+  for (const std::string& error : state.errors) {
+    Finding finding = {.code = "member-error",
+                       .members = {member.id},
+                       .summary = StrCat("Member ", NameOf(member), " reports: ", error, "."),
+                       .remedy = "Check its server log.",
+                       .page = "docs/kvorumctl.md#findings"};
+    if (error.starts_with("etcdserver: disk space is low") ||
+        error.starts_with("etcdserver: no space left")) {
+      full = true;
+      finding.severity = Severity::kCritical;
+      finding.code = "disk-full";
+      finding.remedy = StrCat(kRemedy, " The member then accepts writes again, without a restart.");
+      finding.page = kDiskFullPage;
+    }
+    findings->push_back(finding);
+  }
+  const uint64_t free = FreeDiskOf(state).value_or(kFreeDiskBytesMin);
+  if (full || free >= kFreeDiskBytesMin) return;
+  findings->push_back({.code = "disk-low",
+                       .members = {member.id},
+                       .summary = StrCat("Member ", NameOf(member), " has only ", HumanBytes(free),
+                                         " of free disk space."),
+                       .remedy = kRemedy,
+                       .page = "docs/space.md#disk-space"});
+}
+
+void DiagnoseInodes(const Member& member, const MemberState& state, Findings* findings) {
+  const auto least = std::ranges::min_element(state.disk_free_inodes, {},
+                                              [](const auto& disk) { return disk.second; });
+  if (least == state.disk_free_inodes.end() || least->second >= kFreeInodesMin) return;
+  const bool exhausted = least->second < kInodesExhausted;
+  findings->push_back(
+      {.severity = exhausted ? Severity::kCritical : Severity::kWarning,
+       .code = exhausted ? "inodes-exhausted" : "inodes-low",
+       .members = {member.id},
+       .summary = StrCat("The ", QuotedText(least->first), " disk of member ", NameOf(member),
+                         " has ", CountText(least->second, "free inode"),
+                         ". Without inodes, writes fail although disk space is free."),
+       .remedy = "Check `df -i`, and delete other programs' files or grow the file system. Never "
+                 "delete files in the data directory.",
+       .page = "docs/health.md#inodes"});
+}
+
+// Each member enforces the quotas by itself, so the fullest report of each prefix counts.
+void DiagnosePrefixQuotas(const ClusterView& view, Findings* findings) {
+  const auto share = [](const PrefixQuotaUse& use) {
+    return static_cast<double>(use.used_bytes) /
+           static_cast<double>(std::max<int64_t>(use.limit_bytes, 1));
+  };
+  std::map<std::string, PrefixQuotaUse> fullest;
+  for (const Member& member : view.members) {
+    if (!member.state) continue;
+    for (const PrefixQuotaUse& use : member.state->prefix_quotas) {
+      if (share(use) > share(fullest[use.prefix])) fullest[use.prefix] = use;
+    }
+  }
+  for (const auto& [prefix, use] : fullest) {
+    if (share(use) <= kQuotaShareMax) continue;
+    findings->push_back(
+        {.code = "prefix-quota-low",
+         .summary = StrCat("The keys under \"", QuotedText(prefix), "\" use ",
+                           SizeText(use.used_bytes), " of their quota of ",
+                           SizeText(use.limit_bytes), ". At the quota, they cannot grow."),
+         .remedy = "Find the largest keys with `kvorumctl usage` and delete some, or raise "
+                   "--prefix-quota.",
+         .page = "docs/prefix-quota.md#monitoring"});
+  }
+}
+
+}  // namespace
+
+void DiagnoseSpace(const ClusterView& view, Findings* findings) {
+  std::map<std::string, std::vector<MemberId>> alarms;
+  for (const Alarm& alarm : view.alarms) alarms[alarm.type].push_back(alarm.member);
+  for (const auto& [type, ids] : alarms) findings->push_back(AlarmFinding(view, type, ids));
+
+  std::set<int64_t> quotas;
+  for (const Member& member : view.members) {
+    if (!member.state) continue;
+    const MemberState& state = *member.state;
+    // The alarm's finding has the remedy for a full database already.
+    if (!alarms.contains("NOSPACE")) DiagnoseDatabase(member, state, findings);
+    DiagnoseInodes(member, state, findings);
+    DiagnoseDisk(member, state, findings);
+    if (state.quota_bytes != 0) quotas.insert(std::max<int64_t>(state.quota_bytes, -1));
+  }
+  DiagnosePrefixQuotas(view, findings);
+  if (quotas.size() > 1) {
+    findings->push_back({.severity = Severity::kNotice,
+                         .code = "quota-differs",
+                         .summary = "The members have different quotas. The smallest one can stop "
+                                    "the writes of the whole cluster.",
+                         .remedy = "Set the same --quota-backend-bytes on every member.",
+                         .page = kQuotaPage});
+  }
+}
+
+}  // namespace kvorum::diagnosis

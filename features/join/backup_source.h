@@ -1,0 +1,37 @@
+#pragma once
+// BackupSource tells a founding member whether its cluster starts from a backup, and restores it.
+// cmd/kvorum/backup_bootstrap.h implements it. Both methods block on the network.
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "base/status.h"
+#include "base/types.h"
+
+namespace kvorum::server::join {
+
+// A snapshot file from which a founder can build its backend.
+struct RestoredFile {
+  std::string path;
+  // Describes the data. Founders with the same text get the same state. It is not empty.
+  std::string origin;
+  std::optional<Revision> bump_to;  // As in RestoreChanges (server/bootstrap/restored_directory.h).
+};
+
+class BackupSource {
+ public:
+  // Receives one line about the progress of a restore. An error cancels the restore.
+  using OnProgress = std::function<Status(const std::string& progress)>;
+
+  virtual ~BackupSource() = default;
+
+  // Returns a description of the point to restore, or "" if the cluster starts empty. Returns
+  // AlreadyExists if there is a backup and the flags do not say what to do with it.
+  virtual StatusOr<std::string> ChoosePoint() = 0;
+  // Writes a snapshot file, with its SHA-256, into the empty directory `dir`.
+  // REQUIRES: the last call of ChoosePoint has returned a point.
+  virtual StatusOr<RestoredFile> Restore(const std::string& dir, const OnProgress& on_progress) = 0;
+};
+
+}  // namespace kvorum::server::join

@@ -1,0 +1,279 @@
+#include "features/join/directory.h"
+
+#include <absl/strings/numbers.h>
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
+#include <absl/strings/strip.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <functional>
+#include <map>
+
+#include "base/crc32c.h"
+#include "base/files/durable_dirs.h"
+#include "base/files/unused_path.h"
+#include "base/log/log.h"
+#include "base/serialize.h"
+#include "base/strings.h"
+#include "features/join/decision.h"
+#include "mvcc/backend/store_dir.h"
+#include "server/bootstrap/etcd_files.h"
+#include "server/bootstrap/open_store.h"
+#include "server/bootstrap/restored_directory.h"
+#include "server/bootstrap/verify_directory.h"
+#include "server/membership/member_table.h"
+#include "wal/inspect.h"
+#include "wal/segment.h"
+
+namespace kvorum::server::join {
+namespace {
+
+std::string CopyIn(const std::string& dir) { return JoinPath(dir, "damaged"); }
+
+// Returns false for the entries of a directory that are not among the member's current files.
+bool IsMemberFile(const std::string& name) { return name != "lost+found" && name != "damaged"; }
+
+bool IsSegmentFile(const std::string& name) { return name.ends_with(".wal"); }
+
+// Returns true for a snapshot that a leader's entries led to. Founders write theirs in term 1.
+bool IsLaterSnapFile(const std::string& name) {
+  return name.ends_with(".snap") && !name.starts_with("0000000000000001-");
+}
+
+std::string FirstSegment() {
+  return wal::SegmentName{.seq = 0, .first_index = Index(0)}.ToString();
+}
+
+constexpr char kClusterAttribute[] = "cluster:";
+constexpr char kLostEntriesAttribute[] = "lost-entries";
+
+// Earlier releases ignore a record with an unknown line, but accept any value of `list`. The newer
+// fields are therefore attributes that follow the digest, separated by spaces.
+std::string EncodeList(const Record& record) {
+  std::string text = record.list_digest;
+  if (record.cluster != ClusterId(0))
+    StrAppend(&text, " ", kClusterAttribute, HexId(record.cluster));
+  if (record.lost_entries) StrAppend(&text, " ", kLostEntriesAttribute);
+  return text;
+}
+
+// Ignores unknown attributes.
+void ParseList(const std::string& text, Record* record) {
+  const std::vector<absl::string_view> words = absl::StrSplit(text, ' ');
+  record->list_digest = std::string(words.front());
+  for (absl::string_view word : words) {
+    uint64_t cluster = 0;
+    if (word == kLostEntriesAttribute) record->lost_entries = true;
+    if (absl::ConsumePrefix(&word, kClusterAttribute) && absl::SimpleHexAtoi(word, &cluster)) {
+      record->cluster = ClusterId(cluster);
+    }
+  }
+}
+
+std::string EncodeRecord(const Record& record) {
+  const std::string text = StrCat(
+      "id=", HexId(record.id), "\nlist=", EncodeList(record), "\nformer=", HexId(record.former),
+      "\ndamaged=", record.damaged ? 1 : 0, "\nremoved=", record.removed ? 1 : 0,
+      "\npeers=", absl::StrJoin(record.peer_urls, ","), "\n");
+  return StrCat(text, "crc=", HexId(Crc32c(0, text)), "\n");
+}
+
+std::optional<Record> ParseRecord(const std::string& text) {
+  std::map<std::string, std::string> fields;
+  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
+    fields.insert(
+        std::pair<std::string, std::string>(absl::StrSplit(line, absl::MaxSplits('=', 1))));
+  }
+  uint64_t id = 0;
+  uint64_t former = 0;
+  if (!absl::SimpleHexAtoi(fields["id"], &id) || !absl::SimpleHexAtoi(fields["former"], &former)) {
+    return std::nullopt;
+  }
+  Record record{.id = MemberId(id),
+                .list_digest = fields["list"],
+                .former = MemberId(former),
+                .damaged = fields["damaged"] == "1",
+                .removed = fields["removed"] == "1",
+                .peer_urls = absl::StrSplit(fields["peers"], ',', absl::SkipEmpty())};
+  if (EncodeRecord(record) != text) return std::nullopt;
+  ParseList(fields["list"], &record);
+  return record;
+}
+
+// Returns the member that `entry` adds, if it is an entry that founding members write themselves.
+// Every leader has a term above 1.
+std::optional<MemberInfo> FounderOf(const LogEntry& entry) {
+  raftpb::ConfChange change;
+  if (entry.term != Term(1) || entry.type != EntryType::kConfChange ||
+      !ParseMessage(entry.data.view(), &change) || change.type() != raftpb::ConfChangeAddNode) {
+    return std::nullopt;
+  }
+  const StatusOr<ConfChangeContext> context = ContextOf(change);
+  if (!context.ok()) return std::nullopt;
+  return context->member;
+}
+
+using NameFilter = std::function<bool(const std::string& name)>;
+
+Status MoveFiles(Env& env, const std::string& from, const std::string& to,
+                 const NameFilter& is_moved) {
+  ASSIGN_OR_RETURN(const bool exists, env.CheckExists(from));
+  if (!exists) return absl::OkStatus();
+  RETURN_IF_ERROR(CreateDurableDirs(env, to));
+  // An earlier attempt may have been killed before it synced the directories that it created.
+  RETURN_IF_ERROR(env.SyncDir(ParentDir(to)));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(from));
+  for (const std::string& name : names) {
+    if (!is_moved(name)) continue;
+    // A power cut can leave a file under both names.
+    ASSIGN_OR_RETURN(const std::string target, UnusedPath(env, JoinPath(to, name), "-"));
+    RETURN_IF_ERROR(env.Rename(JoinPath(from, name), target));
+  }
+  RETURN_IF_ERROR(env.SyncDir(to));
+  return env.SyncDir(from);
+}
+
+// Keeps the files in a subdirectory of `from` if `to` is on another volume. Only a rename can tell,
+// because a bind mount has the device number of its source.
+Status MoveWithinVolume(Env& env, const std::string& from, const std::string& to,
+                        const NameFilter& is_moved) {
+  const Status moved = MoveFiles(env, from, to, is_moved);
+  if (!ToStd(moved.message()).ends_with(std::strerror(EXDEV))) return moved;
+  return MoveFiles(env, from, CopyIn(from), is_moved);
+}
+
+}  // namespace
+
+std::string Directory::copy_path() const { return CopyIn(paths_.data); }
+
+StatusOr<std::optional<Record>> Directory::ReadRecord() {
+  const StatusOr<std::string> text = env_.ReadFile(record_path());
+  if (absl::IsNotFound(text.status())) return std::nullopt;
+  RETURN_IF_ERROR(text.status());
+  const std::optional<Record> record = ParseRecord(*text);
+  if (!record) LOG_WARN("auto-join ignored a damaged file", {"path", record_path()});
+  return record;
+}
+
+Status Directory::WriteRecord(const Record& record) {
+  const std::string temporary = record_path() + ".tmp";
+  RETURN_IF_ERROR(CreateDurableDirs(env_, paths_.member));
+  RETURN_IF_ERROR(env_.WriteFile(temporary, EncodeRecord(record)));
+  RETURN_IF_ERROR(env_.Rename(temporary, record_path()));
+  return env_.SyncDir(paths_.member);
+}
+
+Status Directory::RemoveRecord() {
+  const Status removed = env_.RemoveFile(record_path());
+  if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
+  return env_.SyncDir(paths_.member);
+}
+
+ClusterId Directory::ReadClusterId() {
+  const StatusOr<wal::Inspection> log = wal::Inspect(env_, paths_.wal);
+  return log.ok() ? log->replay.metadata.cluster : ClusterId(0);
+}
+
+std::optional<BlankLog> Directory::ReadBlankLog() {
+  // These checks spare most members a second read of their WAL.
+  const StatusOr<std::vector<std::string>> snapshots = env_.List(paths_.snap);
+  if (snapshots.ok() ? std::ranges::any_of(*snapshots, IsLaterSnapFile)
+                     : !absl::IsNotFound(snapshots.status())) {
+    return std::nullopt;
+  }
+  const StatusOr<std::vector<std::string>> segments = env_.List(paths_.wal);
+  if (!segments.ok() || std::ranges::any_of(*segments, [](const std::string& name) {
+        return IsSegmentFile(name) && name != FirstSegment();
+      })) {
+    return std::nullopt;
+  }
+  if (wal::IsLocked(env_, paths_.wal)) return std::nullopt;
+  const StatusOr<wal::Inspection> log = wal::Inspect(env_, paths_.wal);
+  if (!log.ok()) return std::nullopt;
+  if (log->start.index != Index(0)) return ReadRestoredLog(*log);
+  if (snapshots.ok() && std::ranges::any_of(*snapshots, IsMemberFile)) return std::nullopt;
+  BlankLog blank{.identity = log->replay.metadata};
+  for (const LogEntry& entry : log->replay.entries) {
+    std::optional<MemberInfo> founder = FounderOf(entry);
+    if (!founder) return std::nullopt;
+    blank.founders.push_back(*std::move(founder));
+  }
+  // A backend that is ahead of the WAL has data.
+  if (!VerifyDataDirectory(env_, paths_).ok()) return std::nullopt;
+  if (!AreFounders(blank.founders, blank.identity.cluster) ||
+      log->replay.hard_state.commit < log->last_index()) {
+    blank.founders.clear();
+  }
+  return blank;
+}
+
+// The cluster ID tells this WAL from the result of `snapshot restore`, which is never blank.
+std::optional<BlankLog> Directory::ReadRestoredLog(const wal::Inspection& log) {
+  const auto additions = ReadRestoredMembers(env_, paths_, log.start, !log.replay.entries.empty());
+  if (!additions.ok()) return std::nullopt;
+  BlankLog blank{.identity = log.replay.metadata, .restored = true};
+  for (const raftpb::ConfChange& addition : *additions) {
+    const StatusOr<ConfChangeContext> context = ContextOf(addition);
+    if (!context.ok()) return std::nullopt;
+    blank.founders.push_back(context->member);
+  }
+  if (!AreRestoredFounders(blank.founders, blank.identity.cluster)) return std::nullopt;
+  // The backend is missing while it is created or discarded. One that is ahead has data.
+  const StatusOr<bool> has_store = HasStore(env_, paths_);
+  if (!has_store.ok() || (*has_store && !VerifyDataDirectory(env_, paths_).ok())) {
+    return std::nullopt;
+  }
+  return blank;
+}
+
+Status Directory::DiscardRestoredLog() {
+  RETURN_IF_ERROR(mvcc::DisownStoreDir(env_, paths_.member));
+  RETURN_IF_ERROR(RemoveEtcdDatabase(env_, paths_));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, env_.List(paths_.snap));
+  for (const std::string& name : names) {
+    if (IsMemberFile(name)) RETURN_IF_ERROR(env_.RemoveAll(JoinPath(paths_.snap, name)));
+  }
+  RETURN_IF_ERROR(env_.SyncDir(paths_.snap));
+  return DiscardBlankLog();
+}
+
+// The WAL goes last, because a backend without a WAL is refused.
+Status Directory::DiscardBlankLog() {
+  RETURN_IF_ERROR(mvcc::DisownStoreDir(env_, paths_.member));
+  RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env_, paths_.member));
+  RETURN_IF_ERROR(env_.SyncDir(paths_.member));
+  RETURN_IF_ERROR(env_.RemoveFile(JoinPath(paths_.wal, FirstSegment())));
+  return env_.SyncDir(paths_.wal);
+}
+
+Status Directory::CheckNoDamagedCopy() {
+  for (const std::string& dir : {paths_.data, paths_.member, paths_.wal, paths_.snap}) {
+    const std::string path = CopyIn(dir);
+    ASSIGN_OR_RETURN(const bool exists, env_.CheckExists(path));
+    if (!exists) continue;
+    return absl::FailedPreconditionError(
+        StrCat("this member's files are damaged, but ", path,
+               " already holds a damaged copy, so --auto-join does not replace the member again. "
+               "Check the disk, and then move or delete that copy; see docs/corruption.md"));
+  }
+  return absl::OkStatus();
+}
+
+Status Directory::MoveDamagedFiles() {
+  const std::string copy = JoinPath(copy_path(), "member");
+  RETURN_IF_ERROR(CreateDurableDirs(env_, copy));
+  // An earlier attempt may have been killed before it synced these.
+  RETURN_IF_ERROR(env_.SyncDir(paths_.data));
+  RETURN_IF_ERROR(env_.SyncDir(copy_path()));
+  const std::string wal_copy = HasOwnWalDir() ? CopyIn(paths_.wal) : JoinPath(copy, "wal");
+  RETURN_IF_ERROR(MoveWithinVolume(env_, paths_.wal, wal_copy, IsSegmentFile));
+  RETURN_IF_ERROR(MoveWithinVolume(env_, paths_.snap, JoinPath(copy, "snap"), IsMemberFile));
+  return MoveWithinVolume(env_, paths_.member, copy, [](const std::string& name) {
+    return IsMemberFile(name) && name != "wal" && name != "snap" && name != "LOCK" &&
+           !name.starts_with("JOIN");
+  });
+}
+
+}  // namespace kvorum::server::join

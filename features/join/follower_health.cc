@@ -1,0 +1,54 @@
+#include "features/join/follower_health.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace kvorum::server::join {
+namespace {
+
+// n + 1 samples span n intervals.
+constexpr int kSilentSamples =
+    FollowerHealth::kSilentTimeouts * FollowerHealth::kSamplesPerTimeout + 1;
+constexpr int kStableSamples =
+    FollowerHealth::kStableTimeouts * FollowerHealth::kSamplesPerTimeout + 1;
+
+}  // namespace
+
+void FollowerHealth::Add(const Sample& sample) {
+  if (std::exchange(term_, sample.term) != sample.term) {
+    commits_.clear();
+    followers_.clear();
+  }
+  commits_.push_back(sample.commit);
+  if (commits_.size() > kSamplesPerTimeout + 1) commits_.pop_front();
+  std::map<MemberId, History> next;
+  for (const auto& [id, now] : sample.followers) {
+    const History before = Of(id);
+    const bool silent = !now.connected && !now.responded;
+    const bool stable = now.connected && now.responded && now.match >= commits_.front();
+    next[id] = {.last = now,
+                .silent_samples = silent ? std::min(before.silent_samples + 1, kSilentSamples) : 0,
+                .stable_samples = stable ? std::min(before.stable_samples + 1, kStableSamples) : 0};
+  }
+  followers_ = std::move(next);
+}
+
+FollowerHealth::History FollowerHealth::Of(MemberId id) const {
+  const auto found = followers_.find(id);
+  return found == followers_.end() ? History() : found->second;
+}
+
+bool FollowerHealth::IsSilent(MemberId id) const { return Of(id).silent_samples == kSilentSamples; }
+
+bool FollowerHealth::IsHealthy(MemberId id) const {
+  const Sample::Follower last = Of(id).last;
+  return last.connected && last.responded;
+}
+
+bool FollowerHealth::IsStable(MemberId id) const { return Of(id).stable_samples == kStableSamples; }
+
+bool FollowerHealth::HasNoEntries(MemberId id) const {
+  return followers_.contains(id) && Of(id).last.match == Index(0);
+}
+
+}  // namespace kvorum::server::join

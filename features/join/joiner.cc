@@ -1,0 +1,631 @@
+#include "features/join/joiner.h"
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/files/durable_dirs.h"
+#include "base/go/urls.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
+#include "base/strings.h"
+#include "base/threads/notification.h"
+#include "features/join/members.h"
+#include "features/join/restored_member.h"
+#include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/nearby_data.h"
+#include "server/bootstrap/open_store.h"
+#include "server/bootstrap/verify_directory.h"
+#include "server/version.h"
+
+namespace kvorum::server::join {
+namespace {
+
+// These are in election timeouts. Members redial a lost peer within a dial timeout, which is two
+// election timeouts by default.
+constexpr int kListenTimeouts = 3;
+constexpr int kGiveUpTimeouts = 10;
+constexpr int kBackupCheckTimeouts = 5;
+
+constexpr Duration kLookupInterval = std::chrono::seconds(5);
+constexpr Duration kWaitLogInterval = std::chrono::minutes(1);
+constexpr Duration kRestoreLogInterval = std::chrono::seconds(10);
+constexpr size_t kMaxOtherUrls = 256;
+
+metrics::Gauge& WaitingGauge() {
+  return metrics::Default().AddGauge("kvorum_auto_join_waiting",
+                                     "1 while the member waits to found or join a cluster.");
+}
+
+}  // namespace
+
+// Reports this member's state to its peers, and collects the URLs of those that are in a cluster.
+class Joiner::Responder {
+ public:
+  explicit Responder(std::string token_digest) : token_digest_(std::move(token_digest)) {}
+
+  StatusOr<std::string> Respond(const std::string& bytes) {
+    ASSIGN_OR_RETURN(const Request request, ParseRequest(bytes));
+    if (request.sender.has_data) AddOthers(request.sender.peer_urls);
+    absl::MutexLock lock(&mutex_);
+    return Encode(Response{.sender = state_, .same_token = request.token_digest == token_digest_});
+  }
+
+  void AddOthers(const std::vector<std::string>& urls) {
+    const StatusOr<std::vector<Url>> parsed = ParseUrlList(urls);
+    if (!parsed.ok()) return;
+    absl::MutexLock lock(&mutex_);
+    for (const Url& url : *parsed) {
+      // The new peer may have data, which would veto a new cluster.
+      if (others_.size() < kMaxOtherUrls && others_.insert(url.text).second) {
+        state_.confirmed_list.clear();
+      }
+    }
+  }
+
+  std::set<std::string> others() const {
+    absl::MutexLock lock(&mutex_);
+    return others_;
+  }
+
+  // `surveyed` are the other peers that the caller has taken into account.
+  void Publish(State state, const std::set<std::string>& surveyed) {
+    absl::MutexLock lock(&mutex_);
+    state_ = std::move(state);
+    if (surveyed != others_) state_.confirmed_list.clear();
+  }
+
+  const std::string& token_digest() const { return token_digest_; }
+
+ private:
+  const std::string token_digest_;
+  mutable absl::Mutex mutex_;
+  State state_ ABSL_GUARDED_BY(mutex_);
+  std::set<std::string> others_ ABSL_GUARDED_BY(mutex_);
+};
+
+Joiner::Joiner(Deps deps)
+    : deps_(std::move(deps)),
+      config_(*deps_.config),
+      election_timeout_(ElectionTimeout(config_)),
+      directory_(deps_.env, DataPaths::Of(config_)),
+      responder_(std::make_shared<Responder>(Digest(config_.initial_cluster_token))) {
+  view_.list_has_names = !deps_.hooks.discover;
+  view_.expected_size = config_.auto_join_expect;
+  view_.may_found_alone = config_.auto_join_bootstrap;
+  if (deps_.hooks.backup != nullptr) view_.origin.reset();
+}
+
+StatusOr<Outcome> Joiner::Run(const Status& damage) {
+  RETURN_IF_ERROR(Begin(damage));
+  while (!outcome_) {
+    ASSIGN_OR_RETURN(const Duration pause, Step());
+    if (!outcome_) Notification().WaitUntil(deps_.clock->Now() + pause);
+  }
+  WaitingGauge().Set(0);
+  return *outcome_;
+}
+
+// ---- The data directory -------------------------------------------------------------------------
+
+Status Joiner::Begin(const Status& damage) {
+  damage_ = damage;
+  RETURN_IF_ERROR(WithNextStep(LoadDirectory(), DataPaths::Of(config_)));
+  if (outcome_) return absl::OkStatus();
+  // The flag would apply to the new WAL, and split this member off as an empty cluster.
+  if (config_.force_new_cluster) {
+    return absl::FailedPreconditionError(StrCat(
+        "--force-new-cluster is set, but this member has no data in ", DataPaths::Of(config_).data,
+        ". Pass the flag only to the survivor, and start this member without it"));
+  }
+  if (!deps_.hooks.discover) {
+    ASSIGN_OR_RETURN(view_.list, ParseInitialCluster(config_.initial_cluster));
+    view_.list_error = "--initial-cluster is empty";
+  }
+  WaitingGauge().Set(1);
+  deps_.port->ServeJoins(
+      {.on_request = [responder = responder_](
+                         const std::string& request,
+                         const auto& respond) { respond(responder->Respond(request)); },
+       .on_raft_request = std::bind_front(&Responder::AddOthers, responder_)});
+  began_ = deps_.clock->Now();
+  next_lookup_ = began_;
+  return absl::OkStatus();
+}
+
+Status Joiner::LoadDirectory() {
+  const DataPaths paths = DataPaths::Of(config_);
+  RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, paths));
+  ASSIGN_OR_RETURN(const std::optional<Record> record, directory_.ReadRecord());
+  if (record) {
+    responder_->AddOthers(record->peer_urls);
+    view_.known_cluster = record->cluster;
+    view_.id_is_inherited = true;
+  }
+  if (record && record->removed) {
+    record_ = *record;
+    return FinishReplacement();
+  }
+  if (!wal::Exists(*deps_.env, paths.wal)) {
+    RETURN_IF_ERROR(VerifyNoDataWithoutWal(*deps_.env, paths));
+    if (record) return BecomeEmpty(*record);
+    WarnOfNearbyData(*deps_.env, paths.data);
+    // The directory may be a mount point without its volume. This member confirms no list, so its
+    // ID need not be durable until it sends a join request.
+    record_is_deferred_ = config_.cluster_exists;
+    return BecomeEmpty({.id = NewMemberId(*deps_.random, true)});
+  }
+  if (!damage_.ok()) {
+    return BecomeDamaged({.id = NewMemberId(*deps_.random, true), .damaged = true});
+  }
+  if (record && record->damaged && !config_.force_new_cluster) return BecomeDamaged(*record);
+  return LoadLog(record);
+}
+
+Status Joiner::LoadLog(const std::optional<Record>& record) {
+  const std::optional<BlankLog> log = directory_.ReadBlankLog();
+  // The record is removed before Raft starts, which needs a backend. Without either, the creation
+  // of this WAL was interrupted, and nobody has seen it.
+  if (log && record && !record->damaged) {
+    ASSIGN_OR_RETURN(const bool has_store, HasStore(*deps_.env, DataPaths::Of(config_)));
+    if (!has_store) {
+      RETURN_IF_ERROR(log->restored ? directory_.DiscardRestoredLog()
+                                    : directory_.DiscardBlankLog());
+      return BecomeEmpty(*record);
+    }
+  }
+  // A killed process may have removed the record without a sync.
+  RETURN_IF_ERROR(directory_.RemoveRecord());
+  // A restored founder has data from which --force-new-cluster can make a cluster.
+  if (log && !(log->restored && config_.force_new_cluster)) {
+    BecomePrepared(*log);
+  } else {
+    outcome_.emplace();
+  }
+  return absl::OkStatus();
+}
+
+// The record is written even if it exists, because a killed process may not have synced it.
+Status Joiner::BecomeEmpty(Record record) {
+  record.damaged = false;
+  record.removed = false;
+  record.lost_entries = false;
+  view_.self = {.name = config_.name,
+                .peer_urls = config_.initial_advertise_peer_urls,
+                .cluster_exists = config_.cluster_exists};
+  return Save(record);
+}
+
+// Nothing is written until the leader has named the former member. Until then, an operator can
+// still repair the files.
+Status Joiner::BecomeDamaged(const Record& record) {
+  RETURN_IF_ERROR(directory_.CheckNoDamagedCopy());
+  const Status cause =
+      damage_.ok()
+          ? absl::DataLossError(StrCat(
+                record.lost_entries ? "the WAL lacks entries that this member has acknowledged, as "
+                                    : "",
+                "recorded by an earlier run in ", directory_.record_path()))
+          : damage_;
+  LOG_WARN("auto-join found damaged files; requesting the removal of this member",
+           {"error", cause});
+  record_ = record;
+  if (const ClusterId cluster = directory_.ReadClusterId(); cluster != ClusterId(0)) {
+    view_.known_cluster = cluster;
+  }
+  view_.self = {.phase = Phase::kDamaged,
+                .id = record.id,
+                .name = config_.name,
+                .peer_urls = config_.initial_advertise_peer_urls,
+                .has_data = true};
+  responder_->Publish(view_.self, view_.others);
+  return absl::OkStatus();
+}
+
+void Joiner::BecomePrepared(const BlankLog& log) {
+  has_restored_log_ = log.restored;
+  view_.self = {.phase = Phase::kPrepared,
+                .id = log.identity.node,
+                .name = config_.name,
+                .peer_urls = config_.initial_advertise_peer_urls,
+                .cluster = log.identity.cluster,
+                .members = log.founders,
+                .cluster_exists = config_.cluster_exists};
+  responder_->Publish(view_.self, view_.others);
+}
+
+// Peers act on an ID only after it is durable.
+Status Joiner::Save(const Record& record) {
+  if (!record_is_deferred_) RETURN_IF_ERROR(directory_.WriteRecord(record));
+  record_ = record;
+  view_.self.id = record.id;
+  view_.self.confirmed_list.clear();
+  responder_->Publish(view_.self, view_.others);
+  return absl::OkStatus();
+}
+
+Status Joiner::SaveWithNewId(Record record, bool promotable) {
+  record.id = NewMemberId(*deps_.random, promotable);
+  record.list_digest.clear();
+  view_.id_is_inherited = false;
+  return Save(record);
+}
+
+Status Joiner::AbandonId(const std::string& evidence) {
+  if (!evidence.empty()) {
+    LOG_WARN("auto-join gave up its member ID; the data directory may be an old copy or a clone",
+             {"member-id", HexId(view_.self.id)}, {"detail", evidence});
+  }
+  if (view_.self.phase != Phase::kPrepared) return SaveWithNewId(record_, IsPromotable(record_.id));
+  Record record{.id = NewMemberId(*deps_.random, true), .cluster = view_.self.cluster};
+  view_.known_cluster = record.cluster;
+  view_.id_is_inherited = false;
+  if (has_restored_log_) {  // The backend has data, which is kept.
+    record.damaged = true;
+    record.lost_entries = true;
+    RETURN_IF_ERROR(directory_.WriteRecord(record));
+    return BecomeDamaged(record);
+  }
+  RETURN_IF_ERROR(directory_.DiscardBlankLog());
+  return BecomeEmpty(record);
+}
+
+// The leader has reported that the ID, or the damaged member, was removed.
+Status Joiner::HandleRemoval(const State& leader) {
+  for (const MemberInfo& member : leader.members) {
+    if (!ShareUrl(member.peer_urls, view_.self.peer_urls)) continue;
+    return AbandonId(StrCat("the ID has been replaced by ", Describe(member)));
+  }
+  if (deps_.hooks.on_removed) deps_.hooks.on_removed();
+  return absl::FailedPreconditionError(StrCat(
+      "this member ", view_.self.phase == Phase::kDamaged ? "has damaged files, and " : "",
+      "has been removed from the cluster; move its data directory aside to let it join again"));
+}
+
+Status Joiner::FinishReplacement() {
+  Record record = record_;
+  record.removed = true;
+  RETURN_IF_ERROR(directory_.WriteRecord(record));
+  RETURN_IF_ERROR(directory_.MoveDamagedFiles(), "cannot move the damaged files aside");
+  LOG_WARN("auto-join moved the damaged files aside", {"path", directory_.copy_path()},
+           {"removed-member-id", HexId(record.former)},
+           {"next-step", "check the disk, and delete the copy once this member has rejoined"});
+  return BecomeEmpty(record);
+}
+
+// The files may still be good enough for Raft, and the cluster may need this member's vote.
+Status Joiner::GiveUpReplacement() {
+  LOG_WARN("auto-join found no leader to replace this member; starting on the damaged files");
+  RETURN_IF_ERROR(directory_.RemoveRecord());
+  outcome_.emplace();
+  return absl::OkStatus();
+}
+
+Status Joiner::CreateLog(const ClusterPlan& plan, bool restores) {
+  std::vector<std::string> members;
+  members.reserve(plan.members.size());
+  for (const MemberInfo& member : plan.members) members.push_back(Describe(member));
+  LOG_INFO(
+      plan.joins ? "auto-join is joining the cluster" : "auto-join is bootstrapping a new cluster",
+      {"cluster-id", HexId(plan.cluster)}, {"local-member-id", HexId(plan.self)},
+      {"members", members});
+  if (restores) {
+    LOG_INFO("auto-join is starting from the backup", {"origin", restored_file_->origin});
+    RETURN_IF_ERROR(CreateRestoredMember(config_, *deps_.env, *deps_.clock, plan, *restored_file_));
+  } else {
+    RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, DataPaths::Of(config_)));
+    RETURN_IF_ERROR(CreateMemberLog(config_, *deps_.env, *deps_.clock, plan));
+  }
+  restored_file_.reset();
+  if (deps_.hooks.backup != nullptr) view_.origin.reset();
+  RETURN_IF_ERROR(directory_.RemoveRecord());
+  BecomePrepared({.identity = {.node = plan.self, .cluster = plan.cluster},
+                  .founders = plan.joins ? std::vector<MemberInfo>() : plan.members,
+                  .restored = restores});
+  if (plan.joins) outcome_ = {.has_data = false, .peers = plan.members};
+  return absl::OkStatus();
+}
+
+StatusOr<Duration> Joiner::Discard() {
+  const Record record{.id = NewMemberId(*deps_.random, true)};
+  if (has_restored_log_) {
+    // The restored data may be deleted only while the backup still exists.
+    BackupSource* const backup = deps_.hooks.backup;
+    const StatusOr<std::string> point = backup != nullptr ? backup->ChoosePoint() : "";
+    if (point.ok() ? point->empty() : !absl::IsAlreadyExists(point.status())) {
+      RETURN_IF_ERROR(
+          Wait(Reason::kBackupFailed,
+               StrCat("the other founders have lost their data, and this member keeps its restored "
+                      "copy because it cannot restore it again",
+                      point.ok() ? "" : StrCat(" (", point.status().message(), ")"),
+                      ". To use the copy, start this member once with --force-new-cluster; to "
+                      "discard it, empty the data directory"))
+              .status());
+      return kBackupCheckTimeouts * election_timeout_;
+    }
+    RETURN_IF_ERROR(directory_.WriteRecord(record));
+  }
+  RETURN_IF_ERROR(has_restored_log_ ? directory_.DiscardRestoredLog()
+                                    : directory_.DiscardBlankLog());
+  LOG_WARN("auto-join discarded a bootstrap that cannot complete",
+           {"cluster-id", HexId(view_.self.cluster)});
+  view_.id_is_inherited = false;
+  RETURN_IF_ERROR(BecomeEmpty(record));
+  return Duration::zero();
+}
+
+// ---- The backup ---------------------------------------------------------------------------------
+
+StatusOr<Duration> Joiner::CheckBackup() {
+  const TimePoint began = deps_.clock->Now();
+  if (backup_error_.ok() || began >= next_backup_check_) {
+    // The liveness probe must succeed while the target does not respond.
+    if (!logged_reason_) RETURN_IF_ERROR(Wait(Reason::kStarting, "checking the backup").status());
+    backup_error_ = DetermineOrigin();
+    // A restore that fails late is repeated for at most half of the time.
+    const TimePoint now = deps_.clock->Now();
+    const Duration pause = kBackupCheckTimeouts * election_timeout_;
+    next_backup_check_ =
+        now + (backup_error_.ok() ? pause : std::max<Duration>(pause, now - began));
+  }
+  if (backup_error_.ok()) return Duration::zero();
+  return Wait(absl::IsAlreadyExists(backup_error_) ? Reason::kBackupExists : Reason::kBackupFailed,
+              std::string(backup_error_.message()));
+}
+
+// A restored point is confirmed only if a check after the restore still chooses it.
+Status Joiner::DetermineOrigin() {
+  ASSIGN_OR_RETURN(const std::string point, deps_.hooks.backup->ChoosePoint());
+  if (restored_file_ && point != restored_point_) {
+    restored_file_.reset();
+    RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, DataPaths::Of(config_)));
+    return absl::AbortedError(StrCat("the backup has changed since this member restored ",
+                                     restored_point_, "; another cluster may still write to it"));
+  }
+  if (!restored_file_ && !point.empty()) return RestoreBackup(point);
+  view_.origin = restored_file_ ? restored_file_->origin : "";
+  return absl::OkStatus();
+}
+
+Status Joiner::RestoreBackup(const std::string& point) {
+  const DataPaths paths = DataPaths::Of(config_);
+  RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, paths));
+  RETURN_IF_ERROR(CreateDurableDirs(*deps_.env, RestoreDir(paths)));
+  LOG_INFO("auto-join is restoring the backup", {"point", point});
+  RETURN_IF_ERROR(Wait(Reason::kRestoring, point).status());
+  TimePoint next_report = deps_.clock->Now() + kRestoreLogInterval;
+  StatusOr<RestoredFile> file =
+      deps_.hooks.backup->Restore(RestoreDir(paths), [&](const std::string& progress) -> Status {
+        if (responder_->others() != view_.others) {
+          return absl::CancelledError("a member of a cluster has contacted this member");
+        }
+        if (deps_.clock->Now() < next_report) return absl::OkStatus();
+        next_report = deps_.clock->Now() + kRestoreLogInterval;
+        logged_reason_.reset();
+        return Wait(Reason::kRestoring, StrCat(point, ": ", progress)).status();
+      });
+  if (!file.ok()) {
+    (void)RemoveRestoreFiles(*deps_.env, paths);
+    return absl::AbortedError(StrCat("cannot restore ", point, ": ", file.status().message()));
+  }
+  restored_file_ = *std::move(file);
+  restored_point_ = point;
+  return absl::OkStatus();
+}
+
+// ---- The peers ----------------------------------------------------------------------------------
+
+// A failed lookup keeps the previous list.
+void Joiner::RefreshList() {
+  if (!deps_.hooks.discover || deps_.clock->Now() < next_lookup_) return;
+  const StatusOr<std::string> text = deps_.hooks.discover();
+  StatusOr<InitialCluster> list = text.ok() ? ParseInitialCluster(*text) : text.status();
+  view_.list_error = std::string(list.status().message());
+  if (list.ok()) view_.list = *std::move(list);
+  next_lookup_ = deps_.clock->Now() + kLookupInterval;
+}
+
+Responses Joiner::SurveyAndWait(const std::set<std::string>& urls, const Request& request,
+                                Duration timeout) {
+  Responses result;
+  Notification done;
+  Survey(*deps_.port, urls, request, timeout, [&](Responses responses) {
+    result = std::move(responses);
+    done.Notify();
+  });
+  done.Wait();
+  return result;
+}
+
+bool Joiner::SurveyPeers() {
+  view_.has_listened = deps_.clock->Now() - began_ >= kListenTimeouts * election_timeout_;
+  view_.others = responder_->others();
+  std::set<std::string> urls = view_.others;
+  for (const auto& [name, listed] : view_.list) {
+    if (name != config_.name) urls.insert(listed.begin(), listed.end());
+  }
+  for (const MemberInfo& founder : view_.self.members) {
+    if (founder.id == view_.self.id) continue;
+    urls.insert(founder.peer_urls.begin(), founder.peer_urls.end());
+  }
+  for (const std::string& own : view_.self.peer_urls) urls.erase(own);
+  view_.responses =
+      SurveyAndWait(urls, {.sender = view_.self, .token_digest = responder_->token_digest()},
+                    SurveyTimeout(config_));
+  std::erase_if(view_.responses, [this](const auto& entry) {
+    // A clone of this directory has the same ID, but other URLs.
+    return entry.second.ok() && entry.second->sender.id == view_.self.id &&
+           ShareUrl(entry.second->sender.peer_urls, view_.self.peer_urls);
+  });
+  for (auto& [url, response] : view_.responses) {
+    if (absl::IsUnimplemented(response.status())) {
+      const StatusOr<Peers::Cluster> cluster = deps_.query_members(url);
+      if (!cluster.ok()) continue;
+      response = Response{.sender = {.phase = Phase::kRunning,
+                                     .cluster = cluster->id,
+                                     .has_data = true,
+                                     .members = cluster->members}};
+    }
+    if (!response.ok() || !response->sender.has_data) continue;
+    for (const MemberInfo& member : response->sender.members) {
+      responder_->AddOthers(member.peer_urls);
+    }
+  }
+  return responder_->others() == view_.others;
+}
+
+StatusOr<bool> Joiner::BindToList() {
+  const std::string digest =
+      Digest(StrCat(responder_->token_digest(), ConfirmationText(view_), " ", config_.name));
+  if (record_.list_digest == digest) return true;
+  if (!record_.list_digest.empty()) {
+    RETURN_IF_ERROR(SaveWithNewId(record_, IsPromotable(record_.id)));
+    return false;
+  }
+  Record record = record_;
+  record.list_digest = digest;
+  RETURN_IF_ERROR(Save(record));
+  return true;
+}
+
+StatusOr<Duration> Joiner::Step() {
+  RefreshList();
+  if (!SurveyPeers()) {
+    view_.proposed.clear();
+    return Duration::zero();
+  }
+  const Decision decision = Decide(view_);
+  if (decision.own_cluster != ClusterId(0)) view_.known_cluster = decision.own_cluster;
+  view_.proposed.clear();
+  // The ID of a founder that resumes a restore must have confirmed the same origin before.
+  if (decision.confirms_list || decision.restores) {
+    ASSIGN_OR_RETURN(const bool bound, BindToList());
+    if (!bound) return Duration::zero();
+  }
+  view_.self.confirmed_list = decision.confirms_list ? ConfirmationText(view_) : "";
+  responder_->Publish(view_.self, view_.others);
+  // The backup may change while the member waits for its peers or for other settings.
+  if (deps_.hooks.backup != nullptr && decision.kind == Decision::Kind::kWait &&
+      decision.reason != Reason::kStarting && deps_.clock->Now() >= next_backup_check_) {
+    view_.origin.reset();
+  }
+  return Act(decision);
+}
+
+StatusOr<Duration> Joiner::Act(const Decision& decision) {
+  switch (decision.kind) {
+    case Decision::Kind::kWait:
+      return Wait(decision.reason, decision.detail);
+    case Decision::Kind::kAskLeader:
+      return AskLeader(decision);
+    case Decision::Kind::kPropose:
+      view_.proposed = decision.plan.members;
+      break;
+    case Decision::Kind::kCreate:
+      RETURN_IF_ERROR(CreateLog(decision.plan, decision.restores));
+      break;
+    case Decision::Kind::kStart:
+      outcome_ = {.has_data = false, .peers = decision.plan.members};
+      break;
+    case Decision::Kind::kDiscard:
+      return Discard();
+    case Decision::Kind::kCheckBackup:
+      return CheckBackup();
+    case Decision::Kind::kNewId:
+      RETURN_IF_ERROR(AbandonId(decision.detail));
+      break;
+  }
+  return Duration::zero();
+}
+
+StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
+  if (std::exchange(record_is_deferred_, false)) RETURN_IF_ERROR(Save(record_));
+  const Request request{.sender = view_.self,
+                        .token_digest = responder_->token_digest(),
+                        .join = true,
+                        .cluster = decision.plan.cluster,
+                        .former = record_.former,
+                        .max_learners = config_.max_learners,
+                        .server_version = kServerVersion};
+  const StatusOr<Response> response =
+      SurveyAndWait({decision.leader_url}, request, config_.request_timeout()).begin()->second;
+  if (!response.ok()) {
+    return Wait(Reason::kNoLeader, StrCat("the leader at ", decision.leader_url,
+                                          " has not responded: ", response.status().message()));
+  }
+  const Verdict& verdict = response->verdict;
+  const bool damaged = view_.self.phase == Phase::kDamaged;
+  Record record = record_;
+  switch (verdict.kind) {
+    case Verdict::Kind::kWait:
+      return Wait(verdict.reason, verdict.detail);
+    case Verdict::Kind::kConfirmFormer: {
+      record.former = verdict.member.id;
+      record.cluster = request.cluster;
+      record.peer_urls.assign(view_.others.begin(), view_.others.end());
+      const bool promotable = !IsPermanentLearner(verdict.member);
+      RETURN_IF_ERROR(IsPromotable(record.id) == promotable ? Save(record)
+                                                            : SaveWithNewId(record, promotable));
+      break;
+    }
+    case Verdict::Kind::kRemoved:
+      if (damaged && record.former != MemberId(0)) RETURN_IF_ERROR(FinishReplacement());
+      break;
+    case Verdict::Kind::kNotAMember:
+      RETURN_IF_ERROR(HandleRemoval(response->sender));
+      break;
+    case Verdict::Kind::kAssigned:
+      if (damaged) break;
+      RETURN_IF_ERROR(CreateLog({.cluster = request.cluster,
+                                 .self = verdict.member.id,
+                                 .members = response->sender.members,
+                                 .joins = true}));
+      break;
+  }
+  return election_timeout_ / 10;
+}
+
+StatusOr<Duration> Joiner::Wait(Reason reason, const std::string& detail) {
+  const TimePoint now = deps_.clock->Now();
+  if (view_.self.phase == Phase::kDamaged && record_.former == MemberId(0) &&
+      !record_.lost_entries && now - began_ >= kGiveUpTimeouts * election_timeout_) {
+    if (damage_.ok()) {
+      RETURN_IF_ERROR(GiveUpReplacement());
+      return Duration::zero();
+    }
+    if (view_.responses.empty()) return damage_;  // There is no other member.
+  }
+  if (logged_reason_ != reason || now >= next_log_) {
+    const std::string_view next_step = NextStep(reason);
+    if (next_step.empty()) {
+      LOG_INFO("auto-join is waiting", {"reason", NameOf(reason)}, {"detail", detail});
+    } else {
+      LOG_WARN("auto-join is waiting", {"reason", NameOf(reason)}, {"detail", detail},
+               {"next-step", next_step});
+    }
+    logged_reason_ = reason;
+    next_log_ = now + kWaitLogInterval;
+  }
+  if (deps_.hooks.on_wait) deps_.hooks.on_wait(StrCat(NameOf(reason), ": ", detail));
+  return election_timeout_ / 2;
+}
+
+bool ReportDamagedCopy(const Config& config, Env& env) {
+  const bool exists = !Directory(&env, DataPaths::Of(config)).CheckNoDamagedCopy().ok();
+  metrics::Default()
+      .AddGauge("kvorum_auto_join_damaged_copy",
+                "1 while the member has a copy of damaged files, which blocks another repair.")
+      .Set(exists ? 1 : 0);
+  return exists;
+}
+
+Status RecordDamage(const Config& config, Env& env, Random& random, DamageKind kind) {
+  return Directory(&env, DataPaths::Of(config))
+      .WriteRecord({.id = NewMemberId(random, true),
+                    .damaged = true,
+                    .lost_entries = kind == DamageKind::kLostEntries});
+}
+
+}  // namespace kvorum::server::join

@@ -1,0 +1,136 @@
+#pragma once
+// Joiner brings a member that runs with --auto-join to the point where it has a WAL and may start
+// Raft. It founds a cluster, joins one, or replaces the member's lost or damaged former self.
+//
+// In each step it surveys the peers, decides (decision.h) and acts. Its progress is durable
+// (directory.h), so a crash at any point is resumed. Meanwhile it reports its state to the peers.
+// The running member's side is in service.h, and the protocol in docs/design/auto-join.md.
+//
+// Threads: one thread calls the methods, which block on the disk and the network.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/files/env.h"
+#include "base/random.h"
+#include "base/status.h"
+#include "features/join/backup_source.h"
+#include "features/join/decision.h"
+#include "features/join/directory.h"
+#include "features/join/join_port.h"
+#include "server/config.h"
+#include "server/exit_on_corruption.h"
+#include "server/peer/peers.h"
+
+namespace kvorum::server::join {
+
+// Optional functions that the process around the member provides.
+struct Hooks {
+  // Looks up the list of members in DNS. If it is not set, the list is --initial-cluster.
+  std::function<StatusOr<std::string>()> discover;
+  // Called after each step that ends in waiting, with the reason as one line.
+  std::function<void(const std::string& reason)> on_wait;
+  // Called before the start fails because an operator has removed the member.
+  std::function<void()> on_removed;
+  // Consulted before the member founds a cluster. If it is null, a new cluster starts empty.
+  BackupSource* backup = nullptr;
+};
+
+// The result of joining, with which the member starts Raft.
+struct Outcome {
+  bool has_data = true;
+  std::vector<MemberInfo> peers;  // The members to contact until the Raft log names them.
+};
+
+class Joiner {
+ public:
+  // All pointers must outlive the joiner.
+  struct Deps {
+    const Config* config = nullptr;
+    Env* env = nullptr;
+    Clock* clock = nullptr;
+    Random* random = nullptr;
+    peer::JoinPort* port = nullptr;
+    // Fetches the members from a peer that does not run with --auto-join.
+    std::function<StatusOr<Peers::Cluster>(const std::string& url)> query_members;
+    Hooks hooks;
+  };
+  explicit Joiner(Deps deps);
+
+  // Reads the data directory. `damage` is not OK if opening it has just found damage. A member
+  // with data has its outcome at once, without any use of the network.
+  Status Begin(const Status& damage);
+  // Runs one step, and returns the pause before the next. An error must end the process.
+  // REQUIRES: Begin has succeeded, and there is no outcome yet.
+  StatusOr<Duration> Step();
+  const std::optional<Outcome>& outcome() const { return outcome_; }
+  // Calls Begin, and then Step until there is an outcome.
+  StatusOr<Outcome> Run(const Status& damage);
+
+ private:
+  class Responder;
+
+  Status LoadDirectory();
+  Status LoadLog(const std::optional<Record>& record);
+  Status BecomeEmpty(Record record);
+  Status BecomeDamaged(const Record& record);
+  void BecomePrepared(const BlankLog& log);
+  Status Save(const Record& record);
+  Status SaveWithNewId(Record record, bool promotable);
+  Status FinishReplacement();
+
+  void RefreshList();
+  Responses SurveyAndWait(const std::set<std::string>& urls, const Request& request,
+                          Duration timeout);
+  // Fills in the responses of `view_`. Returns false if more peers were found meanwhile.
+  bool SurveyPeers();
+  // Returns false if the ID has confirmed another list, and had to be replaced.
+  StatusOr<bool> BindToList();
+  StatusOr<Duration> Act(const Decision& decision);
+  Status CreateLog(const ClusterPlan& plan, bool restores = false);
+  StatusOr<Duration> Discard();
+  Status AbandonId(const std::string& evidence);
+  Status HandleRemoval(const State& leader);
+  StatusOr<Duration> AskLeader(const Decision& decision);
+  StatusOr<Duration> Wait(Reason reason, const std::string& detail);
+  Status GiveUpReplacement();
+
+  StatusOr<Duration> CheckBackup();
+  // Sets view_.origin, or restores the backup so that the next call can set it.
+  Status DetermineOrigin();
+  Status RestoreBackup(const std::string& point);
+
+  const Deps deps_;
+  const Config& config_;
+  const Duration election_timeout_;
+  Directory directory_;
+  const std::shared_ptr<Responder> responder_;  // Shared with the port's handlers.
+  Record record_;
+  bool record_is_deferred_ = false;  // True if `record_` has not been written yet.
+  Status damage_;
+  View view_;
+  TimePoint began_;
+  TimePoint next_lookup_;
+  std::optional<Reason> logged_reason_;
+  TimePoint next_log_;
+  std::optional<Outcome> outcome_;
+
+  bool has_restored_log_ = false;  // In kPrepared: BlankLog::restored.
+  std::optional<RestoredFile> restored_file_;
+  std::string restored_point_;  // The result of BackupSource::ChoosePoint for `restored_file_`.
+  Status backup_error_;         // The result of the last check of the backup.
+  TimePoint next_backup_check_;
+};
+
+// Updates the metric that shows a copy of damaged files, and returns true if there is one.
+bool ReportDamagedCopy(const Config& config, Env& env);
+
+// Records that the running member has found damage, so that its next start replaces it.
+Status RecordDamage(const Config& config, Env& env, Random& random, DamageKind kind);
+
+}  // namespace kvorum::server::join

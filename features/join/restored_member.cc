@@ -1,0 +1,113 @@
+#include "features/join/restored_member.h"
+
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/files/durable_dirs.h"
+#include "base/sha256.h"
+#include "mvcc/backend/backend.h"
+#include "mvcc/boltfile/snapshot_sum.h"
+#include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/restored_directory.h"
+#include "server/membership/membership.h"
+#include "server/membership/v2_store_json.h"
+#include "wal/segment.h"
+#include "wal/snap/snapshotter.h"
+#include "wal/wal.h"
+
+namespace kvorum::server::join {
+namespace {
+
+constexpr char kRestoreDirName[] = "restore.tmp";
+
+class DiscardingBatch final : public mvcc::Batch {
+ public:
+  void Put(mvcc::Bucket, std::string_view, std::string_view) override {}
+  void Delete(mvcc::Bucket, std::string_view) override {}
+  StatusOr<std::optional<std::string>> Get(mvcc::Bucket, std::string_view) override {
+    return std::optional<std::string>();
+  }
+  bool empty() const override { return true; }
+};
+
+Status VerifyAndStripHash(Env& env, const std::string& path) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(path, OpenMode::kReadWrite));
+  ASSIGN_OR_RETURN(const uint64_t bytes, file->Size());
+  if (bytes < Sha256::kSize) return absl::DataLossError("the file is truncated");
+  RETURN_IF_ERROR(mvcc::boltfile::CheckSnapshotSum(*file, bytes));
+  RETURN_IF_ERROR(file->Truncate(bytes - Sha256::kSize));
+  return file->Close();
+}
+
+// The WAL appears atomically. Without its snapshot record, it would start a member that has the
+// same Raft log as the other founders but none of their data.
+Status CreateWalWithSnapshot(const Config& config, Env& env, Clock& clock, const ClusterPlan& plan,
+                             const wal::WalSnapshot& start) {
+  const std::string wal_dir = DataPaths::Of(config).wal;
+  Config staged = config;
+  staged.wal_dir = JoinPath(JoinPath(wal_dir, kRestoreDirName), "wal");
+  RETURN_IF_ERROR(CreateMemberLog(staged, env, clock, plan));
+  ASSIGN_OR_RETURN(const auto opened, wal::Wal::Open(env, staged.wal_dir, {}));
+  RETURN_IF_ERROR(opened.wal->SaveSnapshot(start));
+  RETURN_IF_ERROR(opened.wal->Close());
+  ASSIGN_OR_RETURN(const auto segments, wal::ListSegments(env, staged.wal_dir));
+  if (segments.size() != 1) return absl::InvalidArgumentError("--initial-cluster is too large");
+  const std::string name = segments.front().ToString();
+  RETURN_IF_ERROR(env.SyncDir(ParentDir(wal_dir)));
+  RETURN_IF_ERROR(env.Rename(JoinPath(staged.wal_dir, name), JoinPath(wal_dir, name)));
+  return env.SyncDir(wal_dir);
+}
+
+// Only etcd reads this file, after a rollback.
+Status WriteFoundersSnapFile(Env& env, const DataPaths& paths, MemberId self,
+                             const std::vector<raftpb::ConfChange>& additions) {
+  Membership membership(self);
+  DiscardingBatch batch;
+  for (const raftpb::ConfChange& addition : additions) {
+    RETURN_IF_ERROR(membership.ApplyConfChange(addition, batch).status());
+  }
+  raftpb::Snapshot snapshot;
+  snapshot.mutable_metadata()->set_index(additions.size());
+  snapshot.mutable_metadata()->set_term(1);
+  *snapshot.mutable_metadata()->mutable_conf_state() = membership.conf_state();
+  snapshot.set_data(V2StoreJson(membership));
+  return wal::snap::Snapshotter(env, paths.snap).SaveSnap(snapshot);
+}
+
+}  // namespace
+
+std::string RestoreDir(const DataPaths& paths) { return JoinPath(paths.snap, kRestoreDirName); }
+
+Status RemoveRestoreFiles(Env& env, const DataPaths& paths) {
+  for (const std::string& parent : {paths.snap, paths.wal}) {
+    const std::string dir = JoinPath(parent, kRestoreDirName);
+    if (!env.Exists(dir)) continue;
+    RETURN_IF_ERROR(env.RemoveAll(dir));
+    RETURN_IF_ERROR(env.SyncDir(parent));
+  }
+  return absl::OkStatus();
+}
+
+Status CreateRestoredMember(const Config& config, Env& env, Clock& clock, const ClusterPlan& plan,
+                            const RestoredFile& file) {
+  const DataPaths paths = DataPaths::Of(config);
+  RETURN_IF_ERROR(VerifyAndStripHash(env, file.path), file.path);
+  raftpb::ConfState voters;
+  for (const MemberInfo& member : plan.members) voters.add_voters(member.id.value());
+  const wal::WalSnapshot start{
+      .index = Index(plan.members.size()), .term = Term(1), .conf_state = voters};
+  RETURN_IF_ERROR(CreateWalWithSnapshot(config, env, clock, plan, start));
+  ASSIGN_OR_RETURN(const auto additions,
+                   ReadRestoredMembers(env, paths, start, /*continues=*/false));
+  RETURN_IF_ERROR(WriteFoundersSnapFile(env, paths, plan.self, additions));
+  // The alarms name members that no longer exist. A member raises an alarm again if it applies.
+  RETURN_IF_ERROR(ImportRestoredDatabase(
+                      env, paths, {.cluster = plan.cluster, .member = plan.self}, start, additions,
+                      {.database = file.path, .clear_alarms = true, .bump_to = file.bump_to})
+                      .status());
+  return RemoveRestoreFiles(env, paths);
+}
+
+}  // namespace kvorum::server::join

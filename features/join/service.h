@@ -1,0 +1,81 @@
+#pragma once
+// Service is the part of --auto-join in a running member. It reports the member's state to joiners
+// (joiner.h). On the leader it also removes former members, adds learners and promotes them, by the
+// rules of admission.h.
+//
+// It makes one change at a time, through the same path as `etcdctl member`, so
+// --strict-reconfig-check applies too. It needs no user, because the peer port has authorized the
+// request. It keeps no state of a join: the joiner repeats its request until it sees the result.
+//
+// Thread-safe. It is a job of the `timers` thread, and never blocks.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "features/join/admission.h"
+#include "server/membership/membership.h"
+#include "server/peer/peers.h"
+#include "server/server.h"
+#include "server/stages/job_stage.h"
+#include "server/stages/raft_loop.h"
+
+namespace kvorum::server::join {
+
+// The message with which a member exits whose cluster has never elected a leader.
+inline constexpr std::string_view kBootstrapStalled =
+    "auto-join could not complete the bootstrap; exiting so that the next start can repeat it";
+
+class Service final : public Job {
+ public:
+  // All pointers must outlive the service, and the peers must be stopped before it is destroyed.
+  struct Deps {
+    const Clock* clock = nullptr;
+    const Membership* membership = nullptr;
+    RaftLoop* raft = nullptr;
+    Peers* peers = nullptr;
+    Server* server = nullptr;
+    bool has_data = true;  // See State::has_data.
+  };
+  // Starts serving join requests. REQUIRES: the peers and the stages have not been started.
+  explicit Service(const Deps& deps);
+
+  TimePoint Step(TimePoint now) override;
+
+ private:
+  using Reply = std::function<void(Verdict)>;
+
+  State OwnState() const;
+  LeaderView View() const;
+  void OnRequest(const std::string& bytes, const peer::JoinPort::Done& respond);
+  // These are the steps of one join request. Each ends with a call of `reply`.
+  void Consider(const Request& request, const Reply& reply);
+  void Verify(const Request& request, const Admission& admission, const Reply& reply);
+  void Carry(const Admission& admission, const Reply& reply);
+
+  void TakeSample(const raft::RawNode& node);
+  void MaybePromote();
+  void Change(MemberChange::Kind kind, const MemberInfo& member, std::function<void(Error)> done);
+  TimePoint Deadline() const { return deps_.clock->Now() + config_.request_timeout(); }
+
+  const Deps deps_;
+  const Config& config_;
+  const std::string token_digest_;
+  const Index initial_last_index_;
+  const Index initial_commit_;
+  std::atomic<bool> has_data_;
+  std::atomic<bool> replaying_;
+  std::atomic<bool> changing_ = false;
+  std::atomic<bool> sampling_ = false;
+  std::atomic<bool> empty_peer_seen_ = false;  // Since the last Step.
+  int steps_without_data_ = 0;                 // Used only by Step.
+
+  mutable absl::Mutex mutex_;
+  FollowerHealth health_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::server::join

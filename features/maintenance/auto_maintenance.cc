@@ -1,0 +1,272 @@
+#include "features/maintenance/auto_maintenance.h"
+
+#include <algorithm>
+#include <atomic>
+#include <string>
+#include <string_view>
+
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
+#include "base/strings.h"
+
+namespace kvorum::server {
+namespace {
+
+// Counts the results of one kind of action.
+class MaintenanceCounters {
+ public:
+  explicit MaintenanceCounters(const std::string& action)
+      : successes_(Register(action, "success")), failures_(Register(action, "failure")) {}
+  void Count(bool ok) const { (ok ? successes_ : failures_).Add(); }
+
+ private:
+  static metrics::Counter& Register(const std::string& action, const std::string& result) {
+    return metrics::Default().AddCounter("kvorum_auto_maintenance_actions_total",
+                                         "The number of actions taken by --auto-maintenance.",
+                                         {{"action", action}, {"result", result}});
+  }
+
+  metrics::Counter& successes_;
+  metrics::Counter& failures_;
+};
+
+const MaintenanceCounters kAutoCompactions("compact");
+const MaintenanceCounters kAutoDefragmentations("defragment");
+const MaintenanceCounters kAutoDisarms("disarm");
+
+std::string_view DescribeDefragmentReason(DefragmentPolicy::Reason reason) {
+  switch (reason) {
+    case DefragmentPolicy::Reason::kUnusedSpace:
+      return "at least half of the database is unused";
+    case DefragmentPolicy::Reason::kNearQuota:
+      return "the database is close to its quota";
+    case DefragmentPolicy::Reason::kAlarm:
+      break;
+  }
+  return "a NOSPACE alarm is active";
+}
+
+// Returns the reason for which the alarm persists, and the remedy.
+std::string_view DescribeDisarmObstacle(const DisarmVerdict& verdict) {
+  switch (verdict.kind) {
+    case DisarmVerdict::Kind::kFull:
+      return "the member's keys and history are too close to its quota; delete keys and compact, "
+             "set or shorten --auto-compaction-retention, or raise --quota-backend-bytes";
+    case DisarmVerdict::Kind::kUnsupported:
+      return "the member is etcd or an earlier kvorum and does not report its size; run "
+             "'etcdctl defrag' on it, and then 'etcdctl alarm disarm'";
+    case DisarmVerdict::Kind::kUnreachable:
+      return "the member is unreachable, so its size is unknown; start or remove it, or run "
+             "'etcdctl alarm disarm'";
+    case DisarmVerdict::Kind::kFragmented:
+      return verdict.member.response.value.auto_maintenance
+                 ? "the member has not finished its defragmentation; see its server log"
+                 : "the member runs without --auto-maintenance; run 'etcdctl defrag' on it";
+    case DisarmVerdict::Kind::kLagging:
+    case DisarmVerdict::Kind::kClear:
+      break;
+  }
+  return "the member has not yet applied all writes; see its server log";
+}
+
+void LogDisarmObstacle(const DisarmVerdict& verdict) {
+  constexpr std::string_view kMessage = "auto-maintenance cannot clear the NOSPACE alarm yet";
+  const std::string member = HexId(verdict.member.id);
+  const std::string_view reason = DescribeDisarmObstacle(verdict);
+  if (verdict.member.response.error != Error::kOk) {
+    LOG_WARN(kMessage, {"member-id", member}, {"reason", reason});
+    return;
+  }
+  const peer::SpaceReport& report = verdict.member.response.value;
+  LOG_WARN(kMessage, {"member-id", member}, {"reason", reason},
+           {"db-size-bytes", report.size_bytes}, {"db-size-in-use-bytes", report.in_use_bytes},
+           {"quota-size-bytes", report.quota_bytes});
+}
+
+}  // namespace
+
+template <typename T>
+class AutoMaintenance::Pending {
+ public:
+  // Must be called at most once.
+  void Set(T value) {
+    value_ = std::move(value);
+    arrived_.store(true, std::memory_order_release);
+  }
+  // Returns null until Set has been called.
+  const T* Get() const { return arrived_.load(std::memory_order_acquire) ? &value_ : nullptr; }
+
+ private:
+  T value_{};
+  std::atomic<bool> arrived_ = false;
+};
+
+OnDone AutoMaintenance::Action::Begin(TimePoint now) {
+  result = std::make_shared<Pending<Error>>();
+  began = now;
+  return [pending = result](Error error) { pending->Set(error); };
+}
+
+std::optional<Error> AutoMaintenance::Action::TakeResult() {
+  const Error* const arrived = result == nullptr ? nullptr : result->Get();
+  if (arrived == nullptr) return std::nullopt;
+  const Error error = *arrived;
+  result.reset();
+  return error;
+}
+
+TimePoint AutoMaintenance::Step(TimePoint now) {
+  // The sizes are meaningless while the store is being replaced by a snapshot.
+  const std::shared_ptr<mvcc::Store> store = deps_.store->GetReadable();
+  if (store == nullptr || !deps_.ready()) return now + kBusyInterval;
+  const int64_t quota = deps_.config->quota_backend_bytes;
+  const SpaceState space{.size_bytes = store->size_bytes(),
+                         .in_use_bytes = store->size_in_use_bytes(),
+                         .quota_bytes = quota == 0 ? kDefaultQuotaBytes : quota,
+                         .alarm = deps_.alarms->Any(etcdserverpb::NOSPACE)};
+  StepCompaction(space, store->compacted_revision(), now);
+  StepDefragmentation(space, now);
+  StepDisarm(space, now);
+  if (space.alarm || compaction_.result || defragmentation_.result ||
+      space.in_use_bytes != last_in_use_bytes_) {
+    busy_until_ = now + kIdleInterval;
+  }
+  last_in_use_bytes_ = space.in_use_bytes;
+  return now + (now < busy_until_ ? kBusyInterval : kIdleInterval);
+}
+
+void AutoMaintenance::StepCompaction(const SpaceState& space, Revision compacted, TimePoint now) {
+  if (const std::optional<Error> error = compaction_.TakeResult()) {
+    // A client or the regular schedule may have compacted the revision first.
+    const bool ok = error == Error::kOk || error == Error::kCompacted;
+    compaction_policy_.OnFinished(ok, space.in_use_bytes, now);
+    kAutoCompactions.Count(ok);
+    if (!ok) LOG_WARN("auto-maintenance failed to compact", {"error", TextOf(*error)});
+  }
+  if (deps_.compactor == nullptr || compaction_.result) return;
+  if (!compaction_policy_.Decide(space, now) || !deps_.leads()) return;
+  if (deps_.alarms->Any(etcdserverpb::CORRUPT)) return;  // The request would be rejected.
+  const std::optional<Revision> boundary = deps_.compactor->RetentionBoundary(now);
+  if (!boundary || *boundary <= compacted) return;
+  LOG_INFO("auto-maintenance is compacting history that is older than the retention",
+           {"revision", boundary->value()}, {"db-size-in-use-bytes", space.in_use_bytes},
+           {"quota-size-bytes", space.quota_bytes});
+  etcdserverpb::InternalRaftRequest request;
+  request.mutable_compaction()->set_revision(boundary->value());
+  deps_.propose(std::move(request), compaction_.Begin(now));
+}
+
+void AutoMaintenance::StepDefragmentation(const SpaceState& space, TimePoint now) {
+  if (const std::optional<Error> error = defragmentation_.TakeResult()) {
+    const bool ok = error == Error::kOk;
+    defragment_policy_.OnFinished(ok, now - defragmentation_.began, now);
+    kAutoDefragmentations.Count(ok);
+    if (!ok) LOG_WARN("auto-maintenance failed to defragment", {"error", TextOf(*error)});
+  }
+  if (defragmentation_.result) return;
+  const auto reason = defragment_policy_.Decide(space, Rank(), now);
+  if (!reason) return;
+  LOG_INFO("auto-maintenance is defragmenting the database",
+           {"reason", DescribeDefragmentReason(*reason)}, {"db-size-bytes", space.size_bytes},
+           {"db-size-in-use-bytes", space.in_use_bytes}, {"quota-size-bytes", space.quota_bytes});
+  deps_.defragment(defragmentation_.Begin(now));
+}
+
+size_t AutoMaintenance::Rank() const {
+  size_t rank = 0;
+  for (const MemberInfo& member : deps_.membership->Members()) {
+    if (member.id < deps_.membership->self()) ++rank;
+  }
+  return rank;
+}
+
+void AutoMaintenance::StepDisarm(const SpaceState& space, TimePoint now) {
+  FinishDisarm();
+  if (!space.alarm) {
+    alarm_index_.reset();
+    queries_.clear();
+    return;
+  }
+  if (!disarms_.empty()) return;
+  if (!alarm_index_) {
+    alarm_index_ = deps_.applied();
+    next_report_ = now + kFirstReportDelay;
+  }
+  if (queries_.empty() && now >= next_poll_) PollMembers(space);
+  const std::optional<std::vector<MemberSpace>> members = TakeResponses();
+  if (!members) return;
+  next_poll_ = now + kPollInterval;
+  const DisarmVerdict verdict = DecideDisarm(*members, *alarm_index_);
+  if (verdict.kind == DisarmVerdict::Kind::kClear) {
+    // If a new alarm follows before the next Step, it is not mistaken for this one.
+    alarm_index_.reset();
+    if (verdict.member.id == deps_.membership->self()) BeginDisarm(now);
+  } else if (now >= next_report_) {
+    next_report_ = now + kReportInterval;
+    LogDisarmObstacle(verdict);
+  }
+}
+
+void AutoMaintenance::PollMembers(const SpaceState& space) {
+  using Response = peer::Response<peer::SpaceReport>;
+  for (const MemberInfo& member : deps_.membership->Members()) {
+    const auto response = std::make_shared<Pending<Response>>();
+    queries_.push_back(
+        {.member = member.id, .has_started = !member.client_urls.empty(), .response = response});
+    if (member.id == deps_.membership->self()) {
+      response->Set({.value = {.size_bytes = space.size_bytes,
+                               .in_use_bytes = space.in_use_bytes,
+                               .quota_bytes = space.quota_bytes,
+                               .applied = deps_.applied(),
+                               .auto_maintenance = true}});
+    } else if (deps_.peers == nullptr) {
+      response->Set({.error = Error::kNoLeader});
+    } else {
+      deps_.peers->QuerySpace(member.peer_urls,
+                              [response](const Response& arrived) { response->Set(arrived); });
+    }
+  }
+}
+
+std::optional<std::vector<MemberSpace>> AutoMaintenance::TakeResponses() {
+  if (queries_.empty()) return std::nullopt;
+  std::vector<MemberSpace> members;
+  for (const Query& query : queries_) {
+    const auto* const response = query.response->Get();
+    if (response == nullptr) return std::nullopt;
+    if (!query.has_started && response->error != Error::kOk) continue;  // It has no database.
+    members.push_back({.id = query.member, .response = *response});
+  }
+  queries_.clear();
+  return members;
+}
+
+void AutoMaintenance::BeginDisarm(TimePoint now) {
+  for (const etcdserverpb::AlarmMember& alarm : deps_.alarms->Get(etcdserverpb::NOSPACE)) {
+    if (disarms_.size() == kMaxConcurrentDisarms) break;  // The next poll clears more.
+    etcdserverpb::InternalRaftRequest request;
+    request.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
+    request.mutable_alarm()->set_memberid(alarm.memberid());
+    request.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
+    Action& action = disarms_.emplace_back(MemberId(alarm.memberid()), Action()).second;
+    deps_.propose(std::move(request), action.Begin(now));
+  }
+}
+
+void AutoMaintenance::FinishDisarm() {
+  for (auto& [member, action] : disarms_) {
+    const std::optional<Error> error = action.TakeResult();
+    if (!error) continue;
+    kAutoDisarms.Count(error == Error::kOk);
+    if (error == Error::kOk) {
+      LOG_INFO("auto-maintenance cleared the NOSPACE alarm; every member is below its quota",
+               {"alarm-member-id", HexId(member)});
+    } else {
+      LOG_WARN("auto-maintenance failed to clear the NOSPACE alarm",
+               {"alarm-member-id", HexId(member)}, {"error", TextOf(*error)});
+    }
+  }
+  std::erase_if(disarms_, [](const auto& disarm) { return disarm.second.result == nullptr; });
+}
+
+}  // namespace kvorum::server

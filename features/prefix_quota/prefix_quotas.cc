@@ -1,0 +1,115 @@
+#include "features/prefix_quota/prefix_quotas.h"
+
+#include <absl/container/inlined_vector.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/go/go_quote.h"
+#include "base/strings.h"
+#include "features/prefix_quota/prefix_growth.h"
+
+namespace kvorum::server {
+namespace {
+
+// Calls `visit` for the puts of all branches.
+template <typename Visit>
+void ForEachPutIn(const etcdserverpb::TxnRequest& txn, const Visit& visit) {
+  for (const auto* const branch : {&txn.success(), &txn.failure()}) {
+    for (const etcdserverpb::RequestOp& op : *branch) {
+      if (op.has_request_put()) visit(op.request_put());
+      if (op.has_request_txn()) ForEachPutIn(op.request_txn(), visit);
+    }
+  }
+}
+
+// Returns the positions of the quotas that `request` would exceed if each of its puts created a
+// key. A nested prefix precedes those that enclose it.
+std::vector<size_t> QuotasAtRisk(const etcdserverpb::InternalRaftRequest& request,
+                                 const std::vector<PrefixQuota>& quotas,
+                                 const mvcc::PrefixCounters& used) {
+  absl::InlinedVector<std::pair<size_t, int64_t>, 4> charges;
+  const auto charge = [&](const etcdserverpb::PutRequest& put) {
+    used.ForEachPrefixOf(put.key(), [&](size_t at) { charges.emplace_back(at, MaxGrowth(put)); });
+  };
+  if (request.has_put()) charge(request.put());
+  if (request.has_txn()) ForEachPutIn(request.txn(), charge);
+  std::sort(charges.rbegin(), charges.rend());
+  std::vector<size_t> at_risk;
+  for (size_t i = 0; i < charges.size();) {
+    const size_t at = charges[i].first;
+    int64_t bytes = used.bytes(at);
+    for (; i < charges.size() && charges[i].first == at; ++i) bytes += charges[i].second;
+    if (bytes > quotas[at].bytes) at_risk.push_back(at);
+  }
+  return at_risk;
+}
+
+}  // namespace
+
+bool HasRangeDelete(const etcdserverpb::TxnRequest& txn) {
+  const auto deletes_range = [](const etcdserverpb::RequestOp& op) {
+    return op.has_request_txn() ? HasRangeDelete(op.request_txn())
+                                : !op.request_delete_range().range_end().empty();
+  };
+  return std::any_of(txn.success().begin(), txn.success().end(), deletes_range) ||
+         std::any_of(txn.failure().begin(), txn.failure().end(), deletes_range);
+}
+
+PrefixQuotas::PrefixQuotas(const std::vector<PrefixQuota>& quotas, const StoreSlot& store)
+    : quotas_(quotas), store_(store), rejected_(quotas.size()) {}
+
+bool PrefixQuotas::SurelyFits(const etcdserverpb::InternalRaftRequest& request) const {
+  if (!request.has_put() && !request.has_txn()) return true;
+  const std::shared_ptr<mvcc::Store> store = store_.GetReadable();
+  return store != nullptr && QuotasAtRisk(request, quotas_, store->live_bytes()).empty();
+}
+
+Error PrefixQuotas::Check(const etcdserverpb::InternalRaftRequest& request, std::string* detail) {
+  const std::shared_ptr<mvcc::Store> store = store_.GetReadable();
+  if (store == nullptr) return Error::kRebuilding;
+  for (const size_t at : QuotasAtRisk(request, quotas_, store->live_bytes())) {
+    const PrefixQuota& quota = quotas_[at];
+    const std::optional<int64_t> growth = request.has_put()
+                                              ? PredictGrowth(*store, request.put())
+                                              : PredictGrowth(*store, request.txn(), quota.prefix);
+    if (!growth || store->live_bytes().bytes(at) + *growth <= quota.bytes) continue;
+    rejected_[at].fetch_add(1, std::memory_order_relaxed);
+    // The text omits the usage, because the user may lack read permission on the prefix.
+    *detail = StrCat(GoQuote(quota.prefix), " is limited to ", quota.bytes, " bytes");
+    return Error::kPrefixQuota;
+  }
+  return Error::kOk;
+}
+
+std::vector<PrefixQuotas::Use> PrefixQuotas::Uses() const {
+  const std::shared_ptr<mvcc::Store> store = store_.GetReadable();
+  std::vector<Use> uses;
+  for (size_t at = 0; store != nullptr && at < quotas_.size(); ++at) {
+    uses.push_back({.prefix = quotas_[at].prefix,
+                    .used_bytes = store->live_bytes().bytes(at),
+                    .limit_bytes = quotas_[at].bytes});
+  }
+  return uses;
+}
+
+void PrefixQuotas::CollectMetrics(metrics::Samples* samples) const {
+  const std::shared_ptr<mvcc::Store> store = store_.GetReadable();
+  for (size_t at = 0; at < quotas_.size(); ++at) {
+    const metrics::Labels labels = {{"prefix", quotas_[at].prefix}};
+    samples->AddGauge("kvorum_prefix_quota_limit_bytes",
+                      "The limit that --prefix-quota sets for the prefix.",
+                      static_cast<double>(quotas_[at].bytes), labels);
+    samples->AddCounter("kvorum_prefix_quota_rejected_total",
+                        "Total number of writes that this member rejected because of the quota.",
+                        static_cast<double>(rejected_[at].load(std::memory_order_relaxed)), labels);
+    if (store == nullptr) continue;
+    samples->AddGauge("kvorum_prefix_quota_used_bytes",
+                      "The size of the live keys under the prefix, without their history.",
+                      static_cast<double>(store->live_bytes().bytes(at)), labels);
+  }
+}
+
+}  // namespace kvorum::server

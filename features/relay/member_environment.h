@@ -1,0 +1,61 @@
+#pragma once
+// MemberEnvironment is the Environment of a running member. It has its own connections to the other
+// members, and serves requests as in-process RPCs, which pass the ordinary interceptors.
+//
+// Threads: the thread of `Options::io`, but any thread may construct it.
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "api/async/event_loop.h"
+#include "api/transport/local_call.h"
+#include "features/relay/environment.h"
+#include "net/http/client.h"
+#include "net/http/io_loop.h"
+#include "server/server.h"
+
+namespace kvorum::api::relay {
+
+class MemberEnvironment final : public Environment {
+ public:
+  // All pointers must stay valid while an operation has a handle.
+  struct Options {
+    server::Server* server = nullptr;
+    std::shared_ptr<server::http::IoLoop> io;
+    server::http::DialOptions dial;
+    Duration dial_timeout{};
+    EventLoop* loop = nullptr;  // The event loop of `services`.
+    LocalCaller* services = nullptr;
+  };
+
+  explicit MemberEnvironment(const Options& options);
+
+  ClusterId cluster() const override { return options_.server->cluster_id(); }
+  MemberId self() const override { return options_.server->member_id(); }
+  std::optional<std::vector<std::string>> PeerUrls(MemberId id) override;
+  void Prefer(MemberId id, const std::string& url) override { preferred_urls_[id] = url; }
+  bool auth_enabled() const override;
+  bool IsVerified(const server::http::Request& announcement, const std::string& url) const override;
+  Duration fetch_timeout() const override;
+
+  Handle After(Duration delay, std::function<void()> work) override;
+  Handle Send(const PeerRequest& request,
+              std::function<void(StatusOr<server::http::Reply>)> done) override;
+  Handle Serve(const Forwarded& forwarded, MemberId relayed_by,
+               std::function<void(Outcome)> done) override;
+
+ private:
+  const Options options_;
+  // Fetches have a small pool of their own. They never wait for a long request, and forged
+  // announcements cannot use up another member's connections.
+  server::http::Client announcements_;
+  server::http::Client fetches_;
+  std::map<MemberId, std::string> preferred_urls_;
+};
+
+// Implements Environment::IsVerified for a member with these peer TLS settings.
+bool IsMutuallyVerified(const server::tls::Options& tls, const server::http::Request& announcement,
+                        const std::string& url);
+
+}  // namespace kvorum::api::relay

@@ -1,0 +1,91 @@
+#include "features/relay/relay.h"
+
+#include <utility>
+
+#include "api/wire/errors.h"
+#include "features/relay/relay_service.h"
+#include "server/peer/routes.h"
+
+namespace kvorum::api::relay {
+namespace {
+
+server::http::Reply NotServing() { return Refusal(503, "it is starting or stopping"); }
+
+}  // namespace
+
+// The handler can outlive this object, but its posted work then no longer runs.
+Relay::Relay(server::peer::Transport* transport) : transport_(*transport) {
+  transport->Mount(kPathPrefix, [this, io = io_.shared_loop()](
+                                    const std::shared_ptr<server::http::Exchange>& exchange) {
+    if (!io->Post([this, exchange] { Dispatch(exchange); })) exchange->Respond(NotServing());
+  });
+}
+
+ServiceFactory Relay::NewService() {
+  return [this](const ServiceContext& context, LocalCaller* services) {
+    io_.loop().PostAndWait([&] {
+      environment_.emplace(MemberEnvironment::Options{.server = context.server,
+                                                      .io = io_.shared_loop(),
+                                                      .dial = transport_.dial_options(),
+                                                      .dial_timeout = transport_.dial_timeout(),
+                                                      .loop = &context.shared_loop->loop,
+                                                      .services = services});
+      sender_.emplace(&*environment_);
+    });
+    return std::make_unique<RelayService>(context, this);
+  };
+}
+
+void Relay::Start() {
+  io_.loop().PostAndWait([this] { receiver_.emplace(&environment_.value()); });
+}
+
+void Relay::Stop() {
+  io_.loop().PostAndWait([this] {
+    if (sender_) sender_->CancelAll(ToStatus(server::Error::kStopped));
+    if (receiver_) receiver_->CancelAll();
+    sender_.reset();
+    receiver_.reset();
+    environment_.reset();
+  });
+  io_.Stop();
+}
+
+uint64_t Relay::Send(Forwarded forwarded, Sender::Done done) {
+  const uint64_t id = next_id_++;
+  const auto stopped = [done] { done({.status = ToStatus(server::Error::kStopped)}); };
+  const bool posted = io_.loop().Post(
+      [this, id, stopped, forwarded = std::move(forwarded), done = std::move(done)]() mutable {
+        sender_ ? sender_->Send(id, std::move(forwarded), std::move(done)) : stopped();
+      });
+  if (!posted) stopped();
+  return id;
+}
+
+void Relay::Cancel(uint64_t id) {
+  io_.loop().Post([this, id] {
+    if (sender_) sender_->Cancel(id, ToStatus(server::Error::kContextCanceled));
+  });
+}
+
+void Relay::Dispatch(const std::shared_ptr<server::http::Exchange>& exchange) {
+  const server::http::Request& request = exchange->request();
+  if (request.path != kAnnouncePath && request.path != kFetchPath) {
+    return exchange->Respond(server::http::TextReply(404, "404 page not found"));
+  }
+  if (!server::peer::AllowMethod(exchange, "POST")) return;
+  if (request.path == kFetchPath) {
+    return exchange->Respond(sender_ ? sender_->ServeFetch(request) : NotServing());
+  }
+  if (!receiver_) return exchange->Respond(NotServing());
+  const uint64_t id = next_id_++;
+  exchange->OnGone([this, id, io = io_.shared_loop()] {
+    io->Post([this, id] {
+      if (receiver_) receiver_->Cancel(id);
+    });
+  });
+  receiver_->Serve(id, &request,
+                   [exchange](server::http::Reply reply) { exchange->Respond(std::move(reply)); });
+}
+
+}  // namespace kvorum::api::relay

@@ -1,0 +1,36 @@
+#pragma once
+// TrafficService implements kvorumpb.Traffic, which etcd does not have. Its thread reads the
+// counters that /metrics exports at every History::kStep, so it adds no work to any request.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <memory>
+#include <thread>
+
+#include "api/rpc/service.h"
+#include "api/transport/local_call.h"
+#include "base/threads/notification.h"
+#include "features/traffic/history.h"
+
+namespace kvorum::api::traffic {
+
+class TrafficService final : public Service {
+ public:
+  explicit TrafficService(const ServiceContext& context);
+  ~TrafficService() override;
+
+ private:
+  Task<Reply> Report(UnaryCall& call);
+  void Record();
+
+  absl::Mutex mutex_;
+  History history_ ABSL_GUARDED_BY(mutex_);
+  Notification stop_;
+  std::thread thread_;
+};
+
+// A ServiceFactory (api/api.h).
+std::unique_ptr<Service> NewTrafficService(const ServiceContext& context, LocalCaller* services);
+
+}  // namespace kvorum::api::traffic

@@ -1,0 +1,39 @@
+#include "features/usage/measure_usage.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "mvcc/store/usage_scan.h"
+#include "mvcc/usage/usage_report.h"
+
+namespace kvorum::server {
+
+Error MeasureStoreUsage(const mvcc::Store& store, const std::vector<PrefixQuota>& quotas,
+                        const kvorumpb::UsageRequest& request,
+                        const std::function<Error()>& interrupted,
+                        kvorumpb::UsageResponse* response) {
+  mvcc::UsageReport report(request);
+  mvcc::UsageScan scan(store, request.prefix());
+  while (!scan.done()) {
+    if (const Error error = interrupted(); error != Error::kOk) return error;
+    scan.Step([&](std::string_view key, const mvcc::KeyFootprint& footprint) {
+      report.Add(key, footprint);
+    });
+  }
+  report.Finish(response);
+  response->mutable_header()->set_revision(scan.revision().value());
+  response->set_compact_revision(std::max<int64_t>(scan.compacted_revision().value(), 0));
+  response->set_db_size_in_use(scan.size_in_use_bytes());
+  for (size_t at = 0; at < quotas.size(); ++at) {
+    const std::string& prefix = quotas[at].prefix;
+    if (!prefix.starts_with(request.prefix()) && !request.prefix().starts_with(prefix)) continue;
+    kvorumpb::QuotaUsage* const quota = response->add_quotas();
+    quota->set_prefix(prefix);
+    quota->set_limit_bytes(quotas[at].bytes);
+    quota->set_used_bytes(store.live_bytes().bytes(at));
+  }
+  return Error::kOk;
+}
+
+}  // namespace kvorum::server

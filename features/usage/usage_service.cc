@@ -1,0 +1,105 @@
+#include "features/usage/usage_service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/rpc/admission.h"
+#include "base/strings.h"
+#include "mvcc/prefix_end.h"
+#include "mvcc/usage/usage_report.h"
+#include "proto/usage.pb.h"
+
+namespace kvorum::api {
+
+using server::Error;
+
+namespace {
+
+// Returns the size of a response in which every name has the maximum length.
+mvcc::RangeSize MaxUsageResponse(const kvorumpb::UsageRequest& request,
+                                 const server::Config& config) {
+  const int64_t rows =
+      1 + request.limit() + 2 * request.top_keys() + std::ssize(config.prefix_quotas);
+  return {.rows = rows, .bytes = rows * int64_t{mvcc::kMaxUsageNameBytes}};
+}
+
+}  // namespace
+
+UsageService::UsageService(const ServiceContext& context) : Service(context, "kvorumpb.Usage") {
+  Add(UnaryMethod{.name = "Measure",
+                  .handle = Handler(&UsageService::Measure),
+                  .on_learner = OnLearner::kHandlerDecides,
+                  .may_wait_long = true,
+                  .required_role = RequiredRole::kNone});
+}
+
+Task<Reply> UsageService::Measure(UnaryCall& call) {
+  kvorumpb::UsageRequest request;
+  const grpc::Status parsed = call.Parse(&request);
+  if (!parsed.ok()) co_return parsed;
+  if (const Status valid = mvcc::NormalizeUsageRequest(&request); !valid.ok()) {
+    co_return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT,
+                           StrCat("etcdserver: ", valid.message()));
+  }
+  server::AuthInfo user;
+  Error error = co_await Authorize(call, request, &user);
+  if (error != Error::kOk) co_return error;
+
+  Admission admission(&server(), &budgets(), &call);
+  const Admission::Measure measure = [&](int64_t) {
+    return MaxUsageResponse(request, server().config());
+  };
+  error = co_await admission.Reserve(measure, Admission::Encoding::kMessage);
+  kvorumpb::UsageResponse response;
+  if (error == Error::kOk) error = co_await ScanInTurn(call, user, request, &response);
+  if (error != Error::kOk) co_return error;
+
+  auto& quotas = *response.mutable_quotas();
+  const auto unreadable = [&](const kvorumpb::QuotaUsage& quota) {
+    return MayReadPrefix(user, quota.prefix()) != Error::kOk;
+  };
+  quotas.erase(std::remove_if(quotas.begin(), quotas.end(), unreadable), quotas.end());
+  // The permission may have been revoked, or authentication enabled, while the request waited.
+  error = MayReadPrefix(user, request.prefix());
+  if (error != Error::kOk) co_return error;
+  interceptors().FillHeader(response.mutable_header());
+  Reply reply = response;
+  reply.bytes = admission.reservation().Attach(std::move(reply.bytes));
+  reply.charged = true;
+  co_return reply;
+}
+
+// As for a range read, the read index precedes the permission check.
+Task<Error> UsageService::Authorize(UnaryCall& call, const kvorumpb::UsageRequest& request,
+                                    server::AuthInfo* user) {
+  Error error = Error::kOk;
+  if (!request.serializable()) {
+    if (server().is_learner()) co_return Error::kNotSupportedForLearner;
+    error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
+  }
+  if (error != Error::kOk || !authenticator().enabled()) co_return error;
+  error = co_await authenticator().Identify(call, user);
+  if (error != Error::kOk) co_return error;
+  co_return MayReadPrefix(*user, request.prefix());
+}
+
+Task<Error> UsageService::ScanInTurn(UnaryCall& call, const server::AuthInfo& user,
+                                     const kvorumpb::UsageRequest& request,
+                                     kvorumpb::UsageResponse* response) {
+  std::string client = user.username.empty() ? authenticator().HostOf(call.context) : user.username;
+  KeyedLock::Guard client_turn(client_turns_, std::move(client), call.loop());
+  co_await client_turn.Lock();
+  KeyedLock::Guard scan_turn(scan_turn_, "", call.loop());
+  co_await scan_turn.Lock();
+  const Error error = co_await EnterReadPool(server());
+  if (error != Error::kOk) co_return error;
+  const auto interrupted = [&call] { return call.client->reason(); };
+  co_return server().MeasureUsage(request, interrupted, response);
+}
+
+Error UsageService::MayReadPrefix(const server::AuthInfo& user, const std::string& prefix) const {
+  const std::string first = prefix.empty() ? std::string(1, '\0') : prefix;
+  return server().auth().MayRead(user, first, mvcc::PrefixEnd(prefix));
+}
+
+}  // namespace kvorum::api

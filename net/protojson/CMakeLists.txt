@@ -1,0 +1,5 @@
+# Parses untrusted JSON into Protobuf messages, for the JSON gateway and the web console. Start with
+# json_parser.h.
+kvorum_library(kvorum_protojson
+  SOURCES json_parser.cc json_reader.cc json_scanner.cc json_values.cc
+  DEPS kvorum_base protobuf::libprotobuf)

@@ -1,0 +1,15 @@
+#include "net/tls/common_name.h"
+
+#include <vector>
+
+#include "net/tls/names.h"
+#include "net/tls/pem.h"
+
+namespace kvorum::server::tls {
+
+StatusOr<std::string> ReadCommonName(const std::string& path) {
+  ASSIGN_OR_RETURN(const std::vector<X509Ptr> certificates, LoadCertificates(path));
+  return CommonName(certificates.front().get());
+}
+
+}  // namespace kvorum::server::tls

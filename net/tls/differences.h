@@ -1,0 +1,17 @@
+#pragma once
+// Finds the certificates of a configuration that etcd and kvorum treat differently, or that the
+// other members would reject, for --check-config. docs/certificates.md lists the differences.
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "net/tls/tls.h"
+
+namespace kvorum::server::tls {
+
+// Reads the files, and returns one sentence per finding. Files that cannot be loaded are skipped,
+// because Context::New reports those. `prefix` is the prefix of the flag names, "" or "peer-".
+std::vector<std::string> FindDifferences(const Options& options, std::string_view prefix);
+
+}  // namespace kvorum::server::tls

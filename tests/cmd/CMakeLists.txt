@@ -1,0 +1,3 @@
+foreach(part cli kvorum kvorumctl kvorumutl)
+  add_subdirectory(${part})
+endforeach()

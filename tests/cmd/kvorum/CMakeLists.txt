@@ -1,0 +1,13 @@
+kvorum_test(backup_bootstrap_test
+  SOURCES backup_bootstrap_test.cc
+  DEPS kvorum_startup)
+kvorum_test(auto_tls_test PROGRAM server_tests
+  SOURCES
+    auto_tls_test.cc
+    memory_lock_test.cc
+  DEPS kvorum_startup kvorum_testing)
+kvorum_test(thread_limit_test SOURCES thread_limit_test.cc DEPS kvorum_thread_limit)
+kvorum_test(failpoint_port_test PROGRAM network_tests
+  SOURCES failpoint_port_test.cc
+  DEPS kvorum_failpoint_port)
+add_subdirectory(flags)

@@ -1,0 +1,128 @@
+// Tests the choice of a point. tests/compat/healing restores real backups.
+
+#include "cmd/kvorum/backup_bootstrap.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+
+#include "tests/testing/memory_object_store.h"
+
+namespace kvorum::server {
+namespace {
+
+using Flags = backup::Options::Bootstrap;
+using ::testing::HasSubstr;
+
+constexpr char kOlder[] = "20260101T000000Z-0000000a";
+constexpr char kNewer[] = "20260102T000000Z-00000001";
+constexpr Flags::Mode kRestore = Flags::Mode::kRestore;
+
+class BackupBootstrapTest : public ::testing::Test {
+ protected:
+  BackupBootstrapTest() {
+    target_.store = std::make_unique<backup::MemoryObjectStore>(
+        bucket_, [this](auto, const std::string&) { return failure_; });
+  }
+
+  void Add(const std::string& path) {
+    absl::MutexLock lock(&bucket_->mutex);
+    bucket_->objects[path] = "";
+  }
+  void AddBase(const std::string& timeline, uint64_t index) {
+    Add(backup::BaseName{.index = Index(index), .revision = Revision(1)}.Path(timeline));
+  }
+  // Each entry has created the revision of its index.
+  void AddSegment(const std::string& timeline, uint64_t first, int64_t last) {
+    Add(backup::SegmentName{.first = Index(first),
+                            .last = Index(static_cast<uint64_t>(last)),
+                            .revision = Revision(last)}
+            .Path(timeline));
+  }
+  StatusOr<std::string> Choose(const Flags& flags) {
+    return BackupBootstrap(flags, &target_, &PosixEnv(), &SystemClock()).ChoosePoint();
+  }
+  std::string ErrorOf(const Flags& flags) { return std::string(Choose(flags).status().message()); }
+
+  const std::shared_ptr<backup::MemoryBucket> bucket_ = std::make_shared<backup::MemoryBucket>();
+  Status failure_;
+  backup::Target target_;
+};
+
+TEST_F(BackupBootstrapTest, WithoutABackupTheClusterStartsEmptyUnlessAPointIsNamed) {
+  EXPECT_EQ(Choose({}).value(), "");
+  EXPECT_EQ(Choose({.mode = kRestore, .timeline = "latest", .bump_revision = 5}).value(), "");
+  EXPECT_THAT(ErrorOf({.mode = kRestore, .timeline = kOlder}), HasSubstr("no backup"));
+  EXPECT_THAT(ErrorOf({.mode = kRestore, .revision = 3}), HasSubstr("no backup"));
+}
+
+TEST_F(BackupBootstrapTest, AFailingTargetIsNotAnEmptyOne) {
+  failure_ = absl::UnavailableError("timeout");
+  EXPECT_THAT(ErrorOf({}), HasSubstr("timeout"));
+  EXPECT_THAT(ErrorOf({.mode = kRestore}), HasSubstr("timeout"));
+  EXPECT_EQ(Choose({.mode = Flags::Mode::kEmpty}).value(), "");
+}
+
+TEST_F(BackupBootstrapTest, ATimelineWithoutABaseSnapshotCountsAsABackup) {
+  AddSegment(kOlder, 1, 5);
+  EXPECT_TRUE(absl::IsAlreadyExists(Choose({}).status()));
+  EXPECT_THAT(ErrorOf({.mode = kRestore}), HasSubstr("no base snapshot"));
+}
+
+TEST_F(BackupBootstrapTest, SeveralTimelinesNeedAChoice) {
+  AddBase(kOlder, 4);
+  AddSegment(kOlder, 3, 9);
+  const std::string older = std::string("entry 9 of timeline ") + kOlder;
+  EXPECT_EQ(Choose({.mode = kRestore}).value(), older);
+  EXPECT_THAT(ErrorOf({.mode = kRestore, .timeline = kNewer}), HasSubstr("has no timeline"));
+  AddBase(kNewer, 5);
+  EXPECT_THAT(ErrorOf({.mode = kRestore}), HasSubstr("2 timelines"));
+  EXPECT_EQ(Choose({.mode = kRestore, .timeline = kOlder}).value(), older);
+  EXPECT_EQ(Choose({.mode = kRestore, .timeline = "latest"}).value(),
+            std::string("entry 5 of timeline ") + kNewer);
+}
+
+TEST_F(BackupBootstrapTest, WritesAfterAMissingSegmentAreNotDroppedSilently) {
+  AddBase(kOlder, 4);
+  AddSegment(kOlder, 5, 9);
+  AddSegment(kOlder, 12, 20);
+  EXPECT_THAT(ErrorOf({.mode = kRestore}), HasSubstr("--backup-restore-revision=9"));
+  EXPECT_THAT(Choose({.mode = kRestore, .revision = 9}).value(), HasSubstr("revision 9"));
+  AddBase(kOlder, 15);
+  EXPECT_THAT(Choose({.mode = kRestore}).value(), HasSubstr("entry 20"));
+}
+
+TEST_F(BackupBootstrapTest, WritesInAGapAtTheEndAreNotDroppedSilently) {
+  AddBase(kOlder, 4);
+  AddSegment(kOlder, 5, 9);
+  Add(backup::GapName{.first = Index(10), .last = Index(500)}.Path(kOlder));
+  EXPECT_THAT(ErrorOf({.mode = kRestore}), HasSubstr("--backup-restore-revision=9"));
+  AddSegment(kOlder, 10, 500);
+  EXPECT_THAT(Choose({.mode = kRestore}).value(), HasSubstr("entry 500"));
+}
+
+TEST_F(BackupBootstrapTest, LatestIsAmbiguousIfAnOlderTimelineEndsLater) {
+  const auto write = [this](const char* timeline, uint64_t index, int second, uint64_t request) {
+    Add(backup::SegmentName{.first = Index(index),
+                            .last = Index(index),
+                            .time = backup::Timestamp(std::chrono::seconds(second)),
+                            .request = request}
+            .Path(timeline));
+  };
+  const Flags latest{.mode = kRestore, .timeline = "latest"};
+  AddBase(kOlder, 4);
+  AddBase(kNewer, 4);
+  write(kNewer, 5, 100, 1);
+  write(kOlder, 5, 101, 1);
+  EXPECT_THAT(Choose(latest).value(), HasSubstr(kNewer));
+  write(kOlder, 6, 200, 2);
+  EXPECT_THAT(ErrorOf(latest), HasSubstr(std::string(kOlder) + " continues until"));
+  EXPECT_THAT(Choose({.mode = kRestore, .timeline = kNewer}).value(), HasSubstr(kNewer));
+  write(kNewer, 6, 300, 3);
+  EXPECT_THAT(Choose(latest).value(), HasSubstr(kNewer));
+}
+
+}  // namespace
+}  // namespace kvorum::server

@@ -1,0 +1,126 @@
+// Tests the ways in which people write kvorum's own settings.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <vector>
+
+#include "base/strings.h"
+#include "cmd/kvorum/flags/flags.h"
+#include "tests/testing/temp_dir.h"
+
+namespace kvorum::server::flags {
+namespace {
+
+using ::testing::HasSubstr;
+
+class OwnSettingsTest : public ::testing::Test {
+ protected:
+  // Returns the error, or else the quotas, the memory limit and the doubts. An exclamation mark
+  // precedes a doubt that the status shows.
+  static std::string Read(std::vector<std::string> args,
+                          const std::vector<std::string>& environment = {}) {
+    args.insert(args.begin(), "kvorum");
+    const Outcome outcome = ParseFlags(args, environment);
+    if (!outcome.config) {
+      return "error: " + (outcome.err.empty()
+                              ? std::get<std::string>(outcome.lines.back().fields[0].second)
+                              : outcome.err);
+    }
+    std::string text;
+    for (const PrefixQuota& quota : outcome.config->prefix_quotas) {
+      StrAppend(&text, "[", quota.prefix, " ", quota.bytes, "]");
+    }
+    if (outcome.config->memory_limit_bytes != 0)
+      StrAppend(&text, outcome.config->memory_limit_bytes);
+    for (const Doubt& doubt : outcome.doubts) {
+      StrAppend(&text, doubt.ineffective ? "!" : "?", doubt.text);
+    }
+    return text;
+  }
+  std::string FileFlag(const std::string& yaml) {
+    std::ofstream(dir_ / "kvorum.yml") << yaml;
+    return "--config-file=" + dir_ / "kvorum.yml";
+  }
+
+  TempDir dir_;
+};
+
+TEST_F(OwnSettingsTest, QuotasMayBeAListAMappingOrLines) {
+  for (const char* value : {"/a/=1kB, /b/ = 2 KiB", "[/a/=1kB, /b/=2Ki]", "{/a/: 1000, /b/: 2KiB}",
+                            "|\n  /a/=1kB\n  /b/=2KiB\n", "|-\r\n  /a/=1kB,\r\n  /b/=2KiB\r\n"}) {
+    EXPECT_EQ(Read({FileFlag(StrCat("prefix-quota: ", value))}), "[/a/ 1000][/b/ 2048]") << value;
+  }
+}
+
+TEST_F(OwnSettingsTest, ADoubtfulPrefixKeepsItsMeaningAndIsReported) {
+  for (const std::string prefix :
+       {"/a/=1MB /b/", "/a/=1MB;/b/", "/a/=1 MB; /b/", "/a/*", "\"/a/", "[/a/"}) {
+    EXPECT_THAT(Read({"--prefix-quota=" + prefix + "=5"}),
+                HasSubstr("[" + prefix + " 5]!--prefix"));
+  }
+  EXPECT_EQ(Read({"--prefix-quota=/env=prod/my app/=5"}), "[/env=prod/my app/ 5]");
+  EXPECT_EQ(Read({"--prefix-quota={tenant}/=5"}), "[{tenant}/ 5]");
+  for (const std::string list : {"/a/ /b/", "a;b", "/a/\n/b/", "[/a/]"}) {
+    EXPECT_THAT(Read({"--audit-log=/a", "--audit-log-read-prefixes=" + list}),
+                HasSubstr("!--audit"));
+    EXPECT_THAT(Read({"--audit-log=/a", "--audit-log-exclude-prefixes=" + list}), HasSubstr("?--"));
+  }
+  EXPECT_THAT(Read({"--audit-log=/a", "--audit-log-read-prefixes=/a/b/",
+                    "--audit-log-exclude-prefixes=/a/"}),
+              HasSubstr("!--audit-log-read-prefixes has no effect"));
+}
+
+TEST_F(OwnSettingsTest, TheLastRepetitionCountsAndIsReported) {
+  EXPECT_THAT(Read({"--prefix-quota=/a/=1", "--prefix-quota=/b/=2"}), HasSubstr("[/b/ 2]!--"));
+  EXPECT_THAT(Read({"--prefix-quota=/a/=1", "--prefix-quota=/a/=2"}), HasSubstr("[/a/ 2]?--"));
+  EXPECT_EQ(Read({"--prefix-quota=/a/=1", "--prefix-quota=/a/=1"}), "[/a/ 1]");
+  EXPECT_THAT(Read({FileFlag("prefix-quota: /a/=1\nprefix-quota: /b/=2")}), HasSubstr("[/b/ 2]!"));
+  EXPECT_EQ(Read({FileFlag("<<: {prefix-quota: /a/=1}\nprefix-quota: /b/=2")}), "[/b/ 2]");
+}
+
+TEST_F(OwnSettingsTest, SizesHaveUnitsUnlessTheyAreAmbiguous) {
+  for (const char* size : {"0x20000000", "512MiB", "512Mi", "512 mib", "0.5GiB"}) {
+    EXPECT_EQ(Read({}, {StrCat("ETCD_MEMORY_LIMIT_BYTES=", size)}), "536870912");
+    EXPECT_EQ(Read({FileFlag(StrCat("memory-limit-bytes: ", size))}), "536870912");
+  }
+  EXPECT_THAT(Read({"--memory-limit-bytes=2G"}), HasSubstr("write GB for a power of 1000"));
+  for (const char* size : {"1,5GB", "500.000", "GB", "-1GB", "50%", "99999999999TB"}) {
+    EXPECT_THAT(Read({StrCat("--memory-limit-bytes=", size)}), HasSubstr("error: ")) << size;
+  }
+  EXPECT_THAT(Read({"--backup-retention=7d"}), HasSubstr("168h for 7 days"));
+  EXPECT_THAT(Read({FileFlag("digest-check-time: 5")}), HasSubstr("nanoseconds"));
+}
+
+TEST_F(OwnSettingsTest, ADestinationIsAFileOrAStream) {
+  EXPECT_THAT(Read({"--audit-log=syslog://host"}), HasSubstr("error: --audit-log must be a path"));
+  EXPECT_THAT(Read({"--audit-log=/dev/stdout", "--audit-log-strict"}), HasSubstr("be synced"));
+  EXPECT_THAT(Read({"--audit-log=-", "--audit-log-max-files=1"}), HasSubstr("has no effect"));
+  for (const std::string path :
+       {"syslog", "true", "host:514", "~/a.log", "/a.log,/b.log", "/a\r"}) {
+    EXPECT_THAT(Read({"--audit-log=" + path}), HasSubstr("?--audit-log writes to a local file"));
+  }
+  EXPECT_EQ(Read({"--audit-log=audit.log", "--backup-url=s3://b/p?endpoint=http://h"}), "");
+  EXPECT_THAT(Read({"--backup-url=file:///a,s3://b"}), HasSubstr("!--backup-url"));
+}
+
+TEST_F(OwnSettingsTest, AMemberThatHasWrittenToAUrlAsAPathStillStarts) {
+  const std::filesystem::path before = std::filesystem::current_path();
+  std::filesystem::current_path(dir_.path());
+  std::filesystem::create_directory("syslog:");
+  EXPECT_THAT(Read({"--audit-log=syslog://host"}), HasSubstr("!--audit-log writes to a local"));
+  std::filesystem::current_path(before);
+}
+
+TEST_F(OwnSettingsTest, SettingsThatAreNeverReadAreReported) {
+  EXPECT_THAT(Read({FileFlag("name: a"), "--audit-log=/a"}), HasSubstr("!--audit-log and"));
+  EXPECT_THAT(Read({FileFlag("name: a")}, {"ETCD_BACKUP_URL=file:///a"}), HasSubstr("!--backup"));
+  EXPECT_EQ(Read({FileFlag("audit-log: /a"), "--audit-log=/a"}), "");
+  EXPECT_THAT(Read({}, {"KVORUM_AUDIT_LOG=/a"}), HasSubstr("its variable is ETCD_AUDIT_LOG"));
+}
+
+}  // namespace
+}  // namespace kvorum::server::flags

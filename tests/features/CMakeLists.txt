@@ -1,0 +1,23 @@
+kvorum_test(auto_maintenance_test
+  SOURCES
+    maintenance/auto_maintenance_test.cc
+    maintenance/maintenance_policy_test.cc
+  DEPS kvorum_features kvorum_testing)
+kvorum_test(join_test
+  SOURCES
+    join/admission_test.cc
+    join/joiner_test.cc
+    join/messages_test.cc
+    join/settings_test.cc
+  DEPS kvorum_features kvorum_testing)
+kvorum_test(activity_test SOURCES activity/sample_test.cc DEPS kvorum_features LABELS unit threads)
+# tests/compat/kvorumctl runs both services in real clusters.
+kvorum_test(relay_test SOURCES relay/relay_test.cc traffic/history_test.cc DEPS kvorum_features)
+kvorum_test(feature_services_test PROGRAM api_tests
+  SOURCES console/console_endpoint_test.cc lease_keys/lease_keys_service_test.cc
+  DEPS kvorum_api_testing kvorum_features)
+kvorum_test(join_port_test PROGRAM network_tests SOURCES join/join_port_test.cc DEPS kvorum_features)
+
+foreach(part audit backup console health)
+  add_subdirectory(${part})
+endforeach()

@@ -1,0 +1,10 @@
+kvorum_test(audit_test
+  SOURCES
+    audit_log_test.cc
+    log_stream_test.cc
+    lost_records_test.cc
+    pending_proposals_test.cc
+    record_test.cc
+    search_test.cc
+    writer_test.cc
+  DEPS kvorum_features kvorum_testing)

@@ -1,0 +1,11 @@
+kvorum_test(http1_test PROGRAM network_tests
+  SOURCES
+    client_connection_test.cc
+    disconnect_test.cc
+    io_loop_test.cc
+    linger_test.cc
+    listen_test.cc
+    parser_test.cc
+    proxy_rules_test.cc
+    tls_handshaker_test.cc
+  DEPS kvorum_http)
