@@ -43,7 +43,8 @@ KEYWORDS = frozenset("""
     void volatile wchar_t while""".split())
 
 TOKEN = re.compile(r"""
-      (?P<ignored> //[^\n]* | /\*.*?\*/ | \#[ \t]*include\b[^\n]* | \\\n )
+      (?P<ignored> //[^\n]* | /\*.*?\*/ | \#[ \t]*include\b[^\n]* | \\\n
+                | [a-z_][a-z0-9_]*::(?=[A-Za-z_]) )  # A namespace qualifier.
     | (?P<string> (?:u8|[uUL])? (?: R"(?P<tag>[^(\s]*)\(.*?\)(?P=tag)" | "(?:\\.|[^"\\])*" ) )
     | (?P<name> [A-Za-z_]\w* )
     | \d(?:'?\w|\.)*        # A number, which may have digit separators.
@@ -55,7 +56,7 @@ DIAGNOSTIC = re.compile(r"^(?:(\S+):\d+:\d+: )?(?:warning|error): .*\[([\w.,-]+)
 
 
 def fingerprint(text: str) -> str:
-    """Returns a hash that ignores layout, comments, includes, strings and the choice of names."""
+    """Returns a hash that ignores layout, comments, includes, strings, names and namespaces."""
     tokens: list[str] = []
     names: dict[str, int] = {}
     for match in TOKEN.finditer(text):

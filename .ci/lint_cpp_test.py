@@ -27,6 +27,10 @@ class FingerprintTest(unittest.TestCase):
             }"""
         self.assertEqual(fingerprint(before), fingerprint(after))
 
+    def test_ignores_namespace_qualifiers(self) -> None:
+        self.assertEqual(fingerprint("namespace a::b { Job F(c::Stage s); }"),
+                         fingerprint("namespace b { a::Job F(Stage s); }"))
+
     def test_detects_changes_of_logic(self) -> None:
         for template, before, after in [
             ("f(a, b) { return a %s b; }", "+", "-"),

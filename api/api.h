@@ -59,7 +59,7 @@ namespace kvorum::api {
 inline constexpr size_t kMaxEventLoops = 32;
 
 // Returns the member's certificates. It runs on any event loop and must not block.
-using CertificateSource = std::function<std::vector<server::tls::CertificateInUse>()>;
+using CertificateSource = std::function<std::vector<tls::CertificateInUse>()>;
 
 class LocalCaller;
 class Service;
@@ -82,7 +82,7 @@ struct FrontEndOptions {
   std::vector<std::string> client_http_urls;
   // For all https and unixs URLs. On metrics_urls, a client certificate's SANs must match its
   // address.
-  server::tls::Options tls;
+  tls::Options tls;
   // The number of event loops. There are at most kMaxEventLoops, and fewer if the limit on file
   // descriptors is very low.
   size_t event_loops = CpuBudget();

@@ -125,7 +125,7 @@ bool MergeWithAnyText(std::string_view data, google::protobuf::Message* message)
 
 }  // namespace
 
-bool ParseLogged(std::string_view data, google::protobuf::Message* message) {
+bool ParseLeniently(std::string_view data, google::protobuf::Message* message) {
   if (ParseDeep(data, message)) return true;
   std::string known;
   if (!CopyKnownFields(data, *message->GetDescriptor(), 0, &known)) return false;

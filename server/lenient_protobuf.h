@@ -14,6 +14,6 @@ namespace kvorum::server {
 
 // Parses an entry's data or a stored record. If only Go can decode its unknown fields, all unknown
 // fields are dropped. Returns false if `data` is not a message of this type.
-bool ParseLogged(std::string_view data, google::protobuf::Message* message);
+bool ParseLeniently(std::string_view data, google::protobuf::Message* message);
 
 }  // namespace kvorum::server

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "api/http/types.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

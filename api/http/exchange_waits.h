@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "api/async/event_loop.h"
-#include "api/http/types.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "api/http/http2_requests.h"
-#include "api/http/types.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

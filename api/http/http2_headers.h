@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "api/http/types.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

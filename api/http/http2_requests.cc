@@ -30,12 +30,12 @@ bool ParseContentLength(const http::Request& request, std::optional<uint64_t>* l
 
 }  // namespace
 
-Http2Requests::Http2Requests(server::tls::Stream& stream, std::shared_ptr<http::ServerState> server,
+Http2Requests::Http2Requests(tls::Stream& stream, std::shared_ptr<http::ServerState> server,
                              bool serves_grpc)
     : executor_(stream.get_executor()),
       server_(std::move(server)),
       remote_(RemoteAddress(stream.socket().native_handle())),
-      client_name_(server::tls::VerifiedName(stream.session())),
+      client_name_(tls::VerifiedName(stream.session())),
       headers_(serves_grpc) {}
 
 void Http2Requests::Attach(std::weak_ptr<GrpcConnection> connection) {

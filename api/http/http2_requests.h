@@ -45,8 +45,7 @@ class Http2Requests final : public HttpStreams, public std::enable_shared_from_t
  public:
   // `stream` has completed its handshake; it supplies the client's identity and the event loop.
   // With `serves_grpc` false, `server` gets every request.
-  Http2Requests(server::tls::Stream& stream, std::shared_ptr<http::ServerState> server,
-                bool serves_grpc);
+  Http2Requests(tls::Stream& stream, std::shared_ptr<http::ServerState> server, bool serves_grpc);
 
   void Attach(std::weak_ptr<GrpcConnection> connection) override;
   void OnHeadersBegin() override { headers_.Clear(); }

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "api/http/access_policy.h"
-#include "api/http/types.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

@@ -32,7 +32,7 @@ Json CommandLine() {
   std::vector<std::string> arguments = absl::StrSplit(all, '\0');
   // Each argument ends in a NUL.
   if (!arguments.empty() && arguments.back().empty()) arguments.pop_back();
-  return server::flags::WithoutPasswords(std::move(arguments));
+  return flags::WithoutPasswords(std::move(arguments));
 }
 
 uint64_t SoftDescriptorLimit() {

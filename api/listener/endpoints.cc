@@ -9,8 +9,6 @@
 
 namespace kvorum::api {
 
-namespace tls = server::tls;
-
 namespace {
 
 std::string Unsecured(const std::string& url) {

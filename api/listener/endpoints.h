@@ -28,10 +28,10 @@ bool IsSecure(const std::string& url);
 StatusOr<std::vector<Endpoint>> ClientEndpoints(const FrontEndOptions& options);
 
 // Returns the TLS context for metrics URLs: the client settings, plus verification of client SANs.
-StatusOr<std::shared_ptr<server::tls::Context>> MetricsTls(const server::tls::Options& clients);
+StatusOr<std::shared_ptr<tls::Context>> MetricsTls(const tls::Options& clients);
 
 // Validates the cipher suite names. As in etcd, this applies even if no port uses TLS.
-Status CheckCipherSuites(const server::tls::Options& clients);
+Status CheckCipherSuites(const tls::Options& clients);
 
 // Logs that serving has started. `addresses` holds the bound address of each endpoint.
 void LogServing(const std::vector<Endpoint>& endpoints, const std::vector<std::string>& addresses);

@@ -23,7 +23,7 @@ bool OffersOnlyHttp2(int fd) {
 
 }  // namespace
 
-server::tls::Stream::Scheduler HandshakeQueue::SchedulerFor(int fd) {
+tls::Stream::Scheduler HandshakeQueue::SchedulerFor(int fd) {
   return [this, fd, steps = 0, is_grpc = false](std::function<void()> step) mutable {
     if (++steps == 1) is_grpc = OffersOnlyHttp2(fd);
     Steps& queue = queues_[is_grpc ? 1 : 0];

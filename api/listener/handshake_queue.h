@@ -26,7 +26,7 @@ class HandshakeQueue {
   HandshakeQueue(const HandshakeQueue&) = delete;
 
   // Returns the scheduler for the handshake on the socket `fd`.
-  server::tls::Stream::Scheduler SchedulerFor(int fd);
+  tls::Stream::Scheduler SchedulerFor(int fd);
 
  private:
   using Steps = std::deque<std::function<void()>>;

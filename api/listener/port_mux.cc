@@ -71,20 +71,20 @@ struct PortMux::Dispatcher : std::enable_shared_from_this<Dispatcher> {
   // thread.
   std::atomic<size_t> pending = 0;
   std::set<std::shared_ptr<Sniffer>> sniffers;
-  std::map<uint64_t, std::shared_ptr<server::http::TlsHandshaker>> handshakers;
+  std::map<uint64_t, std::shared_ptr<http::TlsHandshaker>> handshakers;
   uint64_t next_handshaker = 0;
   HandshakeQueue handshake_steps;
 };
 
 void PortMux::Dispatcher::StartHandshake(int fd, const ListenOptions& options) {
-  StatusOr<Stream::Socket> socket = server::http::AdoptSocket(io, fd);
+  StatusOr<Stream::Socket> socket = http::AdoptSocket(io, fd);
   if (!socket.ok()) return;
   const uint64_t id = next_handshaker++;
-  const auto handshaker = std::make_shared<server::http::TlsHandshaker>(
+  const auto handshaker = std::make_shared<http::TlsHandshaker>(
       *std::move(socket),
-      server::http::TlsHandshaker::Options{.context = options.tls.get(),
-                                           .lookups = options.lookups,
-                                           .schedule = handshake_steps.SchedulerFor(fd)});
+      http::TlsHandshaker::Options{.context = options.tls.get(),
+                                   .lookups = options.lookups,
+                                   .schedule = handshake_steps.SchedulerFor(fd)});
   handshakers.emplace(id, handshaker);
   ++pending;
   handshaker->Start([this, id, options](std::optional<Stream> stream) {
@@ -170,7 +170,7 @@ class PortMux::Sniffer : public std::enable_shared_from_this<PortMux::Sniffer> {
   }
   bool ToHttp() {
     timer_.cancel();
-    StatusOr<Stream::Socket> socket = server::http::AdoptSocket(dispatcher_->io, socket_.release());
+    StatusOr<Stream::Socket> socket = http::AdoptSocket(dispatcher_->io, socket_.release());
     if (socket.ok()) dispatcher_->sinks.http(Stream(*std::move(socket)), std::move(read_));
     return true;
   }

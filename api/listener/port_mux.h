@@ -41,7 +41,7 @@ int DescriptorLimit();
 
 class PortMux {
  public:
-  using Stream = server::tls::Stream;
+  using Stream = tls::Stream;
   struct ListenOptions;
   // Receivers of the connections of one event loop, which are called on its thread. `read` holds
   // the bytes already read from the connection.
@@ -62,8 +62,8 @@ class PortMux {
     bool grpc = true;
     bool http = true;
     bool plain = true;
-    std::shared_ptr<server::tls::Context> tls;  // Null if TLS is not served.
-    WorkerPool* lookups = nullptr;              // see TlsHandshaker
+    std::shared_ptr<tls::Context> tls;  // Null if TLS is not served.
+    WorkerPool* lookups = nullptr;      // see TlsHandshaker
     bool reuse_port = false;
   };
   // Binds and listens on "http://host:port" or "unix://path", without accepting yet. https and

@@ -20,8 +20,8 @@ void SetOption(int fd, int level, int option, int value) {
 }  // namespace
 
 StatusOr<ListeningSocket> OpenListeningSocket(const std::string& url, bool reuse_port) {
-  ASSIGN_OR_RETURN(const Url parsed, server::http::ParseEndpointUrl(url));
-  ASSIGN_OR_RETURN(const auto bound, server::http::Listen(parsed, reuse_port));
+  ASSIGN_OR_RETURN(const Url parsed, http::ParseEndpointUrl(url));
+  ASSIGN_OR_RETURN(const auto bound, http::Listen(parsed, reuse_port));
   return ListeningSocket{.fd = bound.fd, .address = bound.address, .is_unix = parsed.is_unix()};
 }
 

@@ -100,7 +100,7 @@ class FrontEndImpl final : public FrontEnd {
 
   Status Start(server::Server* server) override {
     if (!options_.tls.empty()) {
-      LOG_INFO("starting with client TLS", {"tls-info", server::tls::Describe(options_.tls)},
+      LOG_INFO("starting with client TLS", {"tls-info", tls::Describe(options_.tls)},
                {"cipher-suites", options_.tls.cipher_suites});
     }
     StartLoops(server);
@@ -109,7 +109,7 @@ class FrontEndImpl final : public FrontEnd {
       ASSIGN_OR_RETURN(profiles_, Profiles::New());
     }
     if (options_.json_gateway) StartGateways(server);
-    if (options_.console) console_ = std::make_unique<ConsoleEndpoint>(server);
+    if (options_.console) console_ = std::make_unique<console::ConsoleEndpoint>(server);
     std::vector<PortMux::Sinks> sinks;
     for (size_t i = 0; i < loops_.size(); ++i) {
       HttpRouter* const router = &client_http_[i].router;
@@ -123,7 +123,7 @@ class FrontEndImpl final : public FrontEnd {
     }
     mux_.Start(std::move(sinks));
     LogServing(endpoints_, addresses());
-    if (console_ != nullptr) LogConsoleUrls(endpoints_, addresses());
+    if (console_ != nullptr) console::LogConsoleUrls(endpoints_, addresses());
     return absl::OkStatus();
   }
 
@@ -157,7 +157,7 @@ class FrontEndImpl final : public FrontEnd {
   }
 
  private:
-  using Stream = server::tls::Stream;
+  using Stream = tls::Stream;
 
   // Waits until the connections have delivered their responses and closed themselves. Closes those
   // that are left at `deadline`. All are closed before it waits for their requests, which may
@@ -181,7 +181,7 @@ class FrontEndImpl final : public FrontEnd {
     listen.plain = endpoint.plain;
     listen.reuse_port = options_.reuse_port;
     if (endpoint.secure && tls_ == nullptr) {
-      ASSIGN_OR_RETURN(tls_, server::tls::Context::New(options_.tls));
+      ASSIGN_OR_RETURN(tls_, tls::Context::New(options_.tls));
     }
     if (endpoint.secure) listen.tls = tls_;
     return open(&mux_, endpoint.url, listen);
@@ -247,7 +247,7 @@ class FrontEndImpl final : public FrontEnd {
     if (listener.http) {
       requests = std::make_shared<Http2Requests>(stream, server->state(), listener.grpc);
     }
-    std::unique_ptr<server::tls::Session> session = stream.ReleaseSession();
+    std::unique_ptr<tls::Session> session = stream.ReleaseSession();
     boost::system::error_code error;
     const int fd = stream.socket().release(error);
     if (!error) grpc->Serve(fd, std::move(session), "", requests);
@@ -262,7 +262,7 @@ class FrontEndImpl final : public FrontEnd {
   const FrontEndOptions options_;
   std::vector<Endpoint> endpoints_;
   EventLoops loops_;
-  std::shared_ptr<server::tls::Context> tls_;  // For the client port. Null if no URL uses TLS.
+  std::shared_ptr<tls::Context> tls_;  // For the client port. Null if no URL uses TLS.
   WorkerPool lookups_;
   PortMux mux_;
   PortMux metrics_mux_;
@@ -274,8 +274,8 @@ class FrontEndImpl final : public FrontEnd {
   std::unique_ptr<GrpcFront> grpc_;
   std::unique_ptr<Gateway::Shared> gateway_state_;  // Null if the gateway is disabled.
   std::deque<Gateway> gateways_;
-  std::unique_ptr<ConsoleEndpoint> console_;  // Null if the console is disabled.
-  std::unique_ptr<Profiles> profiles_;        // null without the option
+  std::unique_ptr<console::ConsoleEndpoint> console_;  // Null if the console is disabled.
+  std::unique_ptr<Profiles> profiles_;                 // null without the option
   bool running_ = false;
   bool shut_down_ = false;
   TimePoint grace_end_;  // set by Shutdown

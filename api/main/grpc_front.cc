@@ -156,23 +156,23 @@ class GrpcFrontImpl final : public GrpcFront {
   Authenticator authenticator_;
   AdmissionBudgets budgets_;
   ResponseCompressor compressor_;
-  ActivityRecorder recorder_{&authenticator_};
+  activity::ActivityRecorder recorder_{&authenticator_};
   const ServiceContext context_;
   KvService kv_{context_};
   WatchService watch_{context_};
   LeaseService lease_{context_};
-  LeaseKeysService lease_keys_{context_};
+  lease_keys::LeaseKeysService lease_keys_{context_};
   ClusterService cluster_{context_};
   HealthService health_{context_};
   MaintenanceService maintenance_{context_, [this](bool serving) { health_.SetServing(serving); }};
   AuthService auth_{context_};
-  AuditService audit_{context_};
+  audit::AuditService audit_{context_};
   WaiterQueueState waiter_queues_{context_};
   LockService lock_{&waiter_queues_};
   ElectionService election_{&waiter_queues_};
-  UsageService usage_{context_};
-  DiagnosticsService diagnostics_;
-  ActivityService activity_{context_, &rpcs_};
+  usage::UsageService usage_{context_};
+  health::DiagnosticsService diagnostics_;
+  activity::ActivityService activity_{context_, &rpcs_};
   const std::vector<Service*> services_ = {
       &kv_,    &watch_, &lease_,    &cluster_, &maintenance_, &health_,   &auth_,
       &audit_, &lock_,  &election_, &usage_,   &diagnostics_, &activity_, &lease_keys_};

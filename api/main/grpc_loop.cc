@@ -29,7 +29,7 @@ GrpcLoop::GrpcLoop(ServiceLoop* rpcs, const ServiceContext* context,
   evictor_.Start();
 }
 
-void GrpcLoop::Serve(int fd, std::unique_ptr<server::tls::Session> tls, std::string_view read,
+void GrpcLoop::Serve(int fd, std::unique_ptr<tls::Session> tls, std::string_view read,
                      const std::shared_ptr<HttpStreams>& http) {
   auto client = std::make_shared<ClientIdentity>();
   client->remote_address = RemoteAddress(fd).text;

@@ -28,7 +28,7 @@ class GrpcLoop final : public LocalCaller {
 
   // Takes ownership of an HTTP/2 connection. `read` holds the bytes already read from it. `tls` is
   // null for plaintext, and `http` is null on a port that serves only gRPC.
-  void Serve(int fd, std::unique_ptr<server::tls::Session> tls, std::string_view read,
+  void Serve(int fd, std::unique_ptr<tls::Session> tls, std::string_view read,
              const std::shared_ptr<HttpStreams>& http);
   // Any thread.
   size_t connection_count() const { return connection_count_; }

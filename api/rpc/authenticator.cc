@@ -24,7 +24,7 @@ std::string Authenticator::HostOf(const CallContext& context) const {
 }
 
 AuthInfo Authenticator::CertifiedUser(const CallContext& context) const {
-  const server::tls::PeerIdentity& certificate = context.client->certificate;
+  const tls::PeerIdentity& certificate = context.client->certificate;
   if (!by_certificate_ || !certificate.verified) return {};
   // An external grpc-gateway marks the requests that it proxies. The certificate is then the
   // proxy's, and says nothing about the caller.

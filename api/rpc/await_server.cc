@@ -81,15 +81,15 @@ class PoolSwitch {
 
 Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, UnaryCall& call,
                     RaftRequest request) {
-  if (MayExceedPrefixQuota(server, *request)) {
+  if (prefix_quota::MayExceedPrefixQuota(server, *request)) {
     std::string detail;
-    const Error error =
-        co_await CheckPrefixQuotas(server, call.loop(), call.deadline(), *request, &detail);
-    if (error == Error::kPrefixQuota) co_return PrefixQuotaStatus(detail);
+    const Error error = co_await prefix_quota::CheckPrefixQuotas(
+        server, call.loop(), call.deadline(), *request, &detail);
+    if (error == Error::kPrefixQuota) co_return prefix_quota::PrefixQuotaStatus(detail);
     if (error != Error::kOk) co_return error;
   }
   WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = CallerOf(call);
+  wait.caller = audit::CallerOf(call);
   const TimePoint deadline = call.deadline();
   const std::unique_ptr<WriteSpan> span = WriteSpan::Open(call.trace.get(), *request);
   if (span != nullptr) wait.times = &span->times;
@@ -97,7 +97,7 @@ Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, Un
   if (wait.error != Error::kOk) co_return wait.error;
   // The write is applied, so a full pool must not fail it: the response is then encoded here.
   if (IsLarge(wait.response)) co_await EnterReadPool(server);
-  if (IsSampled(call)) call.recorder->RecordWrite(call, wait.response);
+  if (activity::IsSampled(call)) call.recorder->RecordWrite(call, wait.response);
   co_return ToReply(interceptors, wait.response);
 }
 

@@ -141,7 +141,7 @@ class StreamCall {
   // null.
   std::function<void()> on_users_changed;
   // Set by a watch stream, so that an activity sample can find slow watchers.
-  std::function<activity::WatchBacklog()> watch_backlog;
+  std::function<WatchBacklog()> watch_backlog;
   ActivityRecorder* recorder = nullptr;
   bool is_finite = false;  // see StreamMethod::is_finite
   bool requires_leader = false;

@@ -59,10 +59,10 @@ void Service::AddTo(Routes* routes) {
   }
 }
 
-std::unique_ptr<CallAudit> Service::NewAudit(const CallContext& context,
-                                             const std::string& method) const {
+std::unique_ptr<audit::CallAudit> Service::NewAudit(const CallContext& context,
+                                                    const std::string& method) const {
   if (server().audit_log() == nullptr) return nullptr;
-  return std::make_unique<CallAudit>(&server(), &context, full_name_, method);
+  return std::make_unique<audit::CallAudit>(&server(), &context, full_name_, method);
 }
 
 Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<ServerStream> stream,
@@ -73,7 +73,7 @@ Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<S
   const grpc::Status received = request.refusal;
   UnaryCall call(loop, &stream->context(), std::move(request));
   call.stream = stream.get();
-  const std::unique_ptr<CallAudit> call_audit = NewAudit(call.context, unary_[method].name);
+  const std::unique_ptr<audit::CallAudit> call_audit = NewAudit(call.context, unary_[method].name);
   call.audit = call_audit.get();
   call.recorder = context_.recorder;
   const WholeMessage message(context_.messages, call.request.size());
@@ -178,7 +178,7 @@ Detached Service::ServeStream(ServiceLoop* home, size_t method,
   const EventLoop::Hold hold(own);
   if (host != home) co_await own->Switch();
   StreamCall call(own, std::move(stream), context_.max_request_bytes);
-  const std::unique_ptr<CallAudit> call_audit = NewAudit(call.context, served.name);
+  const std::unique_ptr<audit::CallAudit> call_audit = NewAudit(call.context, served.name);
   call.audit = call_audit.get();
   if (RespondsWithGzip(call.context)) call.compressor = context_.compressor;
   call.recorder = context_.recorder;

@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 
-namespace kvorum::api::activity {
+namespace kvorum::api {
 
 struct WatchBacklog {
   // The next event's watch, and its encoded KeyValue, which is empty if there is no such event.
@@ -17,4 +17,4 @@ struct WatchBacklog {
   Duration blocked{};
 };
 
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::api

@@ -137,7 +137,7 @@ Task<Reply> KvService::Range(UnaryCall& call) {
       reply = outdated;
   }
   if (reply.status.ok()) meter.Succeeded();
-  if (IsSampled(call) && reply.status.ok()) {
+  if (activity::IsSampled(call) && reply.status.ok()) {
     call.recorder->RecordRead(call.context, request.key(), /*reads=*/1, reply.bytes.size());
   }
   WarnIfSlowRange(request, reply, interceptors(), TimeOf(meter));
@@ -266,7 +266,8 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
   if (outdated != Error::kOk) error = outdated;
   if (*error != Error::kOk) co_return *error;
   meter.Succeeded();
-  if (IsSampled(call)) call.recorder->Record(call.context, activity::AccessesOf(request, response));
+  if (activity::IsSampled(call))
+    call.recorder->Record(call.context, activity::AccessesOf(request, response));
   interceptors().FillHeader(response.mutable_header());
   if (!reserved) co_return response;
   co_return Charged(response, admission);

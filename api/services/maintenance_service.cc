@@ -218,7 +218,7 @@ Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   request->mutable_cluster_version_set();
   WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = CallerOf(call);
+  wait.caller = audit::CallerOf(call);
   co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
   co_return wait.error;
 }
@@ -233,7 +233,7 @@ Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::str
   request->mutable_downgrade_info_set()->set_enabled(!target.empty());
   request->mutable_downgrade_info_set()->set_ver(target);
   WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = CallerOf(call);
+  wait.caller = audit::CallerOf(call);
   co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
   co_return wait.error;
 }
@@ -250,7 +250,7 @@ Task<grpc::Status> MaintenanceService::Snapshot(StreamCall& call) {
     if (snapshots_ == kMaxSnapshots) co_return ToStatus(Error::kTooManyRequests);
     ++snapshots_;
   }
-  BackupStream backup(&server(), &authenticator(), &call);
+  SnapshotStream backup(&server(), &authenticator(), &call);
   const grpc::Status status = co_await backup.Run();
   absl::MutexLock lock(&mutex_);
   --snapshots_;

@@ -272,7 +272,7 @@ Task<grpc::Status> RangeCalls::RangeStream(StreamCall& call, RangeRequest reques
     if (const Error denied = recheck(); denied != Error::kOk) co_return ToStatus(denied);
     ByteBuffer chunk = reader.Take();
     const bool last = reader.done();
-    if (IsSampled(call)) {
+    if (activity::IsSampled(call)) {
       call.recorder->RecordRead(call.context, request.key(), /*reads=*/last ? 1 : 0, chunk.size());
     }
     if (!last) reader.Start();

@@ -37,7 +37,7 @@ Duration SnapshotTimeout(uint64_t bytes) {
   return std::max(kMin, std::chrono::duration_cast<Duration>(transfer));
 }
 
-Task<grpc::Status> BackupStream::Run() {
+Task<grpc::Status> SnapshotStream::Run() {
   if (const Status names = CheckNamesFit(server_.auth()); !names.ok()) {
     LOG_ERROR("cannot send a database snapshot to a client", {"error", names});
     co_return grpc::Status(grpc::StatusCode::FAILED_PRECONDITION,
@@ -54,7 +54,7 @@ Task<grpc::Status> BackupStream::Run() {
 }
 
 // Runs on the read pool, because pinning the records takes the store's lock.
-Task<Error> BackupStream::OpenFile() {
+Task<Error> SnapshotStream::OpenFile() {
   const Error entered = co_await EnterReadPool(server_);
   if (entered != Error::kOk) co_return entered;
   file_ = server_.NewDatabaseExport();
@@ -64,7 +64,7 @@ Task<Error> BackupStream::OpenFile() {
 
 // Runs `work` on the low-priority pool and returns to the event loop. Fails with kTooManyRequests
 // if the pool is full.
-Task<Error> BackupStream::OnLowPriorityPool(std::function<Error()> work) {
+Task<Error> SnapshotStream::OnLowPriorityPool(std::function<Error()> work) {
   const Error entered = co_await EnterLowPriorityPool(server_);
   if (entered != Error::kOk) co_return entered;
   const Error error = work();
@@ -73,7 +73,7 @@ Task<Error> BackupStream::OnLowPriorityPool(std::function<Error()> work) {
 }
 
 // The file's size is known only after all records have been scanned.
-Task<Error> BackupStream::PlanFile() {
+Task<Error> SnapshotStream::PlanFile() {
   bool planned = false;
   const std::function<Error()> plan = [&] { return file_->Plan(&planned); };
   while (!planned) {
@@ -85,7 +85,7 @@ Task<Error> BackupStream::PlanFile() {
   co_return Error::kOk;
 }
 
-Task<Error> BackupStream::SendFile() {
+Task<Error> SnapshotStream::SendFile() {
   const std::string size = HumanBytes(total_bytes_);
   began_ = SystemClock().Now();
   LOG_INFO("sending database snapshot to client", {"total-bytes", total_bytes_}, {"size", size},
@@ -112,7 +112,7 @@ Task<Error> BackupStream::SendFile() {
 }
 
 // Generates the next batch while the client receives the current one.
-Task<Error> BackupStream::SendBatches() {
+Task<Error> SnapshotStream::SendBatches() {
   StartBatch();
   for (;;) {
     co_await batch_ready_->Wait();
@@ -131,7 +131,7 @@ Task<Error> BackupStream::SendBatches() {
 
 // REQUIRES: no batch is being generated. The caller must await batch_ready_ before it uses or
 // destroys this object.
-Detached BackupStream::StartBatch() {
+Detached SnapshotStream::StartBatch() {
   const EventLoop::Hold hold(&loop_);
   batch_ready_.emplace();
   const std::function<Error()> fill = [this] { return FillBatch(); };
@@ -139,7 +139,7 @@ Detached BackupStream::StartBatch() {
   batch_ready_->Set();  // May destroy *this.
 }
 
-Error BackupStream::FillBatch() {
+Error SnapshotStream::FillBatch() {
   const auto bytes = std::make_shared<std::string>();
   const Error error = file_->Read(kSnapshotBatchBytes, bytes.get());
   if (error != Error::kOk) return error;
@@ -155,13 +155,13 @@ Error BackupStream::FillBatch() {
   return Error::kOk;
 }
 
-ByteBuffer BackupStream::Message(Slice blob) const {
+ByteBuffer SnapshotStream::Message(Slice blob) const {
   return EncodeSnapshotResponse(total_bytes_ - read_bytes_, std::move(blob),
                                 file_->storage_version());
 }
 
 // Warns because a slow client pins the old state on disk.
-Detached BackupStream::WarnWhileSlow() {
+Detached SnapshotStream::WarnWhileSlow() {
   const EventLoop::Hold hold(&loop_);
   const Duration timeout = SnapshotTimeout(total_bytes_);
   while (!transfer_over_) {
@@ -174,7 +174,7 @@ Detached BackupStream::WarnWhileSlow() {
 }
 
 // Runs on the read pool, because unpinning the records may delete files under RocksDB's locks.
-Task<bool> BackupStream::CloseFile() {
+Task<bool> SnapshotStream::CloseFile() {
   if (file_ == nullptr) co_return true;
   const Error entered = co_await EnterReadPool(server_);
   file_.reset();  // Runs on this thread if the pool is full.

@@ -1,5 +1,5 @@
 #pragma once
-// BackupStream serves one Maintenance.Snapshot RPC. It streams this member's state as a bbolt file,
+// SnapshotStream serves one Maintenance.Snapshot RPC. It streams this member's state as a bbolt file,
 // followed by the file's SHA-256 as the last message.
 //
 // The file is generated one batch of messages ahead of the client. At most two batches are in
@@ -28,12 +28,12 @@ inline constexpr size_t kSnapshotBatchBytes = 16 * kSnapshotChunkBytes;
 // Returns the interval between "taking too long" warnings for a transfer of `bytes`.
 Duration SnapshotTimeout(uint64_t bytes);
 
-class BackupStream {
+class SnapshotStream {
  public:
   // The arguments must outlive this object.
-  BackupStream(server::Server* server, const Authenticator* authenticator, StreamCall* call)
+  SnapshotStream(server::Server* server, const Authenticator* authenticator, StreamCall* call)
       : server_(*server), authenticator_(*authenticator), call_(*call), loop_(call->loop()) {}
-  BackupStream(const BackupStream&) = delete;
+  SnapshotStream(const SnapshotStream&) = delete;
 
   // Sends the snapshot and returns the stream's final status. Call it only once.
   Task<grpc::Status> Run();

@@ -118,7 +118,8 @@ etcdserverpb::ResponseHeader WaiterQueue::HeaderAt(int64_t revision) const {
 }
 
 grpc::Status WaiterQueue::StatusOfWrite(Error error) const {
-  return error == Error::kPrefixQuota ? PrefixQuotaStatus(quota_detail_) : WaiterQueueStatus(error);
+  return error == Error::kPrefixQuota ? prefix_quota::PrefixQuotaStatus(quota_detail_)
+                                      : WaiterQueueStatus(error);
 }
 
 // ---- Authentication -----------------------------------------------------------------------------
@@ -170,18 +171,18 @@ Task<Error> WaiterQueue::ProposeAsClient(RaftRequest request, server::ApplyRespo
   if (call_.over()) co_return Error::kContextCanceled;
   request->mutable_header()->set_username(user_.username);
   request->mutable_header()->set_auth_revision(user_.revision);
-  if (MayExceedPrefixQuota(server_, *request)) {
-    const Error error = co_await CheckPrefixQuotas(server_, call_.loop(), call_.deadline(),
-                                                   *request, &quota_detail_);
+  if (prefix_quota::MayExceedPrefixQuota(server_, *request)) {
+    const Error error = co_await prefix_quota::CheckPrefixQuotas(
+        server_, call_.loop(), call_.deadline(), *request, &quota_detail_);
     co_await call_.loop().Switch();
     if (error != Error::kOk) co_return error;
     if (call_.over()) co_return Error::kContextCanceled;
   }
   WaitFor<server::ProposalWaiter> wait(call_.executor());
-  wait.caller = CallerOf(call_);
+  wait.caller = audit::CallerOf(call_);
   wait.receipt = receipt;
   RaftRequest sampled;
-  if (IsSampled(call_)) sampled = std::make_unique<InternalRaftRequest>(*request);
+  if (activity::IsSampled(call_)) sampled = std::make_unique<InternalRaftRequest>(*request);
   co_await wait.Until([&] { server_.Propose(std::move(request), call_.deadline(), &wait); });
   if (sampled != nullptr && wait.error == Error::kOk) {
     call_.recorder->RecordWrite(call_.context, *sampled, wait.response);
@@ -197,7 +198,7 @@ Task<Error> WaiterQueue::ProposeAsRoot(RaftRequest request) {
     request->mutable_header()->set_auth_revision(server_.auth().revision());
   }
   WaitFor<server::ProposalWaiter> wait(call_.executor());
-  wait.caller = CallerOf(call_);
+  wait.caller = audit::CallerOf(call_);
   co_await wait.Until([&] { server_.Propose(std::move(request), TimePoint::max(), &wait); });
   co_return wait.error;
 }

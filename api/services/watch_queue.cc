@@ -87,7 +87,7 @@ bool WatchQueue::TakeCapacityWanted() {
   return half_empty && std::exchange(capacity_wanted_, false);
 }
 
-activity::WatchBacklog WatchQueue::Backlog(const mvcc::WatchResponse* writing) {
+WatchBacklog WatchQueue::Backlog(const mvcc::WatchResponse* writing) {
   const int64_t writing_bytes = writing != nullptr ? writing->ByteSize() : 0;
   const mvcc::WatchResponse* next = writing;
   absl::MutexLock lock(&mutex_);

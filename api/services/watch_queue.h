@@ -51,7 +51,7 @@ class WatchQueue final : public mvcc::WatchSink {
   bool TakeCapacityWanted();
   // Describes the unsent responses. `writing` is the one that the writer has dequeued, or null.
   // Leaves `blocked` unset.
-  activity::WatchBacklog Backlog(const mvcc::WatchResponse* writing);
+  WatchBacklog Backlog(const mvcc::WatchResponse* writing);
   // Wakes the reader and the writer. Pop returns false from now on.
   void Close();
 

@@ -203,7 +203,7 @@ class WatchSession {
       alive = co_await Write(response, more);
       writing_ = nullptr;
       CountSent(response, std::chrono::steady_clock::now() - write_began_);
-      if (IsSampled(call_) && alive) {
+      if (activity::IsSampled(call_) && alive) {
         call_.recorder->Record(call_.context, activity::AccessesOf(response));
       }
       if (queue_.TakeCapacityWanted()) stream_->OnCapacityAvailable();
@@ -226,8 +226,8 @@ class WatchSession {
     co_return true;
   }
 
-  activity::WatchBacklog Backlog() {
-    activity::WatchBacklog backlog = queue_.Backlog(writing_);
+  WatchBacklog Backlog() {
+    WatchBacklog backlog = queue_.Backlog(writing_);
     if (writing_ != nullptr) backlog.blocked = std::chrono::steady_clock::now() - write_began_;
     return backlog;
   }

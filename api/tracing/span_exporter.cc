@@ -190,7 +190,7 @@ bool SpanExporter::AwaitRetry(Duration backoff, Duration throttle, TimePoint lim
 grpc::Status SpanExporter::Export(const grpc::ByteBuffer& request) {
   grpc::GenericStub stub(channel_);
   grpc::ClientContext context;
-  const server::RpcTimeout timeout(channel_.get(), &context, Begin(&context));
+  const dial::RpcTimeout timeout(channel_.get(), &context, Begin(&context));
   const std::string method = kExportMethod;  // Must outlive the RPC.
   const auto call = stub.PrepareUnaryCall(&context, method, request, &completions_);
   call->StartCall();

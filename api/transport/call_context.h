@@ -19,9 +19,9 @@ namespace kvorum::api {
 
 // Describes the client side of a connection.
 struct ClientIdentity {
-  std::string remote_address;  // As Go prints it: "127.0.0.1:1234", or "@" for a Unix socket.
-  server::tls::PeerIdentity certificate;  // empty without TLS
-  bool is_gateway = false;                // True if the JSON gateway makes the call for its client.
+  std::string remote_address;     // As Go prints it: "127.0.0.1:1234", or "@" for a Unix socket.
+  tls::PeerIdentity certificate;  // empty without TLS
+  bool is_gateway = false;        // True if the JSON gateway makes the call for its client.
   // The local address that the client connected to. Empty on a Unix socket.
   std::string server_ip;
   uint16_t server_port = 0;

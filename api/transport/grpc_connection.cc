@@ -19,7 +19,7 @@
 
 namespace kvorum::api {
 
-using TlsProgress = server::tls::Progress;
+using TlsProgress = tls::Progress;
 
 namespace {
 
@@ -196,8 +196,7 @@ void GrpcConnection::OnOver(GrpcStream* stream) {
 
 // ---- Socket input -------------------------------------------------------------------------------
 
-GrpcConnection::GrpcConnection(const Settings* settings, int fd,
-                               std::unique_ptr<server::tls::Session> tls,
+GrpcConnection::GrpcConnection(const Settings* settings, int fd, std::unique_ptr<tls::Session> tls,
                                std::shared_ptr<const ClientIdentity> client,
                                std::shared_ptr<HttpStreams> http)
     : settings_(*settings),
@@ -523,7 +522,7 @@ bool GrpcConnection::SentBulkRecently() const {
 
 void GrpcConnection::CheckLinger() {
   absl::ReleasableMutexLock lock(&mutex_);
-  const server::http::PendingOutput pending = pending_output();
+  const http::PendingOutput pending = pending_output();
   lock.Release();
   if (linger_->ShouldClose(pending, SystemClock().Now())) {
     Close();
@@ -532,12 +531,12 @@ void GrpcConnection::CheckLinger() {
   }
 }
 
-server::http::PendingOutput GrpcConnection::pending_output() const {
-  return server::http::PendingOutput::Of(fd_, out_.size() + record_.size());
+http::PendingOutput GrpcConnection::pending_output() const {
+  return http::PendingOutput::Of(fd_, out_.size() + record_.size());
 }
 
 bool GrpcConnection::IsReadingBacklog() {
-  const server::http::PendingOutput pending = pending_output();
+  const http::PendingOutput pending = pending_output();
   const int64_t delivered = written_bytes_ - static_cast<int64_t>(pending.unacknowledged_bytes);
   const bool advanced = delivered > std::exchange(delivered_bytes_, delivered);
   return advanced && pending.has_backlog();

@@ -72,7 +72,7 @@ class GrpcConnection final : public IoHandler,
   };
 
   // Takes ownership of `fd`, which must be non-blocking. `tls` and `http` may be null.
-  GrpcConnection(const Settings* settings, int fd, std::unique_ptr<server::tls::Session> tls,
+  GrpcConnection(const Settings* settings, int fd, std::unique_ptr<tls::Session> tls,
                  std::shared_ptr<const ClientIdentity> client, std::shared_ptr<HttpStreams> http);
   ~GrpcConnection() override;
 
@@ -157,7 +157,7 @@ class GrpcConnection final : public IoHandler,
   void Break() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Ignores further input, cancels unfinished calls and flushes the output.
   void StartClosing() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  server::http::PendingOutput pending_output() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  http::PendingOutput pending_output() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Returns whether output is backed up but has advanced since the previous call. The client is
   // then alive, and a PING is delayed by that output.
   bool IsReadingBacklog() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -171,8 +171,8 @@ class GrpcConnection final : public IoHandler,
 
   // Used only on the event loop.
   bool closed_ = false;
-  bool stopped_reading_ = false;  // after the end of the input, or a flood while closing
-  std::optional<server::http::Linger> linger_;  // set while the connection is closing
+  bool stopped_reading_ = false;        // after the end of the input, or a flood while closing
+  std::optional<http::Linger> linger_;  // set while the connection is closing
   std::optional<Duration> drain_ping_timeout_;  // set by Drain
   bool idle_at_drain_ = false;
   TimePoint preface_deadline_;
@@ -183,7 +183,7 @@ class GrpcConnection final : public IoHandler,
   std::vector<Begun> queued_;  // No input is read until these have been started.
 
   absl::Mutex mutex_;
-  const std::unique_ptr<server::tls::Session> tls_ ABSL_PT_GUARDED_BY(mutex_);
+  const std::unique_ptr<tls::Session> tls_ ABSL_PT_GUARDED_BY(mutex_);
   GrpcSession session_ ABSL_GUARDED_BY(mutex_);
   OutputBuffer out_ ABSL_GUARDED_BY(mutex_);
   std::string record_ ABSL_GUARDED_BY(mutex_);   // TLS plaintext that must be retried unchanged.

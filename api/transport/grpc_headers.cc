@@ -58,7 +58,7 @@ std::optional<Duration> ParseGrpcTimeout(std::string_view text, std::string* err
     *error = StrCat("transport: timeout string is too ", how, ": ", GoQuote(text));
     return std::nullopt;
   }
-  const std::optional<Duration> unit = server::http::GrpcTimeoutUnit(text.back());
+  const std::optional<Duration> unit = http::GrpcTimeoutUnit(text.back());
   if (!unit) {
     *error = StrCat("transport: timeout unit is not recognized: ", GoQuote(text));
     return std::nullopt;

@@ -15,7 +15,7 @@
 #include "base/metrics/jemalloc.h"
 #include "base/threads/cpu_budget.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 constexpr size_t kMaxAllocatorThreads = 4;  // jemalloc's default, and the most that it accepts.
@@ -41,4 +41,4 @@ constexpr size_t kMaxAllocatorThreads = 4;  // jemalloc's default, and the most 
 }
 
 }  // namespace
-}  // namespace kvorum::server
+}  // namespace kvorum

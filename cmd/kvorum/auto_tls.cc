@@ -8,7 +8,7 @@
 #include "base/log/log.h"
 #include "net/tls/self_signed.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 std::vector<std::string> HostsOf(const std::vector<std::string>& urls) {
@@ -27,7 +27,7 @@ void UsePlaintext(std::vector<std::string>* urls) {
 }
 
 // `port` is "client" or "peer", and is also the name of the certificate directory.
-StatusOr<tls::Options> SelfSigned(const tls::Options& given, const Config& config,
+StatusOr<tls::Options> SelfSigned(const tls::Options& given, const server::Config& config,
                                   const std::string& port, const std::vector<std::string>& urls,
                                   tls::IfMissing if_missing) {
   tls::Options options;
@@ -44,7 +44,7 @@ StatusOr<tls::Options> SelfSigned(const tls::Options& given, const Config& confi
 
 }  // namespace
 
-Status PrepareClientTls(Config* config, tls::IfMissing if_missing) {
+Status PrepareClientTls(server::Config* config, tls::IfMissing if_missing) {
   if (!config->client_auto_tls) return absl::OkStatus();
   if (!config->client_tls.empty()) {
     LOG_WARN("ignoring client auto TLS since certs given");
@@ -64,7 +64,7 @@ Status PrepareClientTls(Config* config, tls::IfMissing if_missing) {
   return absl::OkStatus();
 }
 
-Status PreparePeerTls(Config* config, tls::IfMissing if_missing) {
+Status PreparePeerTls(server::Config* config, tls::IfMissing if_missing) {
   if (!config->peer_auto_tls) return absl::OkStatus();
   if (!config->peer_tls.empty()) {
     LOG_WARN("ignoring peer auto TLS since certs given");
@@ -80,4 +80,4 @@ Status PreparePeerTls(Config* config, tls::IfMissing if_missing) {
   return absl::OkStatus();
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -9,14 +9,16 @@
 #include "net/tls/self_signed.h"
 #include "server/config.h"
 
-namespace kvorum::server {
+namespace kvorum {
 
 // These update the TLS options in `config` and may create files. Call them before Transport::Listen
 // and FrontEnd::Listen. Afterwards, the auto TLS option is set only if it has taken effect.
 //
 // With kSkip, they create no files. If the certificate does not exist yet, they change the port's
 // listen URLs to plaintext, so that the remaining settings can be checked without it.
-Status PrepareClientTls(Config* config, tls::IfMissing if_missing = tls::IfMissing::kGenerate);
-Status PreparePeerTls(Config* config, tls::IfMissing if_missing = tls::IfMissing::kGenerate);
+Status PrepareClientTls(server::Config* config,
+                        tls::IfMissing if_missing = tls::IfMissing::kGenerate);
+Status PreparePeerTls(server::Config* config,
+                      tls::IfMissing if_missing = tls::IfMissing::kGenerate);
 
-}  // namespace kvorum::server
+}  // namespace kvorum

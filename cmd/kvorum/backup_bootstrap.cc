@@ -12,7 +12,7 @@
 #include "features/backup/restore/latest_timeline.h"
 #include "features/backup/restore/missing_entries.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 using BootstrapFlags = backup::Options::Bootstrap;
@@ -148,4 +148,4 @@ StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
   return file;
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -14,7 +14,7 @@
 #include "features/backup/target.h"
 #include "features/join/backup_source.h"
 
-namespace kvorum::server {
+namespace kvorum {
 
 class BackupBootstrap final : public join::BackupSource {
  public:
@@ -43,4 +43,4 @@ class BackupBootstrap final : public join::BackupSource {
   backup::RestorePoint point_;
 };
 
-}  // namespace kvorum::server
+}  // namespace kvorum

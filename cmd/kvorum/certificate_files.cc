@@ -6,10 +6,10 @@
 #include "base/go/urls.h"
 #include "net/dial/channels.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
-bool ServesClientsWithTls(const Config& config) {
+bool ServesClientsWithTls(const server::Config& config) {
   for (const auto* urls :
        {&config.listen_client_urls, &config.listen_client_http_urls, &config.listen_metrics_urls}) {
     for (const std::string& text : *urls) {
@@ -35,7 +35,7 @@ void AddPortFiles(const tls::Options& options, const std::string& prefix, bool a
 
 }  // namespace
 
-std::vector<tls::CertificateFile> PortCertificateFiles(const Config& config) {
+std::vector<tls::CertificateFile> PortCertificateFiles(const server::Config& config) {
   std::vector<tls::CertificateFile> files;
   if (ServesClientsWithTls(config)) {
     AddPortFiles(config.client_tls, "", config.client_auto_tls, &files);
@@ -44,10 +44,11 @@ std::vector<tls::CertificateFile> PortCertificateFiles(const Config& config) {
   return files;
 }
 
-std::vector<tls::CertificateFile> DiscoveryCertificateFiles(const discovery::Options& options) {
-  const discovery::ServiceOptions& service = options.service;
+std::vector<tls::CertificateFile> DiscoveryCertificateFiles(
+    const server::discovery::Options& options) {
+  const dial::ClientOptions& service = options.service;
   std::vector<tls::CertificateFile> files;
-  if (!discovery::UsesTls(service)) return files;
+  if (!dial::UsesTls(service)) return files;
   AddIfSet({"discovery-cert", service.cert_file}, &files);
   if (!service.skip_verification) {
     AddIfSet({"discovery-cacert", service.trusted_ca_file, /*is_ca_bundle=*/true}, &files);
@@ -55,4 +56,4 @@ std::vector<tls::CertificateFile> DiscoveryCertificateFiles(const discovery::Opt
   return files;
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -7,13 +7,14 @@
 #include "server/config.h"
 #include "server/discovery/options.h"
 
-namespace kvorum::server {
+namespace kvorum {
 
 // Returns the files of the client, metrics and peer ports. The client port's files are omitted if
 // no listener uses TLS. REQUIRES: auto TLS has been applied to `config` (auto_tls.h).
-std::vector<tls::CertificateFile> PortCertificateFiles(const Config& config);
+std::vector<tls::CertificateFile> PortCertificateFiles(const server::Config& config);
 
 // Returns the files for connections to the discovery service, if any of them uses TLS.
-std::vector<tls::CertificateFile> DiscoveryCertificateFiles(const discovery::Options& options);
+std::vector<tls::CertificateFile> DiscoveryCertificateFiles(
+    const server::discovery::Options& options);
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -18,7 +18,7 @@
 #include "server/discovery/find_cluster.h"
 #include "wal/wal.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 struct ListenAddress {
@@ -33,9 +33,9 @@ std::string ListenIp(const std::string& host) {
   return ip == "0.0.0.0" || ip == "::" ? "" : ip;
 }
 
-Status CheckForNewMember(const Config& config, const discovery::Options& options) {
-  if (!discovery::IsConfigured(options)) return CheckInitialCluster(config);
-  RETURN_IF_ERROR(discovery::CheckSettings(options, config));
+Status CheckForNewMember(const server::Config& config, const server::discovery::Options& options) {
+  if (!server::discovery::IsConfigured(options)) return server::CheckInitialCluster(config);
+  RETURN_IF_ERROR(server::discovery::CheckSettings(options, config));
   return CheckCertificateDates(DiscoveryCertificateFiles(options));
 }
 
@@ -67,7 +67,7 @@ Status CheckCertificateDates(const std::vector<tls::CertificateFile>& files) {
   return status;
 }
 
-void WarnOfCertificateDifferences(const Config& config) {
+void WarnOfCertificateDifferences(const server::Config& config) {
   const auto warn = [](const tls::Options& options, std::string_view prefix) {
     for (const std::string& finding : tls::FindDifferences(options, prefix)) {
       LOG_WARN("a certificate may be rejected; see docs/certificates.md", {"finding", finding});
@@ -78,7 +78,7 @@ void WarnOfCertificateDifferences(const Config& config) {
 }
 
 Status CheckAuditLogPath(const std::string& path) {
-  if (path.empty() || flags::AuditStreamOf(path)) return absl::OkStatus();
+  if (path.empty() || audit::AuditStreamOf(path)) return absl::OkStatus();
   struct stat file = {};
   const Status status = lstat(path.c_str(), &file) == 0 && !S_ISREG(file.st_mode)
                             ? absl::InvalidArgumentError(StrCat(path, " is not a regular file"))
@@ -86,13 +86,14 @@ Status CheckAuditLogPath(const std::string& path) {
   return WithContext(status, "cannot open --audit-log");
 }
 
-Status CheckBootstrapSettings(const Config& config, const discovery::Options& options) {
+Status CheckBootstrapSettings(const server::Config& config,
+                              const server::discovery::Options& options) {
   if (config.auto_join) return absl::OkStatus();  // The list need not name this member.
   Status status = CheckForNewMember(config, options);
-  if (status.ok() || !wal::Exists(PosixEnv(), DataPaths::Of(config).wal)) return status;
+  if (status.ok() || !wal::Exists(PosixEnv(), server::DataPaths::Of(config).wal)) return status;
   LOG_WARN("the bootstrap settings are invalid, but a member with existing data ignores them",
            {"data-dir", config.data_dir}, {"error", status});
   return absl::OkStatus();
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

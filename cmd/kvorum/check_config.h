@@ -12,7 +12,7 @@
 #include "server/config.h"
 #include "server/discovery/options.h"
 
-namespace kvorum::server {
+namespace kvorum {
 
 // Returns an error if two of the URLs cannot both be bound, because their TCP addresses overlap.
 Status CheckAddressConflicts(const std::vector<std::string>& listen_urls);
@@ -21,13 +21,14 @@ Status CheckAddressConflicts(const std::vector<std::string>& listen_urls);
 Status CheckCertificateDates(const std::vector<tls::CertificateFile>& files);
 
 // Logs a warning for each certificate of the ports that etcd and kvorum treat differently.
-void WarnOfCertificateDifferences(const Config& config);
+void WarnOfCertificateDifferences(const server::Config& config);
 
 // Predicts from file types and permissions whether --audit-log can be written.
 Status CheckAuditLogPath(const std::string& path);
 
 // Checks --initial-cluster or the discovery flags. A member that has a WAL ignores these settings,
 // so if the WAL directory has a segment, an error is logged instead of returned.
-Status CheckBootstrapSettings(const Config& config, const discovery::Options& options);
+Status CheckBootstrapSettings(const server::Config& config,
+                              const server::discovery::Options& options);
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "base/threads/cpu_budget.h"
 
-namespace kvorum::server {
+namespace kvorum {
 
 void ReportCpuBudget() {
   const CpuLimits& limits = ProcessCpuLimits();
@@ -26,4 +26,4 @@ void ReportCpuBudget() {
       .Set(static_cast<int64_t>(CpuBudget()));
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

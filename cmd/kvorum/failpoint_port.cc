@@ -6,7 +6,7 @@
 #include "base/failpoint/failpoint_registry.h"
 #include "base/strings.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 constexpr size_t kMaxBodyBytes = 64 << 10;
@@ -110,4 +110,4 @@ StatusOr<std::unique_ptr<FailpointPort>> StartFailpoints() {
   return FailpointPort::Open(address);
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -24,7 +24,7 @@
 #include "net/http/io_loop.h"
 #include "net/http/server.h"
 
-namespace kvorum::server {
+namespace kvorum {
 
 class FailpointPort {
  public:
@@ -50,4 +50,4 @@ class FailpointPort {
 // $GOFAIL_HTTP is not set. Called at startup.
 StatusOr<std::unique_ptr<FailpointPort>> StartFailpoints();
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -7,11 +7,11 @@
 #include "cmd/kvorum/signals.h"
 #include "server/fatal.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 // Fatal would suspend the calling thread instead.
-[[noreturn]] void ExitAfterLoss(std::string_view reason, const Condition& loss) {
+[[noreturn]] void ExitAfterLoss(std::string_view reason, const server::Condition& loss) {
   log::Write(log::Level::kFatal, reason,
              {{"directory", loss.subject},
               {"error", loss.detail},
@@ -21,24 +21,24 @@ namespace {
 
 }  // namespace
 
-std::shared_ptr<DirectoryGuard> GuardDirectories(
-    const std::shared_ptr<MemberDirectories>& directories) {
-  std::shared_ptr<DirectoryGuard> guard =
-      DirectoryGuard::Start({.find_loss = [directories] { return directories->FindLoss(); },
-                             .has_open_data = [directories] { return directories->HasOpenData(); },
-                             .exit = ExitAfterLoss});
-  SetMustStayUp([guard] { return guard->IsFailureDueToLoss(); });
+std::shared_ptr<server::DirectoryGuard> GuardDirectories(
+    const std::shared_ptr<server::MemberDirectories>& directories) {
+  std::shared_ptr<server::DirectoryGuard> guard = server::DirectoryGuard::Start(
+      {.find_loss = [directories] { return directories->FindLoss(); },
+       .has_open_data = [directories] { return directories->HasOpenData(); },
+       .exit = ExitAfterLoss});
+  server::SetMustStayUp([guard] { return guard->IsFailureDueToLoss(); });
   return guard;
 }
 
-void AttachToGuard(DirectoryGuard& guard, EtcdServer& member) {
-  const auto fence = [&member](const Condition& loss) { member.Fence(loss); };
+void AttachToGuard(server::DirectoryGuard& guard, server::EtcdServer& member) {
+  const auto fence = [&member](const server::Condition& loss) { member.Fence(loss); };
   guard.Attach({.fence = fence, .others_serve = [&member](TimePoint lost_at) {
                   return member.OthersServe(lost_at);
                 }});
 }
 
-void ExitFenced(EtcdServer& member, const StatusOr<int>& signal) {
+void ExitFenced(server::EtcdServer& member, const StatusOr<int>& signal) {
   // If only the WAL is lost, this saves the last acknowledged writes.
   const Status flushed = member.state().store()->backend().Flush();
   if (!flushed.ok()) LOG_WARN("failed to flush the backend", {"error", flushed});
@@ -52,4 +52,4 @@ void ExitFenced(EtcdServer& member, const StatusOr<int>& signal) {
   std::_Exit(EXIT_SUCCESS);
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -7,18 +7,18 @@
 #include "server/etcdserver/directory_guard.h"
 #include "server/etcdserver/etcd_server.h"
 
-namespace kvorum::server {
+namespace kvorum {
 
 // Starts the guard, and makes Fatal consult it. Call it once, before the member starts.
-std::shared_ptr<DirectoryGuard> GuardDirectories(
-    const std::shared_ptr<MemberDirectories>& directories);
+std::shared_ptr<server::DirectoryGuard> GuardDirectories(
+    const std::shared_ptr<server::MemberDirectories>& directories);
 
 // Lets `guard` fence `member`.
-void AttachToGuard(DirectoryGuard& guard, EtcdServer& member);
+void AttachToGuard(server::DirectoryGuard& guard, server::EtcdServer& member);
 
 // Exits a process whose member is fenced. It tries to flush the backend, but does not stop the
 // stages, which may be suspended. `signal` is the stop signal, or 0 if the member was removed from
 // its cluster.
-[[noreturn]] void ExitFenced(EtcdServer& member, const StatusOr<int>& signal);
+[[noreturn]] void ExitFenced(server::EtcdServer& member, const StatusOr<int>& signal);
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -13,7 +13,7 @@
 
 #include "base/log/log.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 // Sends `state` to the socket at `path`, in which a leading '@' selects the abstract namespace.
@@ -46,4 +46,4 @@ void NotifyInitDaemon() {
   LOG_INFO("successfully notified init daemon");
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -70,7 +70,7 @@
 namespace kvorum {
 namespace {
 
-using server::StopSignals;
+using StopSignals;
 
 // File descriptors reserved for files and threads. The limit must be higher to serve any client.
 constexpr rlim_t kReservedDescriptors = 150;
@@ -122,14 +122,12 @@ void LogStart(const server::Config& config, const server::CompactionRetention& r
 
 // If a port could not be opened because of a bad TLS file, adds the file's flags to the error.
 template <typename T>
-StatusOr<T> NamingFlags(StatusOr<T> port, const server::tls::Options& tls,
-                        std::string_view prefix) {
+StatusOr<T> NamingFlags(StatusOr<T> port, const tls::Options& tls, std::string_view prefix) {
   if (port.ok()) return port;
-  return server::tls::WithFlags(port.status(), tls, prefix);
+  return tls::WithFlags(port.status(), tls, prefix);
 }
 
-api::FrontEndOptions FrontEndOptionsOf(const server::Config& config,
-                                       const server::flags::Outcome& flags) {
+api::FrontEndOptions FrontEndOptionsOf(const server::Config& config, const flags::Outcome& flags) {
   api::FrontEndOptions options;
   options.profiles = flags.profiles;
   options.console = flags.console;
@@ -151,9 +149,9 @@ api::FrontEndOptions FrontEndOptionsOf(const server::Config& config,
   return options;
 }
 
-std::shared_ptr<server::http::ProxySelector> ProxiesOf(const server::flags::Outcome& flags) {
-  return std::make_shared<server::http::ProxySelector>(server::http::ProxyRules::FromEnvironment(),
-                                                       flags.use_proxy_environment);
+std::shared_ptr<http::ProxySelector> ProxiesOf(const flags::Outcome& flags) {
+  return std::make_shared<http::ProxySelector>(http::ProxyRules::FromEnvironment(),
+                                               flags.use_proxy_environment);
 }
 
 // Validates the settings that are parsed outside cmd/kvorum/flags. Returns the compaction retention.
@@ -167,38 +165,38 @@ StatusOr<server::CompactionRetention> CheckMemberSettings(const server::Config& 
   return retention;
 }
 
-std::vector<server::tls::CertificateFile> AllCertificateFiles(
-    const server::Config& config, const server::discovery::Options& discovery) {
-  std::vector<server::tls::CertificateFile> files = server::PortCertificateFiles(config);
-  for (const auto& file : server::DiscoveryCertificateFiles(discovery)) files.push_back(file);
+std::vector<tls::CertificateFile> AllCertificateFiles(const server::Config& config,
+                                                      const server::discovery::Options& discovery) {
+  std::vector<tls::CertificateFile> files = PortCertificateFiles(config);
+  for (const auto& file : DiscoveryCertificateFiles(discovery)) files.push_back(file);
   return files;
 }
 
 // Runs the checks of Serve in the same order, without writing files or using the network.
-Status CheckConfig(server::Config config, const server::flags::Outcome& flags) {
+Status CheckConfig(server::Config config, const flags::Outcome& flags) {
   const server::discovery::Options& discovery = flags.discovery;
   if (!EnoughDescriptors()) return absl::FailedPreconditionError(kTooFewDescriptors);
-  if (const Status locked = config.memory_mlock ? server::LockMemory() : Status(); !locked.ok()) {
+  if (const Status locked = config.memory_mlock ? LockMemory() : Status(); !locked.ok()) {
     // This is not an error, because a service usually has other limits than a shell.
     LOG_WARN("a server with the limits of this process cannot start", {"error", locked});
   }
-  RETURN_IF_ERROR(server::PreparePeerTls(&config, server::tls::IfMissing::kSkip));
-  RETURN_IF_ERROR(server::PrepareClientTls(&config, server::tls::IfMissing::kSkip));
+  RETURN_IF_ERROR(PreparePeerTls(&config, tls::IfMissing::kSkip));
+  RETURN_IF_ERROR(PrepareClientTls(&config, tls::IfMissing::kSkip));
   if (const Status peers = server::peer::Transport::Check(config, *ProxiesOf(flags)); !peers.ok()) {
-    return server::tls::WithFlags(peers, config.peer_tls, "peer-");
+    return tls::WithFlags(peers, config.peer_tls, "peer-");
   }
   ASSIGN_OR_RETURN(
       std::vector<std::string> urls,
       NamingFlags(api::FrontEnd::Check(FrontEndOptionsOf(config, flags)), config.client_tls, ""));
   urls.insert(urls.begin(), config.listen_peer_urls.begin(), config.listen_peer_urls.end());
-  if (!config.socket_reuse_port) RETURN_IF_ERROR(server::CheckAddressConflicts(urls));
+  if (!config.socket_reuse_port) RETURN_IF_ERROR(CheckAddressConflicts(urls));
   RETURN_IF_ERROR(CheckMemberSettings(config).status());
-  RETURN_IF_ERROR(server::join::CheckSettings(config, discovery));
-  RETURN_IF_ERROR(server::OpenBackupTarget(flags.backup, {}).status());
-  RETURN_IF_ERROR(server::CheckAuditLogPath(config.audit.path));
-  RETURN_IF_ERROR(server::CheckCertificateDates(server::PortCertificateFiles(config)));
-  server::WarnOfCertificateDifferences(config);
-  return server::CheckBootstrapSettings(config, discovery);
+  RETURN_IF_ERROR(join::CheckSettings(config, discovery));
+  RETURN_IF_ERROR(backup::OpenBackupTarget(flags.backup, {}).status());
+  RETURN_IF_ERROR(CheckAuditLogPath(config.audit.path));
+  RETURN_IF_ERROR(CheckCertificateDates(PortCertificateFiles(config)));
+  WarnOfCertificateDifferences(config);
+  return CheckBootstrapSettings(config, discovery);
 }
 
 std::string ForTerminal(std::string_view text) {
@@ -206,7 +204,7 @@ std::string ForTerminal(std::string_view text) {
 }
 
 // Prints the result of --check-config and returns the exit code.
-int ReportCheck(const server::flags::Outcome& outcome) {
+int ReportCheck(const flags::Outcome& outcome) {
   if (!outcome.config) {
     // The error has been printed already. The exit code is 0 after --help or --version.
     if (outcome.exit_code != 0) std::fputs("The configuration is invalid.\n", stderr);
@@ -224,11 +222,10 @@ int ReportCheck(const server::flags::Outcome& outcome) {
 }
 
 // Prints the result of --preflight and returns the exit code.
-int ReportPreflight(const server::flags::Outcome& outcome) {
+int ReportPreflight(const flags::Outcome& outcome) {
   if (!outcome.config) return ReportCheck(outcome);
   const Status settings = CheckConfig(*outcome.config, outcome);
-  server::PreflightReport report =
-      server::CheckForTakeover(*outcome.config, PosixEnv(), ProxiesOf(outcome));
+  PreflightReport report = CheckForTakeover(*outcome.config, PosixEnv(), ProxiesOf(outcome));
   if (!settings.ok()) {
     report.obstacles.push_back("the configuration is invalid: " +
                                MaskUrlCredentials(ToStd(settings.message())));
@@ -238,7 +235,7 @@ int ReportPreflight(const server::flags::Outcome& outcome) {
     std::printf("%s%s\n", label, ForTerminal(text).c_str());
   };
   for (const std::string& fact : report.facts) print("", fact);
-  for (const server::flags::Doubt& doubt : outcome.doubts) print("WARNING: ", doubt.text);
+  for (const health::Doubt& doubt : outcome.doubts) print("WARNING: ", doubt.text);
   for (const std::string& obstacle : report.obstacles) print("OBSTACLE: ", obstacle);
   if (!report.obstacles.empty()) return EXIT_FAILURE;
   std::puts("No obstacle was found.");
@@ -256,10 +253,10 @@ void MarkRemoved(const server::Config& config, Env& env) {
 // If --auto-join has to wait, a WaitingPort takes the place of `*front`, which is then left null.
 StatusOr<std::unique_ptr<server::EtcdServer>> OpenServer(
     const server::Config& config, const server::Dependencies& dependencies,
-    const server::discovery::Options& discovery, const server::backup::Options& backup,
+    const server::discovery::Options& discovery, const backup::Options& backup,
     std::unique_ptr<api::FrontEnd>* front) {
-  std::optional<server::WaitingPort> waiting;
-  server::join::Hooks hooks;
+  std::optional<join::WaitingPort> waiting;
+  join::Hooks hooks;
   hooks.on_wait = [&](const std::string& reason) {
     if (waiting) return waiting->SetReason(reason);
     front->reset();
@@ -269,12 +266,12 @@ StatusOr<std::unique_ptr<server::EtcdServer>> OpenServer(
   if (!discovery.domain.empty()) {
     hooks.discover = [&] { return server::discovery::LookUpCluster(discovery, config); };
   }
-  std::optional<server::BackupBootstrap> bootstrap;
+  std::optional<BackupBootstrap> bootstrap;
   if (dependencies.backup != nullptr) {
     hooks.backup = &bootstrap.emplace(backup.bootstrap, dependencies.backup, dependencies.env,
                                       dependencies.clock, config.memory_limit_bytes);
   }
-  return server::OpenMember(config, dependencies, hooks);
+  return join::OpenMember(config, dependencies, hooks);
 }
 
 // The next start may not read the damaged block, so it needs a record to replace the member.
@@ -282,7 +279,7 @@ void RecordDamageBeforeExit(const server::Config& config, Env* env) {
   server::SetDamageListener([config, env](server::DamageKind kind) {
     static std::once_flag once;
     std::call_once(once, [&] {
-      const Status status = server::join::RecordDamage(config, *env, *NewSystemRandom(), kind);
+      const Status status = join::RecordDamage(config, *env, *NewSystemRandom(), kind);
       if (!status.ok()) LOG_WARN("auto-join failed to record the damage", {"error", status});
     });
   });
@@ -290,7 +287,7 @@ void RecordDamageBeforeExit(const server::Config& config, Env* env) {
 
 // Serves clients once the member is ready, and returns like Serve. A member that loses a directory
 // before then serves them too, so that its data can be saved.
-StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, api::relay::Relay& relay,
+StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, relay::Relay& relay,
                            const server::DirectoryGuard& guard, StopSignals& signals) {
   const bool ready = member.WaitReady();
   if (!ready && !guard.lost()) return 0;
@@ -300,8 +297,8 @@ StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, api::re
   signals.SetReady();
   if (ready) {
     LOG_INFO("ready to serve client requests");
-    server::NotifyInitDaemon();
-    if (!member.config().memory_mlock) server::ReleaseStartPages();
+    NotifyInitDaemon();
+    if (!member.config().memory_mlock) ReleaseStartPages();
   }
   const int signal = signals.Wait();
   if (signal != 0) {
@@ -312,18 +309,17 @@ StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, api::re
 }
 
 // Serves until a signal arrives and returns its number. Returns 0 if the member stops by itself.
-StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
-                    StopSignals& signals) {
+StatusOr<int> Serve(server::Config config, const flags::Outcome& flags, StopSignals& signals) {
   const server::discovery::Options& discovery = flags.discovery;
-  const server::backup::Options& backup = flags.backup;
+  const backup::Options& backup = flags.backup;
   // This comes first, because automatic TLS writes to the data directory.
   RETURN_IF_ERROR(server::CheckClusterExists(config, PosixEnv()));
-  RETURN_IF_ERROR(server::PreparePeerTls(&config));
-  RETURN_IF_ERROR(server::PrepareClientTls(&config));
+  RETURN_IF_ERROR(PreparePeerTls(&config));
+  RETURN_IF_ERROR(PrepareClientTls(&config));
   api::FrontEndOptions front_options = FrontEndOptionsOf(config, flags);
   server::MemoryLimit memory(config.memory_limit_bytes, &SystemClock());
   front_options.memory = &memory;
-  server::tls::ExpiryMonitor expiry(AllCertificateFiles(config, discovery), &SystemClock());
+  tls::ExpiryMonitor expiry(AllCertificateFiles(config, discovery), &SystemClock());
   front_options.collectors.emplace_back(
       [&expiry](metrics::Samples* samples) { expiry.Collect(samples); });
   front_options.certificates = [&expiry] { return expiry.Certificates(); };
@@ -331,27 +327,27 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
   ASSIGN_OR_RETURN(const auto peers,
                    NamingFlags(server::peer::Transport::Listen(config, ProxiesOf(flags)),
                                config.peer_tls, "peer-"));
-  api::relay::Relay relay(peers.get());
-  front_options.services = {relay.NewService(), api::traffic::NewTrafficService};
+  relay::Relay relay(peers.get());
+  front_options.services = {relay.NewService(), traffic::NewTrafficService};
   ASSIGN_OR_RETURN(std::unique_ptr<api::FrontEnd> front,
                    NamingFlags(api::FrontEnd::Listen(front_options), config.client_tls, ""));
   // Invalid settings must fail the start before any member data is written.
   ASSIGN_OR_RETURN(const server::CompactionRetention retention, CheckMemberSettings(config));
-  RETURN_IF_ERROR(server::join::CheckSettings(config, discovery));
+  RETURN_IF_ERROR(join::CheckSettings(config, discovery));
   // A secret that is missing for a moment must not keep a member with data out of its cluster.
-  const server::backup::StoreAccess access = {
+  const backup::StoreAccess access = {
       .use_proxy_environment = flags.use_proxy_environment,
       .defer_local_errors = !backup.url.empty() && server::HasMember(config, PosixEnv())};
-  ASSIGN_OR_RETURN(const auto backup_target, server::OpenBackupTarget(backup, access));
+  ASSIGN_OR_RETURN(const auto backup_target, backup::OpenBackupTarget(backup, access));
   LogStart(config, retention);
-  server::ReportCpuBudget();
+  ReportCpuBudget();
   server::LogQuota(config.quota_backend_bytes);
   RETURN_IF_ERROR(expiry.Start());
   const auto directories =
       std::make_shared<server::MemberDirectories>(server::DataPaths::Of(config));
   const std::unique_ptr<Env> unsynced = NewUnsyncedEnv(directories->env());
   Env& env = config.unsafe_no_fsync ? *unsynced : directories->env();
-  const std::shared_ptr<server::DirectoryGuard> guard = server::GuardDirectories(directories);
+  const std::shared_ptr<server::DirectoryGuard> guard = GuardDirectories(directories);
   const absl::Cleanup stop_guard = [&guard] { guard->Stop(); };
   ASSIGN_OR_RETURN(const auto lock, server::LockData(env, server::DataPaths::Of(config)));
   RETURN_IF_ERROR(server::discovery::FindCluster(discovery, env, &config));
@@ -375,14 +371,14 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
   if (config.auto_join) RecordDamageBeforeExit(config, &env);
   // Before this point, corruption fails the start with an error instead.
   mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
-  server::AttachToGuard(*guard, *opened);
+  AttachToGuard(*guard, *opened);
   server::Server& member = *opened;
   member.Start();
   front->ServeMetrics(&member);
   StatusOr<int> signal = ServeClients(member, *front, relay, *guard, signals);
   LOG_INFO("closing etcd server", {"name", config.name}, {"data-dir", config.data_dir});
   front->Shutdown(config.request_timeout());
-  if (!guard->Stop()) server::ExitFenced(*opened, signal);
+  if (!guard->Stop()) ExitFenced(*opened, signal);
   member.Stop();
   front->Join();
   if (removed && config.auto_join) MarkRemoved(config, env);
@@ -392,13 +388,12 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
 
 int Main(int argc, char** argv) {
   InstallCrashHandler(kKvorumVersion);
-  server::ExitAtThreadLimit();
+  ExitAtThreadLimit();
   // The packaged Abseil records the order of all lock acquisitions to detect deadlocks. Tests keep
   // that enabled, but in the server it would slow down every request.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   RaiseDescriptorLimit();
-  const server::flags::Outcome outcome =
-      server::flags::Parse(std::vector<std::string>(argv, argv + argc));
+  const flags::Outcome outcome = flags::Parse(std::vector<std::string>(argv, argv + argc));
   std::fputs(outcome.out.c_str(), stdout);
   std::fputs(ForTerminal(outcome.err).c_str(), stderr);
   if (outcome.preflight) return ReportPreflight(outcome);
@@ -410,12 +405,12 @@ int Main(int argc, char** argv) {
     return EXIT_FAILURE;
   }
 #ifdef KVORUM_FAILPOINTS
-  const auto failpoints = server::StartFailpoints();
+  const auto failpoints = StartFailpoints();
   if (!failpoints.ok()) return FailStart(failpoints.status());
 #endif
-  if (config.memory_limit_bytes > 0) server::ReturnPagesSoon();
+  if (config.memory_limit_bytes > 0) ReturnPagesSoon();
   if (config.memory_mlock) {
-    if (const Status locked = server::LockMemory(); !locked.ok()) return FailStart(locked);
+    if (const Status locked = LockMemory(); !locked.ok()) return FailStart(locked);
   }
   StatusOr<int> ended = EXIT_FAILURE;
   {

@@ -11,7 +11,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 // Returns true if the process has CAP_IPC_LOCK, which exempts it from RLIMIT_MEMLOCK.
@@ -41,4 +41,4 @@ Status LockMemory() {
   return absl::FailedPreconditionError(StrCat("mlock error: ", std::strerror(errno)));
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -5,10 +5,10 @@
 
 #include "base/status.h"
 
-namespace kvorum::server {
+namespace kvorum {
 
 // Locks all current and future pages, each when it is first accessed. Returns FailedPrecondition if
 // RLIMIT_MEMLOCK limits the process, because allocations would fail at that limit.
 Status LockMemory();
 
-}  // namespace kvorum::server
+}  // namespace kvorum

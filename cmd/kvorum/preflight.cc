@@ -13,7 +13,7 @@
 #include "server/peer/peer_client.h"
 #include "wal/inspect.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 // A running etcd can overwrite a page of the bbolt file while it is being read.
@@ -21,29 +21,30 @@ constexpr int kAttemptsWhileRunning = 5;
 // The copy of etcd's last WAL segment, kvorum's first segment, and the preallocated next one.
 constexpr uint64_t kTakeoverWalBytes = 3 * wal::kSegmentBytes;
 
-bool NeedsFullStop(const TakeoverPlan& plan) {
+bool NeedsFullStop(const server::TakeoverPlan& plan) {
   return plan.release < Release{.major = 3, .minor = 5};
 }
 
 // Returns nullopt if a start would not convert anything.
-StatusOr<std::optional<TakeoverPlan>> PlanIfNeeded(const Config& config, Env& env,
-                                                   const DataPaths& paths, bool running) {
-  RETURN_IF_ERROR(CheckEtcdDirectory(env, paths));
+StatusOr<std::optional<server::TakeoverPlan>> PlanIfNeeded(const server::Config& config, Env& env,
+                                                           const server::DataPaths& paths,
+                                                           bool running) {
+  RETURN_IF_ERROR(server::CheckEtcdDirectory(env, paths));
   if (running) {
     ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
-    ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
+    ASSIGN_OR_RETURN(const bool own, server::HasOwnEtcdDatabase(env, paths));
     if (!has_database || own) return std::nullopt;
   } else {
-    ASSIGN_OR_RETURN(const DirectoryState state, VerifyDataDirectory(env, paths));
+    ASSIGN_OR_RETURN(const server::DirectoryState state, server::VerifyDataDirectory(env, paths));
     if (!state.takes_over) return std::nullopt;
   }
   ASSIGN_OR_RETURN(
-      TakeoverPlan plan,
-      PlanTakeover(env, paths, {.max_learners = config.max_learners, .running = running}));
+      server::TakeoverPlan plan,
+      server::PlanTakeover(env, paths, {.max_learners = config.max_learners, .running = running}));
   return plan;
 }
 
-std::string_view RouteOf(const TakeoverPlan& plan) {
+std::string_view RouteOf(const server::TakeoverPlan& plan) {
   if (plan.peers.empty()) return "in place; the only member is unavailable during the restart";
   if (NeedsFullStop(plan)) return "in place, with all members stopped";
   return "in place or by replacement, one member at a time (kvorum-migrate)";
@@ -51,7 +52,7 @@ std::string_view RouteOf(const TakeoverPlan& plan) {
 
 // Returns the size of the files in `dir` that the backup of etcd's files must copy, because a hard
 // link cannot cross file systems.
-uint64_t BytesToCopy(Env& env, const DataPaths& paths, const std::string& dir) {
+uint64_t BytesToCopy(Env& env, const server::DataPaths& paths, const std::string& dir) {
   const StatusOr<FileInfo> member = env.Stat(paths.member);
   const StatusOr<FileInfo> source = env.Stat(dir);
   const StatusOr<std::vector<std::string>> names = env.List(dir);
@@ -66,7 +67,7 @@ uint64_t BytesToCopy(Env& env, const DataPaths& paths, const std::string& dir) {
   return bytes;
 }
 
-void CheckDiskSpace(Env& env, const DataPaths& paths, const TakeoverPlan& plan,
+void CheckDiskSpace(Env& env, const server::DataPaths& paths, const server::TakeoverPlan& plan,
                     PreflightReport* report) {
   const StatusOr<FileInfo> database = env.Stat(paths.etcd_database());
   const StatusOr<uint64_t> free_bytes = env.FreeBytes(paths.member);
@@ -88,17 +89,17 @@ void CheckDiskSpace(Env& env, const DataPaths& paths, const TakeoverPlan& plan,
 }
 
 // Invalid TLS settings are reported with the configuration.
-void QueryPeers(Config config, const std::shared_ptr<http::ProxySelector>& proxies,
-                TakeoverPlan* plan) {
+void QueryPeers(server::Config config, const std::shared_ptr<http::ProxySelector>& proxies,
+                server::TakeoverPlan* plan) {
   if (!PreparePeerTls(&config, tls::IfMissing::kSkip).ok()) return;
   const auto context = tls::Context::New(config.peer_tls);
   if (!context.ok()) return;
-  peer::PeerClient client(
+  server::peer::PeerClient client(
       {.dial = {
            .local_address = config.member_local_address, .tls = *context, .proxies = proxies}});
-  CheckRunningPeers(
+  server::CheckRunningPeers(
       [&client](const std::vector<std::string>& urls, Duration timeout) -> StatusOr<std::string> {
-        ASSIGN_OR_RETURN(peer::Versions versions, client.GetVersions(urls, timeout));
+        ASSIGN_OR_RETURN(server::peer::Versions versions, client.GetVersions(urls, timeout));
         return std::move(versions.server);
       },
       plan);
@@ -106,9 +107,9 @@ void QueryPeers(Config config, const std::shared_ptr<http::ProxySelector>& proxi
 
 }  // namespace
 
-PreflightReport CheckForTakeover(Config config, Env& env,
+PreflightReport CheckForTakeover(server::Config config, Env& env,
                                  const std::shared_ptr<http::ProxySelector>& proxies) {
-  const DataPaths paths = DataPaths::Of(config);
+  const server::DataPaths paths = server::DataPaths::Of(config);
   PreflightReport report{.facts = {"Data directory: " + paths.data}, .obstacles = {}};
   if (!wal::Exists(env, paths.wal)) {
     report.obstacles.push_back(StrCat("there is no WAL in ", paths.wal,
@@ -116,7 +117,7 @@ PreflightReport CheckForTakeover(Config config, Env& env,
     return report;
   }
   const bool running = wal::IsLocked(env, paths.wal);
-  StatusOr<std::optional<TakeoverPlan>> planned = PlanIfNeeded(config, env, paths, running);
+  StatusOr<std::optional<server::TakeoverPlan>> planned = PlanIfNeeded(config, env, paths, running);
   for (int i = 1; running && !planned.ok() && i < kAttemptsWhileRunning; ++i) {
     planned = PlanIfNeeded(config, env, paths, running);
   }
@@ -128,7 +129,7 @@ PreflightReport CheckForTakeover(Config config, Env& env,
     report.facts.emplace_back("Route: none is needed; kvorum starts on this directory as it is");
     return report;
   }
-  TakeoverPlan& plan = **planned;
+  server::TakeoverPlan& plan = **planned;
   report.facts.push_back("Cluster version: " + plan.release.minor_text());
   report.facts.push_back(StrCat("Members: ", plan.peers.size() + 1));
   report.facts.push_back(StrCat("Route: ", RouteOf(plan)));
@@ -144,4 +145,4 @@ PreflightReport CheckForTakeover(Config config, Env& env,
   return report;
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -9,7 +9,7 @@
 #include "base/files/env.h"
 #include "server/config.h"
 
-namespace kvorum::server {
+namespace kvorum {
 
 namespace http {
 class ProxySelector;
@@ -21,7 +21,7 @@ struct PreflightReport {
 };
 
 // Checks the data directory, the free disk space and the versions of the running peers.
-PreflightReport CheckForTakeover(Config config, Env& env,
+PreflightReport CheckForTakeover(server::Config config, Env& env,
                                  const std::shared_ptr<http::ProxySelector>& proxies);
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -10,7 +10,7 @@
 
 #include "base/metrics/jemalloc.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 // Releases the read-only segments of one loaded object. This is safe because they match the file.
@@ -45,4 +45,4 @@ void ReturnPagesSoon() {
   }
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

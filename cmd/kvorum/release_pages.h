@@ -1,7 +1,7 @@
 #pragma once
 // Reduces resident memory by returning unused pages to the kernel.
 
-namespace kvorum::server {
+namespace kvorum {
 
 // Drops the resident pages of code and constants of the program and its libraries. Pages that are
 // needed again are faulted in from the page cache, 64 KiB at a time. The others, about a third of
@@ -12,4 +12,4 @@ void ReleaseStartPages();
 // needed again soon.
 void ReturnPagesSoon();
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -6,7 +6,7 @@
 
 #include "base/log/log_setup.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 sigset_t StopSet() {
@@ -68,4 +68,4 @@ void StopSignals::EndBy(int signal) {
   for (;;) pause();
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -8,7 +8,7 @@
 #include <csignal>
 #include <thread>
 
-namespace kvorum::server {
+namespace kvorum {
 
 class StopSignals {
  public:
@@ -39,4 +39,4 @@ class StopSignals {
   std::thread watcher_;
 };
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -7,7 +7,7 @@
 
 #include "base/log/log.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 std::terminate_handler next_terminate_handler = nullptr;
@@ -40,4 +40,4 @@ std::string ThreadLimitError() {
 
 void ExitAtThreadLimit() { next_terminate_handler = std::set_terminate(ReportThreadLimitOrCrash); }
 
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -40,7 +40,7 @@ int main(int argc, char** argv) {
   // Silences the libraries' log lines, which are useful only in a server.
   if (!kvorum::log::Configure({.level = kvorum::log::Level::kFatal}).ok()) return 1;
   kvorum::ctl::Host host{.read_password = kvorum::ctl::PromptForPassword,
-                         .look_up_srv = kvorum::server::discovery::LookUpSrv,
+                         .look_up_srv = kvorum::dial::LookUpSrv,
                          .screen_lines = ScreenLines};
   if (isatty(STDIN_FILENO) != 0) host.confirm = ConfirmOnTerminal;
   for (char** entry = environ; *entry != nullptr; ++entry) host.environment.emplace_back(*entry);

@@ -5,7 +5,7 @@
 
 #include "mvcc/key_value_view.h"
 
-namespace kvorum::api::activity {
+namespace kvorum::activity {
 namespace {
 
 void AddExecuted(const etcdserverpb::TxnRequest& txn, const etcdserverpb::TxnResponse& response,
@@ -58,4 +58,4 @@ Accesses AccessesOf(const mvcc::WatchResponse& response) {
   return accesses;
 }
 
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::activity

@@ -8,7 +8,7 @@
 #include "mvcc/watch/watchable_store.h"
 #include "proto/rpc.pb.h"
 
-namespace kvorum::api::activity {
+namespace kvorum::activity {
 
 using Accesses = absl::InlinedVector<Access, 2>;
 
@@ -19,4 +19,4 @@ Access AccessOf(const etcdserverpb::DeleteRangeRequest& deletion);
 Accesses AccessesOf(const etcdserverpb::TxnRequest& txn, const etcdserverpb::TxnResponse& response);
 Accesses AccessesOf(const mvcc::WatchResponse& response);
 
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::activity

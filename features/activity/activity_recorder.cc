@@ -5,9 +5,9 @@
 
 #include "features/activity/accesses.h"
 
-namespace kvorum::api {
+namespace kvorum::activity {
 
-void ActivityRecorder::Record(const CallContext& context,
+void ActivityRecorder::Record(const api::CallContext& context,
                               std::span<const activity::Access> accesses) {
   if (accesses.empty()) return;
   const std::string host = authenticator_.HostOf(context);
@@ -17,13 +17,13 @@ void ActivityRecorder::Record(const CallContext& context,
                   accesses);
 }
 
-void ActivityRecorder::RecordRead(const CallContext& context, std::string_view key, int64_t reads,
-                                  size_t bytes) {
+void ActivityRecorder::RecordRead(const api::CallContext& context, std::string_view key,
+                                  int64_t reads, size_t bytes) {
   const activity::Access read = {key, {.reads = reads, .read_bytes = static_cast<int64_t>(bytes)}};
   Record(context, {&read, 1});
 }
 
-void ActivityRecorder::RecordWrite(const CallContext& context,
+void ActivityRecorder::RecordWrite(const api::CallContext& context,
                                    const etcdserverpb::InternalRaftRequest& request,
                                    const server::ApplyResponse& response) {
   activity::Accesses accesses;
@@ -37,7 +37,8 @@ void ActivityRecorder::RecordWrite(const CallContext& context,
   Record(context, accesses);
 }
 
-void ActivityRecorder::RecordWrite(const UnaryCall& call, const server::ApplyResponse& response) {
+void ActivityRecorder::RecordWrite(const api::UnaryCall& call,
+                                   const server::ApplyResponse& response) {
   if (call.put != nullptr) {
     const int64_t bytes = std::ssize(call.put->key) + call.put->value_size;
     const activity::Access put = {call.put->key, {.writes = 1, .write_bytes = bytes}};
@@ -55,4 +56,4 @@ void ActivityRecorder::RecordWrite(const UnaryCall& call, const server::ApplyRes
   if (body != nullptr && call.Parse(body).ok()) RecordWrite(call.context, request, response);
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::activity

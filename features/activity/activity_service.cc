@@ -13,17 +13,17 @@
 #include "mvcc/key_value_view.h"
 #include "proto/activity.pb.h"
 
-namespace kvorum::api {
+namespace kvorum::activity {
 namespace {
 
 // Ordered by the revision of the next event, so the slowest watcher is first.
 using SlowWatchers = std::multimap<Revision, kvorumpb::SlowWatcher>;
 
 // Adds the watch streams of one event loop, and keeps the `limit` slowest. Runs on that loop.
-void AddSlowWatchers(StreamRegistry& streams, int64_t limit, SlowWatchers* slowest) {
-  streams.ForEach([&](const StreamCall& stream) {
+void AddSlowWatchers(api::StreamRegistry& streams, int64_t limit, SlowWatchers* slowest) {
+  streams.ForEach([&](const api::StreamCall& stream) {
     if (!stream.watch_backlog) return;
-    const activity::WatchBacklog backlog = stream.watch_backlog();
+    const api::WatchBacklog backlog = stream.watch_backlog();
     if (backlog.next_event.view().empty()) return;
     const auto event = mvcc::KeyValueView::Parse(backlog.next_event.view());
     if (!event) return;
@@ -31,7 +31,7 @@ void AddSlowWatchers(StreamRegistry& streams, int64_t limit, SlowWatchers* slowe
       if (event->mod_revision >= slowest->rbegin()->first) return;
       slowest->erase(std::prev(slowest->end()));
     }
-    const CallContext& context = stream.context;
+    const api::CallContext& context = stream.context;
     kvorumpb::SlowWatcher watcher;
     *watcher.mutable_client() =
         activity::ToMessage({context.user, context.certificate_name(), context.client_address()});
@@ -44,30 +44,31 @@ void AddSlowWatchers(StreamRegistry& streams, int64_t limit, SlowWatchers* slowe
 }
 
 // Returns false as soon as the client disconnects or the stream is stopped.
-Task<bool> SleepWhileOpen(StreamCall& call, TimePoint end) {
+api::Task<bool> SleepWhileOpen(api::StreamCall& call, TimePoint end) {
   if (call.over()) co_return false;
-  Timer timer;
+  api::Timer timer;
   call.OnDone([&timer] { timer.Cancel(); });
-  const bool elapsed = co_await TimerAwaiter(&timer, &call.loop(), end);
+  const bool elapsed = co_await api::TimerAwaiter(&timer, &call.loop(), end);
   call.OnDone(nullptr);
   co_return elapsed;
 }
 
 }  // namespace
 
-ActivityService::ActivityService(const ServiceContext& context, std::deque<ServiceLoop>* loops)
-    : Service(context, "kvorumpb.Activity"), loops_(*loops) {
+ActivityService::ActivityService(const api::ServiceContext& context,
+                                 std::deque<api::ServiceLoop>* loops)
+    : api::Service(context, "kvorumpb.Activity"), loops_(*loops) {
   // As a stream, the RPC does not delay a shutdown, and is not logged as a slow request.
-  Add(StreamMethod{.name = "Sample",
-                   .handle = Handler(&ActivityService::Sample),
-                   .on_learner = OnLearner::kServed,
-                   .kind = CallKind::kUnary,
-                   .required_role = RequiredRole::kRoot});
+  Add(api::StreamMethod{.name = "Sample",
+                        .handle = Handler(&ActivityService::Sample),
+                        .on_learner = api::OnLearner::kServed,
+                        .kind = api::CallKind::kUnary,
+                        .required_role = api::RequiredRole::kRoot});
 }
 
-Task<grpc::Status> ActivityService::Sample(StreamCall& call) {
+api::Task<grpc::Status> ActivityService::Sample(api::StreamCall& call) {
   kvorumpb::ActivityRequest request;
-  const grpc::Status read = co_await ReadRequest(call, &request);
+  const grpc::Status read = co_await api::ReadRequest(call, &request);
   if (!read.ok()) co_return read;
   if (const Status valid = activity::Normalize(&request); !valid.ok()) {
     co_return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT, std::string(valid.message()));
@@ -83,13 +84,13 @@ Task<grpc::Status> ActivityService::Sample(StreamCall& call) {
   const TimePoint end = begin + std::chrono::milliseconds(request.duration_milliseconds());
   const bool completed = co_await SleepWhileOpen(call, end);
   monitor.Stop(&sample);
-  if (!completed) co_return ToStatus(server::Error::kContextCanceled);
+  if (!completed) co_return api::ToStatus(server::Error::kContextCanceled);
   kvorumpb::ActivityResponse response;
   response.set_elapsed_microseconds((SystemClock().Now() - begin) / std::chrono::microseconds(1));
 
   SlowWatchers slowest;
-  for (ServiceLoop& rpcs : loops_) {
-    const EventLoop::Hold hold(&rpcs.loop);
+  for (api::ServiceLoop& rpcs : loops_) {
+    const api::EventLoop::Hold hold(&rpcs.loop);
     co_await rpcs.loop.Switch();
     AddSlowWatchers(rpcs.registry, request.limit(), &slowest);
   }
@@ -98,14 +99,14 @@ Task<grpc::Status> ActivityService::Sample(StreamCall& call) {
     watcher.set_revisions_behind(response.header().revision() - next.value() + 1);
     *response.add_slow_watchers() = std::move(watcher);
   }
-  co_await EnterShortReadPool(server());  // If the pool is full, the shards are merged here.
+  co_await api::EnterShortReadPool(server());  // If the pool is full, the shards are merged here.
   sample.Report(&response);
   co_await call.loop().Switch();
 
   // Authentication may have been enabled, or the role revoked, during the sample.
-  const server::Error denied = co_await authenticator().Admit(call, RequiredRole::kRoot);
-  if (denied != server::Error::kOk) co_return ToStatus(denied);
-  co_return co_await Respond(call, response);
+  const server::Error denied = co_await authenticator().Admit(call, api::RequiredRole::kRoot);
+  if (denied != server::Error::kOk) co_return api::ToStatus(denied);
+  co_return co_await api::Respond(call, response);
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::activity

@@ -6,17 +6,17 @@
 
 #include "api/rpc/service.h"
 
-namespace kvorum::api {
+namespace kvorum::activity {
 
-class ActivityService final : public Service {
+class ActivityService final : public api::Service {
  public:
   // `loops` has the RPCs of all event loops, and must outlive this object.
-  ActivityService(const ServiceContext& context, std::deque<ServiceLoop>* loops);
+  ActivityService(const api::ServiceContext& context, std::deque<api::ServiceLoop>* loops);
 
  private:
-  Task<grpc::Status> Sample(StreamCall& call);
+  api::Task<grpc::Status> Sample(api::StreamCall& call);
 
-  std::deque<ServiceLoop>& loops_;
+  std::deque<api::ServiceLoop>& loops_;
 };
 
-}  // namespace kvorum::api
+}  // namespace kvorum::activity

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace kvorum::api::activity {
+namespace kvorum::activity {
 
 struct Counts {
   int64_t writes = 0;
@@ -38,4 +38,4 @@ struct Client {
   std::string_view address;
 };
 
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::activity

@@ -5,7 +5,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::api::activity {
+namespace kvorum::activity {
 
 void HeavyHitters::Add(std::string_view name, const Counts& counts, int64_t weight) {
   Entry& entry = entries_[ToAbsl(name)];
@@ -32,4 +32,4 @@ void HeavyHitters::Evict() {
   exact_ = false;
 }
 
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::activity

@@ -17,7 +17,7 @@
 
 #include "features/activity/counts.h"
 
-namespace kvorum::api::activity {
+namespace kvorum::activity {
 
 using CountsByName = absl::flat_hash_map<std::string, Counts>;
 
@@ -44,4 +44,4 @@ class HeavyHitters {
   bool exact_ = true;
 };
 
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::activity

@@ -2,7 +2,7 @@
 
 #include "features/activity/sample.h"
 
-namespace kvorum::api::activity {
+namespace kvorum::activity {
 
 void Monitor::Record(const Client& client, std::span<const Access> accesses) {
   Shard& shard = shards_.local();
@@ -32,4 +32,4 @@ void Monitor::Stop(Sample* sample) {
   --sample_count_;
 }
 
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::activity

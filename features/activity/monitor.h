@@ -14,7 +14,7 @@
 #include "base/sharded.h"
 #include "features/activity/counts.h"
 
-namespace kvorum::api::activity {
+namespace kvorum::activity {
 
 class Sample;
 
@@ -42,4 +42,4 @@ class Monitor {
   Sharded<Shard> shards_;
 };
 
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::activity

@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "base/utf8.h"
 
-namespace kvorum::api::activity {
+namespace kvorum::activity {
 namespace {
 
 using kvorumpb::ActivityRequest;
@@ -152,4 +152,4 @@ void Sample::Report(kvorumpb::ActivityResponse* response) const {
   }
 }
 
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::activity

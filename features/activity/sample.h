@@ -15,7 +15,7 @@
 #include "features/activity/heavy_hitters.h"
 #include "proto/activity.pb.h"
 
-namespace kvorum::api::activity {
+namespace kvorum::activity {
 
 inline constexpr size_t kMaxKeyBytes = 384;
 inline constexpr size_t kMaxNameBytes = 128;
@@ -52,4 +52,4 @@ class Sample {
   Sharded<Shard> shards_;
 };
 
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::activity

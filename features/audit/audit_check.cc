@@ -5,7 +5,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 
-namespace kvorum::server {
+namespace kvorum::audit {
 
 std::string AuditCheck::Problem(const Observation& observed) const {
   if (observed.stalled) return StrCat("The disk of ", path_, " has stalled.");
@@ -25,10 +25,11 @@ void AuditCheck::Sample(const Observation& observed) {
   if (std::exchange(problem_, problem) == problem) return;
   if (problem.empty()) {
     LOG_INFO("the disk of the audit log has recovered", {"path", path_});
-    return conditions_.Clear(ConditionType::kAuditFailing);
+    return conditions_.Clear(server::ConditionType::kAuditFailing);
   }
   LOG_WARN("the audit log cannot be written", {"path", path_}, {"reason", problem});
-  conditions_.Raise({.type = ConditionType::kAuditFailing, .members = {self_}, .detail = problem});
+  conditions_.Raise(
+      {.type = server::ConditionType::kAuditFailing, .members = {self_}, .detail = problem});
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::audit

@@ -10,7 +10,7 @@
 #include "base/types.h"
 #include "server/conditions.h"
 
-namespace kvorum::server {
+namespace kvorum::audit {
 
 class AuditCheck {
  public:
@@ -30,7 +30,7 @@ class AuditCheck {
   };
 
   // `conditions` must outlive this.
-  AuditCheck(Conditions& conditions, MemberId self, std::string path)
+  AuditCheck(server::Conditions& conditions, MemberId self, std::string path)
       : conditions_(conditions), self_(self), path_(std::move(path)) {}
 
   void Sample(const Observation& observed);
@@ -39,7 +39,7 @@ class AuditCheck {
   // Returns the condition's detail, or "" if the log can be written.
   std::string Problem(const Observation& observed) const;
 
-  Conditions& conditions_;
+  server::Conditions& conditions_;
   const MemberId self_;
   const std::string path_;
   uint64_t failures_ = 0;
@@ -48,4 +48,4 @@ class AuditCheck {
   std::string problem_;
 };
 
-}  // namespace kvorum::server
+}  // namespace kvorum::audit

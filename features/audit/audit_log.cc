@@ -11,7 +11,7 @@
 #include "features/audit/search.h"
 #include "features/audit/subject.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 constexpr size_t kQueueBytes = 64 << 20;
@@ -28,7 +28,8 @@ bool IsKeyRequest(const etcdserverpb::InternalRaftRequest& request) {
 }
 
 // Returns true if the request can make an audited change. In strict mode, it then has an intent.
-bool MayChange(const AuditOptions& options, const etcdserverpb::InternalRaftRequest& request) {
+bool MayChange(const server::AuditOptions& options,
+               const etcdserverpb::InternalRaftRequest& request) {
   const auto is_write = [&options](const KeyOp& op) {
     return op.kind != KeyOp::Kind::kRead && IsAudited(options, op);
   };
@@ -48,9 +49,9 @@ void Truncate(Subject* subject) {
 }
 
 // Returns what the Raft entry says about a caller that was evicted.
-std::shared_ptr<const Caller> CallerFromEntry(const etcdserverpb::InternalRaftRequest& request,
-                                              std::string_view method) {
-  auto caller = std::make_shared<Caller>();
+std::shared_ptr<const server::Caller> CallerFromEntry(
+    const etcdserverpb::InternalRaftRequest& request, std::string_view method) {
+  auto caller = std::make_shared<server::Caller>();
   caller->user = request.header().username();
   caller->address = "unknown";
   caller->method = request.has_lease_revoke() ? "LeaseRevoke" : method;
@@ -65,15 +66,15 @@ Status CannotOpen(const Status& status) {
 
 // ---- Lifecycle ----------------------------------------------------------------------------------
 
-AuditLog::AuditLog(const Config& config, Deps deps)
+AuditLog::AuditLog(const server::Config& config, Deps deps)
     : options_(config.audit),
       deps_(std::move(deps)),
       writer_(*deps_.env, *deps_.clock, options_, config.MemoryFor(kQueueBytes, kMemoryParts)),
       pending_(config.MemoryFor(kPendingBytes, kMemoryParts)),
       applied_revision_(deps_.revision()) {}
 
-StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(const Config& config, Deps deps) {
-  const bool to_stream = flags::AuditStreamOf(config.audit.path).has_value();
+StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(const server::Config& config, Deps deps) {
+  const bool to_stream = AuditStreamOf(config.audit.path).has_value();
   StatusOr<std::optional<StartupGap>> found = std::optional<StartupGap>();
   if (!to_stream) {
     found = FindStartupGap(*deps.env, config.audit.path, deps.committed, deps.clock->WallNow());
@@ -129,7 +130,7 @@ void AuditLog::OnSnapshot() {
 
 // ---- Proposals ----------------------------------------------------------------------------------
 
-Record AuditLog::NewRecord(std::string_view type, const Caller* caller, uint64_t id,
+Record AuditLog::NewRecord(std::string_view type, const server::Caller* caller, uint64_t id,
                            Subject subject) const {
   return {.type = type,
           .caller = caller,
@@ -149,7 +150,7 @@ std::vector<KeyOp> AuditLog::SplitOffReads(Subject* subject) const {
 }
 
 void AuditLog::OnPropose(const etcdserverpb::InternalRaftRequest& request,
-                         const std::shared_ptr<const Caller>& caller, size_t bytes,
+                         const std::shared_ptr<const server::Caller>& caller, size_t bytes,
                          TimePoint deadline, Proceed proceed) {
   const uint64_t id = request.header().id();
   std::optional<Subject> subject = SubjectOf(request);
@@ -160,12 +161,12 @@ void AuditLog::OnPropose(const etcdserverpb::InternalRaftRequest& request,
     return ProposeAfterIntent(NewRecord("intent", caller.get(), id, *std::move(subject)), bytes,
                               deadline, std::move(proceed));
   }
-  if (!proceed(Error::kOk)) pending_.Remove(id);
+  if (!proceed(server::Error::kOk)) pending_.Remove(id);
 }
 
 // The intent is recorded in both modes, because a member may never apply its own removal.
 void AuditLog::OnPropose(const raftpb::ConfChange& change,
-                         const std::shared_ptr<const Caller>& caller, TimePoint deadline,
+                         const std::shared_ptr<const server::Caller>& caller, TimePoint deadline,
                          Proceed proceed) {
   pending_.Add(change.id(), caller, deps_.clock->Now());
   const Record intent = NewRecord("intent", caller.get(), change.id(), SubjectOf(change));
@@ -173,36 +174,38 @@ void AuditLog::OnPropose(const raftpb::ConfChange& change,
     return ProposeAfterIntent(intent, change.ByteSizeLong(), deadline, std::move(proceed));
   }
   writer_.Append(intent);
-  if (!proceed(Error::kOk)) pending_.Remove(change.id());
+  if (!proceed(server::Error::kOk)) pending_.Remove(change.id());
 }
 
-void AuditLog::OnForward(const raftpb::ConfChange& change, const Caller* caller) {
+void AuditLog::OnForward(const raftpb::ConfChange& change, const server::Caller* caller) {
   writer_.Append(NewRecord("intent", caller, 0, SubjectOf(change)));
 }
 
 void AuditLog::ProposeAfterIntent(const Record& intent, size_t bytes, TimePoint deadline,
                                   Proceed proceed) {
-  const auto finish = [this, id = intent.request_id, proceed = std::move(proceed)](Error error) {
+  const auto finish = [this, id = intent.request_id,
+                       proceed = std::move(proceed)](server::Error error) {
     if (!proceed(error)) pending_.Remove(id);
   };
   const bool queued = writer_.AppendDurably(intent, bytes, [this, deadline, finish](bool durable) {
-    finish(durable && deps_.clock->Now() < deadline ? Error::kOk : Error::kAuditUnavailable);
+    finish(durable && deps_.clock->Now() < deadline ? server::Error::kOk
+                                                    : server::Error::kAuditUnavailable);
   });
-  if (!queued) finish(Error::kTooManyRequests);
+  if (!queued) finish(server::Error::kTooManyRequests);
 }
 
 void AuditLog::OnApplied(const etcdserverpb::InternalRaftRequest& request,
-                         const ApplyResult& result) {
+                         const server::ApplyResult& result) {
   applied_revision_ = deps_.revision();
   const uint64_t id = request.header().id();
   std::optional<PendingProposals::Taken> own = pending_.Take(id);
   if (!own) return;
   // The write that exceeds the quota takes effect, although its client receives an error.
-  const bool executed = result.error == Error::kOk || result.raise_no_space;
+  const bool executed = result.error == server::Error::kOk || result.raise_no_space;
   std::optional<Subject> subject = SubjectOf(request, executed ? &result : nullptr);
   if (!subject) return;
   if (own->evicted) own->caller = CallerFromEntry(request, subject->method);
-  const Caller* const caller = own->caller.get();
+  const server::Caller* const caller = own->caller.get();
   for (const Denial& denial : kDenials) {
     if (denial.error != result.error || caller == nullptr) continue;
     return RecordDenial(*caller, denial.result, *std::move(subject), id);
@@ -217,10 +220,10 @@ void AuditLog::OnApplied(const etcdserverpb::InternalRaftRequest& request,
   writer_.Append(record);
 }
 
-void AuditLog::OnApplied(const raftpb::ConfChange& change, Error error) {
+void AuditLog::OnApplied(const raftpb::ConfChange& change, server::Error error) {
   const std::optional<PendingProposals::Taken> own = pending_.Take(change.id());
   if (!own) return;
-  const bool changed = error == Error::kOk;
+  const bool changed = error == server::Error::kOk;
   Record record = NewRecord(changed ? "change" : "unchanged", own->caller.get(), change.id(),
                             SubjectOf(change));
   record.result = changed ? "ok" : "failed";
@@ -229,13 +232,13 @@ void AuditLog::OnApplied(const raftpb::ConfChange& change, Error error) {
 
 // ---- Other requests -----------------------------------------------------------------------------
 
-void AuditLog::RecordRead(const Caller* caller, Subject subject) {
+void AuditLog::RecordRead(const server::Caller* caller, Subject subject) {
   Record record = NewRecord("read", caller, 0, std::move(subject));
   record.result = "ok";
   writer_.Append(record, Writer::Priority::kLow);
 }
 
-void AuditLog::RecordDenial(const Caller& caller, std::string_view result, Subject subject,
+void AuditLog::RecordDenial(const server::Caller& caller, std::string_view result, Subject subject,
                             uint64_t request_id) {
   caller.denial_recorded = true;
   Truncate(&subject);
@@ -244,7 +247,7 @@ void AuditLog::RecordDenial(const Caller& caller, std::string_view result, Subje
   writer_.Append(record, Writer::Priority::kLow);
 }
 
-void AuditLog::RecordBackup(const Caller* caller, Revision revision) {
+void AuditLog::RecordBackup(const server::Caller* caller, Revision revision) {
   writer_.Append({.type = "backup",
                   .caller = caller,
                   .revision = revision,
@@ -257,7 +260,7 @@ Status AuditLog::Search(const kvorumpb::AuditSearchRequest& request,
   const Clock& clock = *deps_.clock;
   response->set_enabled(true);
   Gaps unwritten;
-  if (request.cursor().empty() && !flags::AuditStreamOf(options_.path)) {
+  if (request.cursor().empty() && !AuditStreamOf(options_.path)) {
     unwritten = writer_.AwaitWritten(clock.Now() + kSearchTime);
   }
   const TimePoint deadline = clock.Now() + kSearchTime;
@@ -265,4 +268,4 @@ Status AuditLog::Search(const kvorumpb::AuditSearchRequest& request,
   return SearchLog(*deps_.env, options_, unwritten, request, expired, response);
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

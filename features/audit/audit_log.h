@@ -29,9 +29,9 @@ class AuditSearchRequest;
 class AuditSearchResponse;
 }  // namespace kvorumpb
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
-class AuditLog final : public ApplyObserver {
+class AuditLog final : public server::ApplyObserver {
  public:
   // The pointers must outlive the log.
   struct Deps {
@@ -44,56 +44,58 @@ class AuditLog final : public ApplyObserver {
   };
   // Receives kOk if the proposal may go to Raft, and otherwise the error for its client. Returns
   // whether Raft has received the proposal. It runs on the caller's or the writer's thread.
-  using Proceed = std::function<bool(Error)>;
+  using Proceed = std::function<bool(server::Error)>;
 
   // Records the start, and a gap if the last run left one. Fails if the file cannot be written,
   // unless the reason is a full disk. The reader of a stream cannot fail the start.
-  static StatusOr<std::unique_ptr<AuditLog>> Open(const Config& config, Deps deps);
+  static StatusOr<std::unique_ptr<AuditLog>> Open(const server::Config& config, Deps deps);
   // Records a clean stop. REQUIRES: all stages have stopped, including the writer.
   void Close(Index committed);
 
   // These announce a proposal and call `proceed`, which holds `bytes` of memory, once. `caller` is
   // null for the member's own requests. An intent that is not durable by `deadline` has failed.
   void OnPropose(const etcdserverpb::InternalRaftRequest& request,
-                 const std::shared_ptr<const Caller>& caller, size_t bytes, TimePoint deadline,
-                 Proceed proceed);
-  void OnPropose(const raftpb::ConfChange& change, const std::shared_ptr<const Caller>& caller,
+                 const std::shared_ptr<const server::Caller>& caller, size_t bytes,
                  TimePoint deadline, Proceed proceed);
+  void OnPropose(const raftpb::ConfChange& change,
+                 const std::shared_ptr<const server::Caller>& caller, TimePoint deadline,
+                 Proceed proceed);
   // Records the client of a change that the leader will propose and record.
-  void OnForward(const raftpb::ConfChange& change, const Caller* caller);
+  void OnForward(const raftpb::ConfChange& change, const server::Caller* caller);
 
   // These four are for the apply stage.
   void OnApplied(const etcdserverpb::InternalRaftRequest& request,
-                 const ApplyResult& result) override;
-  void OnApplied(const raftpb::ConfChange& change, Error error) override;
+                 const server::ApplyResult& result) override;
+  void OnApplied(const raftpb::ConfChange& change, server::Error error) override;
   // A snapshot has replaced the store, and may contain proposals of this member.
   void OnSnapshot();
   // A proposal of this process has been applied, so none of an earlier process can follow.
   void OnCaughtUp();
 
   // Records a permitted read. REQUIRES: IsAudited is true for each operation (key_filter.h).
-  void RecordRead(const Caller* caller, Subject subject);
+  void RecordRead(const server::Caller* caller, Subject subject);
   // Records a denied request. Anybody can cause such a record, so its keys are truncated.
-  void RecordDenial(const Caller& caller, std::string_view result, Subject subject,
+  void RecordDenial(const server::Caller& caller, std::string_view result, Subject subject,
                     uint64_t request_id = 0);
   // Records a copy of the database at `revision`. `caller` is null for the continuous backup.
-  void RecordBackup(const Caller* caller, Revision revision);
+  void RecordBackup(const server::Caller* caller, Revision revision);
 
   // See search.h. It includes the records that are still queued, and blocks for up to two seconds.
   Status Search(const kvorumpb::AuditSearchRequest& request,
                 kvorumpb::AuditSearchResponse* response);
 
-  const AuditOptions& options() const { return options_; }
+  const server::AuditOptions& options() const { return options_; }
   Writer& writer() { return writer_; }
 
  private:
-  AuditLog(const Config& config, Deps deps);
-  Record NewRecord(std::string_view type, const Caller* caller, uint64_t id, Subject subject) const;
+  AuditLog(const server::Config& config, Deps deps);
+  Record NewRecord(std::string_view type, const server::Caller* caller, uint64_t id,
+                   Subject subject) const;
   void ProposeAfterIntent(const Record& intent, size_t bytes, TimePoint deadline, Proceed proceed);
   // Removes the operations that are not audited, and moves the reads to the result.
   std::vector<KeyOp> SplitOffReads(Subject* subject) const;
 
-  const AuditOptions options_;
+  const server::AuditOptions options_;
   const Deps deps_;
   Writer writer_;
   PendingProposals pending_;
@@ -103,4 +105,4 @@ class AuditLog final : public ApplyObserver {
   Revision applied_revision_;
 };
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

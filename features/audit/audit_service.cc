@@ -4,17 +4,18 @@
 #include "features/audit/audit_log.h"
 #include "proto/audit.pb.h"
 
-namespace kvorum::api {
+namespace kvorum::audit {
 
-AuditService::AuditService(const ServiceContext& context) : Service(context, "kvorumpb.Audit") {
+AuditService::AuditService(const api::ServiceContext& context)
+    : api::Service(context, "kvorumpb.Audit") {
   if (server().audit_log() != nullptr) searches_.Start(1);
-  Add(UnaryMethod{.name = "Search",
-                  .handle = Handler(&AuditService::Search),
-                  .on_learner = OnLearner::kServed,
-                  .may_wait_long = true});
+  Add(api::UnaryMethod{.name = "Search",
+                       .handle = Handler(&AuditService::Search),
+                       .on_learner = api::OnLearner::kServed,
+                       .may_wait_long = true});
 }
 
-Task<Reply> AuditService::Search(UnaryCall& call) {
+api::Task<api::Reply> AuditService::Search(api::UnaryCall& call) {
   kvorumpb::AuditSearchRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
@@ -31,7 +32,7 @@ Task<Reply> AuditService::Search(UnaryCall& call) {
   response.set_supports_filters(true);
   interceptors().FillHeader(response.mutable_header());
   if (server().audit_log() == nullptr) co_return response;
-  server::Error error = co_await EnterPool(searches_);
+  server::Error error = co_await api::EnterPool(searches_);
   if (error == server::Error::kOk) error = call.client->reason();
   if (error == server::Error::kOk) error = authenticator().CheckRootNow(call.context);
   if (error != server::Error::kOk) co_return error;
@@ -42,4 +43,4 @@ Task<Reply> AuditService::Search(UnaryCall& call) {
                          StrCat("etcdserver: cannot search the audit log: ", searched.message()));
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::audit

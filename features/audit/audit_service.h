@@ -5,19 +5,19 @@
 #include "api/rpc/service.h"
 #include "base/threads/worker_pool.h"
 
-namespace kvorum::api {
+namespace kvorum::audit {
 
-class AuditService final : public Service {
+class AuditService final : public api::Service {
  public:
-  explicit AuditService(const ServiceContext& context);
+  explicit AuditService(const api::ServiceContext& context);
 
  private:
   static constexpr size_t kMaxQueuedSearches = 16;
 
-  Task<Reply> Search(UnaryCall& call);
+  api::Task<api::Reply> Search(api::UnaryCall& call);
 
   // One thread runs all searches, so they cannot occupy the read pool or more than one CPU.
   WorkerPool searches_{kMaxQueuedSearches};
 };
 
-}  // namespace kvorum::api
+}  // namespace kvorum::audit

@@ -11,7 +11,7 @@
 #include "features/audit/subject.h"
 #include "server/auth/auth_store.h"
 
-namespace kvorum::api {
+namespace kvorum::audit {
 
 namespace {
 
@@ -19,12 +19,13 @@ constexpr std::string_view kLoginMethod = "Authenticate";
 
 // Parses the request of an RPC into the field of `*parsed` that has its type. Returns false if
 // there is no such field, or the request is malformed.
-bool ParseAsRaftRequest(const google::protobuf::MethodDescriptor& method, const ByteBuffer& request,
-                        etcdserverpb::InternalRaftRequest* parsed) {
+bool ParseAsRaftRequest(const google::protobuf::MethodDescriptor& method,
+                        const api::ByteBuffer& request, etcdserverpb::InternalRaftRequest* parsed) {
   const google::protobuf::Descriptor& type = *etcdserverpb::InternalRaftRequest::descriptor();
   for (int i = 0; i < type.field_count(); ++i) {
     if (type.field(i)->message_type() != method.input_type()) continue;
-    return Decode(request, parsed->GetReflection()->MutableMessage(parsed, type.field(i))).ok();
+    return api::Decode(request, parsed->GetReflection()->MutableMessage(parsed, type.field(i)))
+        .ok();
   }
   return false;
 }
@@ -43,29 +44,29 @@ std::shared_ptr<const server::Caller> CallAudit::NewCaller() {
 
 // A denial truncates its keys to fewer bytes than these.
 void CallAudit::SetKeys(std::string_view key, std::string_view range_end, bool writes) {
-  key_ = key.substr(0, server::audit::kMaxNameBytes);
-  range_end_ = range_end.substr(0, server::audit::kMaxNameBytes);
+  key_ = key.substr(0, audit::kMaxNameBytes);
+  range_end_ = range_end.substr(0, audit::kMaxNameBytes);
   writes_ = writes;
 }
 
 void CallAudit::OnRead(std::string_view key, std::string_view range_end) {
-  server::audit::AuditLog& audit_log = *server_.audit_log();
-  const server::audit::KeyOp op{.key = key, .range_end = range_end};
+  audit::AuditLog& audit_log = *server_.audit_log();
+  const audit::KeyOp op{.key = key, .range_end = range_end};
   if (IsAudited(audit_log.options(), op)) audit_log.RecordRead(NewCaller().get(), {.ops = {op}});
 }
 
 void CallAudit::OnRead(const etcdserverpb::TxnRequest& txn) {
-  server::audit::AuditLog& audit_log = *server_.audit_log();
-  server::audit::Subject subject = server::audit::SubjectOf(txn);
+  audit::AuditLog& audit_log = *server_.audit_log();
+  audit::Subject subject = audit::SubjectOf(txn);
   std::erase_if(subject.ops, [&](const auto& op) { return !IsAudited(audit_log.options(), op); });
   if (!subject.ops.empty()) audit_log.RecordRead(NewCaller().get(), std::move(subject));
 }
 
 void CallAudit::OnWatch(std::string_view key, std::string_view range_end, server::Error error) {
   if (error == server::Error::kOk) return OnRead(key, range_end);
-  const std::string_view result = DenialOf(ToStatus(error));
+  const std::string_view result = DenialOf(api::ToStatus(error));
   if (result.empty()) return;
-  const server::audit::KeyOp op{.key = key, .range_end = range_end};
+  const audit::KeyOp op{.key = key, .range_end = range_end};
   server_.audit_log()->RecordDenial(*NewCaller(), result, {.ops = {op}});
 }
 
@@ -76,8 +77,8 @@ void CallAudit::OnBackup(Revision revision) {
 // Compares texts, because locks and elections report all errors with the code Unknown.
 std::string_view CallAudit::DenialOf(const grpc::Status& status) const {
   const std::string text = status.error_message();
-  const auto is = [&text](server::Error error) { return text == DescribeError(error).text; };
-  for (const server::audit::Denial& denial : server::audit::kDenials) {
+  const auto is = [&text](server::Error error) { return text == api::DescribeError(error).text; };
+  for (const audit::Denial& denial : audit::kDenials) {
     if (is(denial.error)) return denial.result;
   }
   if (method_ == kLoginMethod && is(server::Error::kTooManyRequests)) return "login throttled";
@@ -87,37 +88,36 @@ std::string_view CallAudit::DenialOf(const grpc::Status& status) const {
   return unknown ? "unknown user" : "";
 }
 
-void CallAudit::OnEnd(const grpc::Status& status, const ByteBuffer& request) {
+void CallAudit::OnEnd(const grpc::Status& status, const api::ByteBuffer& request) {
   if (status.ok()) return;
   const std::string_view result = DenialOf(status);
   if (result.empty()) return;
   const std::shared_ptr<const server::Caller> caller = NewCaller();
   if (denial_recorded_) return;
-  server::audit::Subject subject;
+  audit::Subject subject;
   etcdserverpb::InternalRaftRequest parsed;
   if (method_ == kLoginMethod) {
     etcdserverpb::AuthenticateRequest login;
-    if (Decode(request, &login).ok()) {
-      server::audit::AppendNameField(&subject.fields, "target_user", login.name());
+    if (api::Decode(request, &login).ok()) {
+      audit::AppendNameField(&subject.fields, "target_user", login.name());
     }
   } else if (!key_.empty()) {
-    const auto kind =
-        writes_ ? server::audit::KeyOp::Kind::kPut : server::audit::KeyOp::Kind::kRead;
+    const auto kind = writes_ ? audit::KeyOp::Kind::kPut : audit::KeyOp::Kind::kRead;
     subject.ops.push_back({.kind = kind, .key = key_, .range_end = range_end_});
   } else if (lease_ != 0) {
-    server::audit::AppendLeaseField(&subject.fields, lease_);
+    audit::AppendLeaseField(&subject.fields, lease_);
   } else if (const auto* const method =
                  google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(
                      StrCat(service_, ".", method_))) {
     subject.fields = DeniedTargetFields(*method, request);
     if (subject.fields.empty() && ParseAsRaftRequest(*method, request, &parsed)) {
-      subject = server::audit::SubjectOf(parsed).value_or(server::audit::Subject());
+      subject = audit::SubjectOf(parsed).value_or(audit::Subject());
     }
   }
   if (const std::optional<MemberId> member = context_.client->relayed_by) {
-    server::audit::AppendNameField(&subject.fields, "relayed_by", HexId(*member));
+    audit::AppendNameField(&subject.fields, "relayed_by", HexId(*member));
   }
   server_.audit_log()->RecordDenial(*caller, result, std::move(subject));
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::audit

@@ -14,12 +14,12 @@
 #include "api/wire/wire.h"
 #include "server/server.h"
 
-namespace kvorum::api {
+namespace kvorum::audit {
 
 class CallAudit {
  public:
   // All arguments must outlive this object. REQUIRES: the server has an audit log.
-  CallAudit(server::Server* server, const CallContext* context, std::string_view service,
+  CallAudit(server::Server* server, const api::CallContext* context, std::string_view service,
             std::string_view method)
       : server_(*server), context_(*context), service_(service), method_(method) {}
 
@@ -38,14 +38,14 @@ class CallAudit {
   void OnWatch(std::string_view key, std::string_view range_end, server::Error error);
   void OnBackup(Revision revision);
   // Records the RPC if `status` is a denial. `request` is empty if it is not available.
-  void OnEnd(const grpc::Status& status, const ByteBuffer& request = {});
+  void OnEnd(const grpc::Status& status, const api::ByteBuffer& request = {});
 
  private:
   // Returns the result to record, or "" if `status` is not a denial.
   std::string_view DenialOf(const grpc::Status& status) const;
 
   server::Server& server_;
-  const CallContext& context_;
+  const api::CallContext& context_;
   const std::string_view service_;
   const std::string_view method_;
   std::shared_ptr<const server::Caller> caller_;  // The last result of NewCaller.
@@ -62,4 +62,4 @@ std::shared_ptr<const server::Caller> CallerOf(const Call& call) {
   return call.audit == nullptr ? nullptr : call.audit->NewCaller();
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::audit

@@ -14,7 +14,7 @@
 #include "features/audit/record.h"
 #include "mvcc/mvcc.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 using kvorumpb::AuditChange;
@@ -134,4 +134,4 @@ std::vector<std::string> ExcludedPrefixesOf(std::string_view line) {
   return absl::StrSplit(prefixes, ',', absl::SkipEmpty());
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

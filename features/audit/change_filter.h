@@ -7,7 +7,7 @@
 
 #include "proto/audit.pb.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
 class ChangeFilter {
  public:
@@ -36,4 +36,4 @@ class ChangeFilter {
 // escape commas, so a prefix with a comma is returned in parts, which cover more keys.
 std::vector<std::string> ExcludedPrefixesOf(std::string_view line);
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -11,7 +11,7 @@
 #include "base/url_credentials.h"
 #include "features/audit/record.h"
 
-namespace kvorum::api {
+namespace kvorum::audit {
 namespace {
 
 // Copies the field `field` of the message `request` to the record's field `name`.
@@ -46,25 +46,25 @@ void AppendTarget(const google::protobuf::Message& request, const TargetField& t
   const google::protobuf::Reflection& values = *request.GetReflection();
   if (field->is_repeated()) {
     std::string urls;
-    for (int i = 0;
-         i < values.FieldSize(request, field) && urls.size() <= server::audit::kMaxNameBytes; ++i) {
+    for (int i = 0; i < values.FieldSize(request, field) && urls.size() <= audit::kMaxNameBytes;
+         ++i) {
       StrAppend(&urls, i == 0 ? "" : ",",
                 MaskUrlCredentials(values.GetRepeatedString(request, field, i)));
     }
-    server::audit::AppendNameField(out, target.name, urls);
+    audit::AppendNameField(out, target.name, urls);
   } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_UINT64) {
-    server::audit::AppendNameField(out, target.name, HexId(values.GetUInt64(request, field)));
+    audit::AppendNameField(out, target.name, HexId(values.GetUInt64(request, field)));
   } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_INT64) {
-    server::audit::AppendLeaseField(out, values.GetInt64(request, field));
+    audit::AppendLeaseField(out, values.GetInt64(request, field));
   } else {
-    server::audit::AppendNameField(out, target.name, values.GetString(request, field));
+    audit::AppendNameField(out, target.name, values.GetString(request, field));
   }
 }
 
 }  // namespace
 
 std::string DeniedTargetFields(const google::protobuf::MethodDescriptor& method,
-                               const ByteBuffer& request) {
+                               const api::ByteBuffer& request) {
   const auto applies = [&method](const TargetField& target) {
     return target.request == method.input_type()->name();
   };
@@ -74,11 +74,11 @@ std::string DeniedTargetFields(const google::protobuf::MethodDescriptor& method,
           ->GetPrototype(method.input_type())
           ->New());
   std::string fields;
-  if (!Decode(request, parsed.get()).ok()) return fields;
+  if (!api::Decode(request, parsed.get()).ok()) return fields;
   for (const TargetField& target : kTargetFields) {
     if (applies(target)) AppendTarget(*parsed, target, &fields);
   }
   return fields;
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::audit

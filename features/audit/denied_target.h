@@ -7,11 +7,11 @@
 
 #include "api/wire/wire.h"
 
-namespace kvorum::api {
+namespace kvorum::audit {
 
 // Returns the fields of an audit record for the member, lease, user, role, key or prefix that
 // `request` names, or "" if it names none or is malformed.
 std::string DeniedTargetFields(const google::protobuf::MethodDescriptor& method,
-                               const ByteBuffer& request);
+                               const api::ByteBuffer& request);
 
-}  // namespace kvorum::api
+}  // namespace kvorum::audit

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-namespace kvorum::server::flags {
+namespace kvorum::audit {
 
 // Returns the descriptor of the stream, or nullopt if `path` names a file.
 inline std::optional<int> AuditStreamOf(std::string_view path) {
@@ -20,4 +20,4 @@ inline std::optional<int> AuditStreamOf(std::string_view path) {
   return std::nullopt;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::audit

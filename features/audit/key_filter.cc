@@ -6,7 +6,7 @@
 #include "mvcc/mvcc.h"
 #include "mvcc/prefix_end.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 bool IsWithin(const mvcc::KeyRange& range, std::string_view prefix) {
@@ -19,13 +19,14 @@ bool IsWithin(const mvcc::KeyRange& range, std::string_view prefix) {
 
 }  // namespace
 
-bool IsExcluded(const AuditOptions& options, std::string_view key, std::string_view range_end) {
+bool IsExcluded(const server::AuditOptions& options, std::string_view key,
+                std::string_view range_end) {
   return std::ranges::any_of(options.exclude_prefixes, [&](const std::string& prefix) {
     return IsWithin({.key = key, .end = range_end}, prefix);
   });
 }
 
-bool IsAudited(const AuditOptions& options, const KeyOp& op) {
+bool IsAudited(const server::AuditOptions& options, const KeyOp& op) {
   const mvcc::KeyRange range{.key = op.key, .end = op.range_end};
   const auto overlaps = [&range](const std::string& prefix) {
     return range.key.starts_with(prefix) || range.Contains(prefix);
@@ -36,4 +37,4 @@ bool IsAudited(const AuditOptions& options, const KeyOp& op) {
   return !IsExcluded(options, op.key, op.range_end);
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -9,7 +9,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 std::string LinkFields(uint64_t number, uint64_t bytes) {
@@ -140,4 +140,4 @@ Status LogFile::Append(std::string_view lines) {
   return written;
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -12,7 +12,7 @@
 #include "base/threads/cond_var.h"
 #include "base/threads/start_thread.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 // Returns the first lines that a pipe accepts atomically, or else the first line alone.
@@ -105,4 +105,4 @@ Status LogStream::Append(std::string_view lines) {
   return ReaderIsBlocked();
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

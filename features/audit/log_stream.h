@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/status.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
 class LogStream {
  public:
@@ -35,4 +35,4 @@ class LogStream {
   bool started_ = false;
 };
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -5,7 +5,7 @@
 
 #include "features/audit/log_file.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 constexpr size_t kMaxLookBehindBytes = 2 * ReverseReader::kMaxLineBytes;
@@ -26,7 +26,8 @@ Gap GapAfterLastRecord(Env& env, const std::string& path, LogPosition position) 
   return {.from = WallTime(), .first_revision = Revision(1)};
 }
 
-StatusOr<std::optional<LogPosition>> FindLossBeforeFile(Env& env, const AuditOptions& options,
+StatusOr<std::optional<LogPosition>> FindLossBeforeFile(Env& env,
+                                                        const server::AuditOptions& options,
                                                         uint64_t number,
                                                         std::string_view first_line) {
   using Loss = std::optional<LogPosition>;
@@ -50,4 +51,4 @@ StatusOr<std::optional<LogPosition>> FindLossBeforeFile(Env& env, const AuditOpt
   return Loss(LogPosition{.file = previous, .offset = 0});
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -10,7 +10,7 @@
 #include "features/audit/reverse_reader.h"
 #include "server/config.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
 // The reason of a gap that another process has caused by moving, deleting or truncating a file.
 inline constexpr std::string_view kFileLost = "file lost";
@@ -25,8 +25,9 @@ Gap GapAfterLastRecord(Env& env, const std::string& path, LogPosition position);
 // Compares the file before the one with `number` to what `first_line` of the latter says about it.
 // Returns the position up to which the log is unaffected, or nullopt if nothing is missing except
 // the files that rotation has removed.
-StatusOr<std::optional<LogPosition>> FindLossBeforeFile(Env& env, const AuditOptions& options,
+StatusOr<std::optional<LogPosition>> FindLossBeforeFile(Env& env,
+                                                        const server::AuditOptions& options,
                                                         uint64_t number,
                                                         std::string_view first_line);
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
-size_t MemoryOf(const Caller* caller) {
+size_t MemoryOf(const server::Caller* caller) {
   constexpr size_t kOverheadBytes = 256;
   if (caller == nullptr) return kOverheadBytes;
   return kOverheadBytes + caller->user.size() + caller->certificate_name.size();
@@ -14,7 +14,8 @@ size_t MemoryOf(const Caller* caller) {
 
 }  // namespace
 
-void PendingProposals::Add(uint64_t id, std::shared_ptr<const Caller> caller, TimePoint now) {
+void PendingProposals::Add(uint64_t id, std::shared_ptr<const server::Caller> caller,
+                           TimePoint now) {
   absl::MutexLock lock(&mutex_);
   bytes_ += MemoryOf(caller.get());
   while (bytes_ > max_bytes_ && !entries_.empty()) EvictOldest();
@@ -64,4 +65,4 @@ std::optional<TimePoint> PendingProposals::oldest() const {
   return entries_.begin()->second.since;
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -17,7 +17,7 @@
 #include "base/clock.h"
 #include "server/caller.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
 class PendingProposals {
  public:
@@ -25,13 +25,14 @@ class PendingProposals {
   static constexpr Duration kOvertaken = std::chrono::minutes(1);
 
   struct Taken {
-    std::shared_ptr<const Caller> caller;  // Null for the member's own requests, or if evicted.
+    std::shared_ptr<const server::Caller>
+        caller;  // Null for the member's own requests, or if evicted.
     bool evicted = false;
   };
 
   explicit PendingProposals(size_t max_bytes) : max_bytes_(max_bytes) {}
 
-  void Add(uint64_t id, std::shared_ptr<const Caller> caller, TimePoint now);
+  void Add(uint64_t id, std::shared_ptr<const server::Caller> caller, TimePoint now);
   // Removes a proposal that did not reach Raft.
   void Remove(uint64_t id);
   // Removes an applied proposal. Returns nullopt if another member or an earlier process made it.
@@ -43,7 +44,7 @@ class PendingProposals {
 
  private:
   struct Entry {
-    std::shared_ptr<const Caller> caller;
+    std::shared_ptr<const server::Caller> caller;
     TimePoint since;
   };
   using Entries = absl::btree_map<uint64_t, Entry>;
@@ -59,4 +60,4 @@ class PendingProposals {
   uint64_t last_evicted_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

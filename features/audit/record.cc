@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "base/utf8.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 constexpr size_t kTypicalLineBytes = 320;
@@ -126,4 +126,4 @@ std::string EncodeGap(std::string_view reason, const Gap& gap) {
   return line;
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

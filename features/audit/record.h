@@ -16,7 +16,7 @@
 #include "server/caller.h"
 #include "server/errors.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
 // An operation on a key or a range. The views point into the request.
 struct KeyOp {
@@ -37,8 +37,8 @@ struct Subject {
 
 struct Record {
   std::string_view type;
-  const Caller* caller = nullptr;  // Null for the member's own requests.
-  uint64_t request_id = 0;         // Omitted if 0.
+  const server::Caller* caller = nullptr;  // Null for the member's own requests.
+  uint64_t request_id = 0;                 // Omitted if 0.
   Revision revision;
   std::string_view result;  // Omitted if empty.
   Subject subject;
@@ -81,14 +81,14 @@ std::string FormatRecordTime(WallTime time);
 
 // The errors with which a request is denied, and their names in the field "result".
 struct Denial {
-  Error error;
+  server::Error error;
   std::string_view result;
 };
-inline constexpr Denial kDenials[] = {{Error::kPermissionDenied, "permission denied"},
-                                      {Error::kUserEmpty, "no user"},
-                                      {Error::kInvalidAuthToken, "invalid token"},
-                                      {Error::kAuthOldRevision, "stale credentials"},
-                                      {Error::kAuthFailed, "login failed"},
-                                      {Error::kNoPasswordUser, "login failed"}};
+inline constexpr Denial kDenials[] = {{server::Error::kPermissionDenied, "permission denied"},
+                                      {server::Error::kUserEmpty, "no user"},
+                                      {server::Error::kInvalidAuthToken, "invalid token"},
+                                      {server::Error::kAuthOldRevision, "stale credentials"},
+                                      {server::Error::kAuthFailed, "login failed"},
+                                      {server::Error::kNoPasswordUser, "login failed"}};
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "features/audit/log_file.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 constexpr size_t kReadChunkBytes = 256 << 10;
@@ -106,4 +106,4 @@ bool IsIntact(std::string_view line) {
          line.find('\0') == std::string_view::npos;
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

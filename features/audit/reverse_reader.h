@@ -11,7 +11,7 @@
 
 #include "base/files/env.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
 // A byte offset in the file with a given number (log_file.h). The default is the end of the log.
 struct LogPosition {
@@ -59,4 +59,4 @@ std::optional<WallTime> PeekTime(std::string_view line, std::string_view name);
 // Returns false if the line is torn, or contains the zeros of a block that was never written.
 bool IsIntact(std::string_view line);
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -16,7 +16,7 @@
 #include "features/audit/reverse_reader.h"
 #include "mvcc/prefix_end.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 using kvorumpb::AuditGap;
@@ -104,8 +104,9 @@ AuditGap GapFromTheStart(std::string_view reason, int64_t last_revision = 0) {
 // Builds one response from lines that arrive newest first.
 class LogSearch {
  public:
-  LogSearch(Env& env, const AuditOptions& options, const kvorumpb::AuditSearchRequest& request,
-            SearchCursor cursor, kvorumpb::AuditSearchResponse* response)
+  LogSearch(Env& env, const server::AuditOptions& options,
+            const kvorumpb::AuditSearchRequest& request, SearchCursor cursor,
+            kvorumpb::AuditSearchResponse* response)
       : env_(env),
         options_(options),
         request_(request),
@@ -278,7 +279,7 @@ class LogSearch {
   }
 
   Env& env_;
-  const AuditOptions& options_;
+  const server::AuditOptions& options_;
   const kvorumpb::AuditSearchRequest& request_;
   const ChangeFilter filter_;
   const int64_t limit_;
@@ -291,7 +292,8 @@ class LogSearch {
   bool after_gap_ = false;  // Set if the previous line was a gap or has caused one.
 };
 
-void ReportExclusions(const AuditOptions& options, const kvorumpb::AuditSearchRequest& request,
+void ReportExclusions(const server::AuditOptions& options,
+                      const kvorumpb::AuditSearchRequest& request,
                       kvorumpb::AuditSearchResponse* response) {
   const std::string& key = request.key();
   response->set_excluded(IsExcluded(options, key, request.prefix() ? mvcc::PrefixEnd(key) : ""));
@@ -303,11 +305,11 @@ void ReportExclusions(const AuditOptions& options, const kvorumpb::AuditSearchRe
 
 }  // namespace
 
-Status SearchLog(Env& env, const AuditOptions& options, const Gaps& unwritten,
+Status SearchLog(Env& env, const server::AuditOptions& options, const Gaps& unwritten,
                  const kvorumpb::AuditSearchRequest& request, const std::function<bool()>& expired,
                  kvorumpb::AuditSearchResponse* response) {
   ASSIGN_OR_RETURN(SearchCursor cursor, ParseCursor(request.cursor()));
-  if (flags::AuditStreamOf(options.path)) {
+  if (AuditStreamOf(options.path)) {
     *response->add_gaps() = GapFromTheStart("output stream");
     return absl::OkStatus();
   }
@@ -317,4 +319,4 @@ Status SearchLog(Env& env, const AuditOptions& options, const Gaps& unwritten,
   return search.Run(expired);
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -3,7 +3,7 @@
 #include "features/audit/log_file.h"
 #include "features/audit/reverse_reader.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 // If this much of the log has no change, the gap begins at revision 0.
@@ -45,4 +45,4 @@ StatusOr<std::optional<StartupGap>> FindStartupGap(Env& env, const std::string& 
       .gap = {.from = from, .to = now, .first_revision = revision.value_or(Revision(0))}});
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -8,7 +8,7 @@
 #include "base/files/env.h"
 #include "features/audit/record.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
 struct StartupGap {
   std::string_view reason;  // "crash" or "restart"
@@ -21,4 +21,4 @@ struct StartupGap {
 StatusOr<std::optional<StartupGap>> FindStartupGap(Env& env, const std::string& path,
                                                    Index committed, WallTime now);
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

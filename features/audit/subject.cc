@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "server/member.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -60,7 +60,7 @@ void AddTxn(const etcdserverpb::TxnRequest& txn, const etcdserverpb::TxnResponse
 }
 
 template <typename Response>
-const Response* ResponseOf(const ApplyResult* applied) {
+const Response* ResponseOf(const server::ApplyResult* applied) {
   return applied == nullptr ? nullptr : std::get_if<Response>(&applied->response);
 }
 
@@ -114,7 +114,8 @@ Subject AuthSubject(const InternalRaftRequest& request) {
   return {.method = request.has_auth_enable() ? "AuthEnable" : "AuthDisable"};
 }
 
-Subject GrantSubject(const etcdserverpb::LeaseGrantRequest& grant, const ApplyResult* applied) {
+Subject GrantSubject(const etcdserverpb::LeaseGrantRequest& grant,
+                     const server::ApplyResult* applied) {
   Subject subject{.method = "LeaseGrant"};
   AppendLeaseField(&subject.fields, grant.id());
   const auto* const granted = ResponseOf<etcdserverpb::LeaseGrantResponse>(applied);
@@ -123,7 +124,8 @@ Subject GrantSubject(const etcdserverpb::LeaseGrantRequest& grant, const ApplyRe
 }
 
 // The only revocation without a caller is the leader's, of an expired lease.
-Subject RevokeSubject(const etcdserverpb::LeaseRevokeRequest& revoke, const ApplyResult* applied) {
+Subject RevokeSubject(const etcdserverpb::LeaseRevokeRequest& revoke,
+                      const server::ApplyResult* applied) {
   Subject subject{.method = "LeaseExpire"};
   AppendLeaseField(&subject.fields, revoke.id());
   if (applied == nullptr) return subject;
@@ -154,41 +156,42 @@ void AppendPeerUrl(std::string* out, std::string_view url) {
 
 }  // namespace
 
-std::optional<Subject> SubjectOf(const InternalRaftRequest& request, const ApplyResult* applied) {
+std::optional<Subject> SubjectOf(const InternalRaftRequest& request,
+                                 const server::ApplyResult* applied) {
   std::vector<KeyOp> ops;
-  switch (KindOf(request)) {
-    case RequestKind::kRange:
+  switch (server::KindOf(request)) {
+    case server::RequestKind::kRange:
       AddRead(request.range(), &ops);
       return Subject{.method = "Range", .ops = std::move(ops)};
-    case RequestKind::kPut:
+    case server::RequestKind::kPut:
       AddPut(request.put(), &ops);
       return Subject{.method = "Put", .ops = std::move(ops)};
-    case RequestKind::kDeleteRange:
+    case server::RequestKind::kDeleteRange:
       AddDelete(request.delete_range(), ResponseOf<etcdserverpb::DeleteRangeResponse>(applied),
                 &ops);
       return Subject{.method = "DeleteRange", .ops = std::move(ops)};
-    case RequestKind::kTxn:
+    case server::RequestKind::kTxn:
       AddTxn(request.txn(), ResponseOf<etcdserverpb::TxnResponse>(applied), &ops);
       return Subject{.method = "Txn", .ops = std::move(ops)};
-    case RequestKind::kCompaction:
+    case server::RequestKind::kCompaction:
       return Subject{.method = "Compact",
                      .fields = StrCat(R"(,"compact_revision":)", request.compaction().revision())};
-    case RequestKind::kLeaseGrant:
+    case server::RequestKind::kLeaseGrant:
       return GrantSubject(request.lease_grant(), applied);
-    case RequestKind::kLeaseRevoke:
+    case server::RequestKind::kLeaseRevoke:
       return RevokeSubject(request.lease_revoke(), applied);
-    case RequestKind::kAlarm:
+    case server::RequestKind::kAlarm:
       return AlarmSubject(request.alarm());
-    case RequestKind::kAuthChange:
+    case server::RequestKind::kAuthChange:
       return AuthSubject(request);
-    case RequestKind::kDowngradeInfoSet:
+    case server::RequestKind::kDowngradeInfoSet:
       return WithFields("Downgrade", {{"version", request.downgrade_info_set().ver()}});
-    case RequestKind::kNone:
-    case RequestKind::kLeaseCheckpoint:
-    case RequestKind::kClusterVersionSet:
-    case RequestKind::kMemberAttrSet:
-    case RequestKind::kAuthenticate:
-    case RequestKind::kWithoutEffect:
+    case server::RequestKind::kNone:
+    case server::RequestKind::kLeaseCheckpoint:
+    case server::RequestKind::kClusterVersionSet:
+    case server::RequestKind::kMemberAttrSet:
+    case server::RequestKind::kAuthenticate:
+    case server::RequestKind::kWithoutEffect:
       break;
   }
   return std::nullopt;
@@ -205,7 +208,7 @@ Subject SubjectOf(const raftpb::ConfChange& change) {
   if (change.type() == raftpb::ConfChangeRemoveNode) subject.method = "MemberRemove";
   if (change.type() == raftpb::ConfChangeUpdateNode) subject.method = "MemberUpdate";
   if (change.type() == raftpb::ConfChangeAddLearnerNode) subject.fields += R"(,"learner":true)";
-  const auto context = ParseConfChangeContext(change.context());
+  const auto context = server::ParseConfChangeContext(change.context());
   if (!context.ok()) return subject;  // A removal has no context.
   if (context->is_promote) {
     subject.method = "MemberPromote";
@@ -216,4 +219,4 @@ Subject SubjectOf(const raftpb::ConfChange& change) {
   return subject;
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -9,15 +9,15 @@
 #include "proto/raft_internal.pb.h"
 #include "server/apply/applier.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
 // Returns nullopt for requests that are not audited, such as lease checkpoints. Without `applied`,
 // the operations are all that the request could execute, in both branches of each txn. With the
 // result of a successful request, they are those that were executed, without deletes that removed
 // nothing. Compares and prev_kv count as reads. The result points into both arguments.
 std::optional<Subject> SubjectOf(const etcdserverpb::InternalRaftRequest& request,
-                                 const ApplyResult* applied = nullptr);
+                                 const server::ApplyResult* applied = nullptr);
 Subject SubjectOf(const etcdserverpb::TxnRequest& txn);
 Subject SubjectOf(const raftpb::ConfChange& change);
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -8,7 +8,7 @@
 #include "features/audit/destination.h"
 #include "features/audit/lost_records.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 constexpr std::string_view kLineStart = R"({"time":")";
@@ -25,9 +25,10 @@ void MergeIfAny(std::string_view reason, const Gap& gap, Gaps* gaps) {
 
 }  // namespace
 
-Writer::Writer(Env& env, const Clock& clock, const AuditOptions& options, size_t queue_bytes)
+Writer::Writer(Env& env, const Clock& clock, const server::AuditOptions& options,
+               size_t queue_bytes)
     : env_(env), clock_(clock), options_(options), queue_bytes_(queue_bytes), file_(env, options) {
-  if (const std::optional<int> fd = flags::AuditStreamOf(options.path)) stream_.emplace(*fd);
+  if (const std::optional<int> fd = AuditStreamOf(options.path)) stream_.emplace(*fd);
 }
 
 void Writer::Append(const Record& record, Priority priority) {
@@ -109,10 +110,10 @@ void Writer::Wake() {
   work_.SignalAll();
 }
 
-bool Writer::Step(Wait wait) {
+bool Writer::Step(server::Wait wait) {
   {
     absl::MutexLock lock(&mutex_);
-    while (wait == Wait::kYes && !woken_ && clock_.Now() < std::min(write_at_, sync_at_)) {
+    while (wait == server::Wait::kYes && !woken_ && clock_.Now() < std::min(write_at_, sync_at_)) {
       work_.WaitUntil(mutex_, std::min(write_at_, sync_at_));
     }
     woken_ = false;
@@ -243,4 +244,4 @@ void Writer::CollectMetrics(metrics::Samples* samples) const {
                       static_cast<double>(gaps_total_));
 }
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

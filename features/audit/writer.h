@@ -23,9 +23,9 @@
 #include "server/io_activity.h"
 #include "server/stages/stage.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
-class Writer final : public Stage {
+class Writer final : public server::Stage {
  public:
   // How long a record waits for others to join its batch.
   static constexpr Duration kBatchDelay = std::chrono::milliseconds(20);
@@ -38,7 +38,7 @@ class Writer final : public Stage {
   using OnDurable = std::function<void(bool durable)>;
 
   // The first three arguments must outlive this object.
-  Writer(Env& env, const Clock& clock, const AuditOptions& options, size_t queue_bytes);
+  Writer(Env& env, const Clock& clock, const server::AuditOptions& options, size_t queue_bytes);
 
   void Append(const Record& record, Priority priority = Priority::kHigh);
   // Syncs `record` without delay, and then calls `done`, which holds `held_bytes` of memory.
@@ -53,7 +53,7 @@ class Writer final : public Stage {
 
   // Writes the queued gaps and records as one batch. `sync` forces a sync.
   Status WriteQueued(bool sync);
-  bool Step(Wait wait) override;
+  bool Step(server::Wait wait) override;
   void Wake() override;
   void CollectMetrics(metrics::Samples* samples) const;
 
@@ -62,7 +62,7 @@ class Writer final : public Stage {
     uint64_t count = 0;
   };
   Errors errors() const;
-  const IoActivity& activity() const { return activity_; }
+  const server::IoActivity& activity() const { return activity_; }
 
  private:
   struct Batch {
@@ -87,9 +87,9 @@ class Writer final : public Stage {
 
   Env& env_;
   const Clock& clock_;
-  const AuditOptions& options_;
+  const server::AuditOptions& options_;
   const size_t queue_bytes_;
-  IoActivity activity_;
+  server::IoActivity activity_;
 
   // Accessed only by the stage.
   LogFile file_;
@@ -119,4 +119,4 @@ class Writer final : public Stage {
   uint64_t gaps_total_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -8,12 +8,12 @@
 #include "server/config.h"
 #include "server/lease/lessor.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
-inline ApplySettings ApplySettingsOf(const Config& config) {
+inline ApplySettings ApplySettingsOf(const server::Config& config) {
   const std::chrono::milliseconds heartbeat(config.heartbeat_interval_ms);
-  return {.min_lease_ttl_seconds = MinLeaseTtlSeconds(config.election_ticks(), heartbeat),
+  return {.min_lease_ttl_seconds = server::MinLeaseTtlSeconds(config.election_ticks(), heartbeat),
           .max_learners = config.max_learners};
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

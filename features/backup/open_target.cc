@@ -10,7 +10,7 @@
 #include "features/backup/store/gated_store.h"
 #include "net/tls/files.h"
 
-namespace kvorum::server {
+namespace kvorum::backup {
 namespace {
 
 StatusOr<backup::KeyRing> LoadBackupKeys(const std::string& path) {
@@ -52,4 +52,4 @@ StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options
   return target;
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::backup

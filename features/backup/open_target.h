@@ -8,11 +8,11 @@
 #include "features/backup/store/open_store.h"
 #include "features/backup/target.h"
 
-namespace kvorum::server {
+namespace kvorum::backup {
 
 // Returns null without --backup-url. It reads only local files, so an unreachable target is not an
 // error. With `access.defer_local_errors`, an unusable key file only suspends the backup.
 StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options& options,
                                                            const backup::StoreAccess& access);
 
-}  // namespace kvorum::server
+}  // namespace kvorum::backup

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // When the members upload and delete objects. Only the first two fields have flags; tests lower the
 // others.
@@ -49,4 +49,4 @@ struct Options {
   Bootstrap bootstrap;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/types.h"
 
-namespace kvorum::server {
+namespace kvorum::backup {
 
 // The faults that a member has found in the target. An empty field means that there is none.
 struct BackupProblems {
@@ -41,4 +41,4 @@ struct BackupStatus {
   std::optional<DrillStatus> last_verified_drill;
 };
 
-}  // namespace kvorum::server
+}  // namespace kvorum::backup

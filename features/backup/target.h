@@ -19,7 +19,7 @@
 #include "features/backup/options.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Where and how one process writes its backup.
 struct Target {
@@ -29,4 +29,4 @@ struct Target {
   std::vector<std::string> retired_keys;  // The IDs of keys that the backup may continue without.
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -8,7 +8,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 
-namespace kvorum::api {
+namespace kvorum::console {
 namespace {
 
 http::Reply ConsoleBusy() {
@@ -33,7 +33,7 @@ ConsoleEndpoint::ConsoleEndpoint(server::Server* server)
   thread_.Start(1);
 }
 
-void ConsoleEndpoint::Mount(HttpRouter* router, EventLoop* loop) {
+void ConsoleEndpoint::Mount(api::HttpRouter* router, api::EventLoop* loop) {
   const auto handle = [this, loop](std::shared_ptr<http::Exchange> exchange) {
     if (console::NeedsBody(exchange->request())) {
       ServeWithBody(std::move(exchange), loop);
@@ -44,8 +44,9 @@ void ConsoleEndpoint::Mount(HttpRouter* router, EventLoop* loop) {
   router->MountSameOrigin(std::string(console::kPathPrefix), handle);
 }
 
-Detached ConsoleEndpoint::ServeWithBody(std::shared_ptr<http::Exchange> exchange, EventLoop* loop) {
-  const EventLoop::Hold hold(loop);
+api::Detached ConsoleEndpoint::ServeWithBody(std::shared_ptr<http::Exchange> exchange,
+                                             api::EventLoop* loop) {
+  const api::EventLoop::Hold hold(loop);
   co_await loop->Switch();
   const http::Request& request = exchange->request();
   const std::shared_ptr<const void> charge =
@@ -58,13 +59,13 @@ Detached ConsoleEndpoint::ServeWithBody(std::shared_ptr<http::Exchange> exchange
   std::string body;
   http::BodyChunk chunk;
   do {
-    chunk = co_await BodyRead(exchange.get(), loop);
+    chunk = co_await api::BodyRead(exchange.get(), loop);
     body += chunk.bytes;
   } while (chunk.state == http::BodyChunk::State::kMore && body.size() <= console::kMaxBodyBytes);
 
-  KeyedLock::Guard turn(hosts_, request.remote_host, *loop);
+  api::KeyedLock::Guard turn(hosts_, request.remote_host, *loop);
   co_await turn.Lock();
-  const server::Error entered = co_await EnterPool(thread_);
+  const server::Error entered = co_await api::EnterPool(thread_);
   http::Reply reply = entered == server::Error::kOk ? site_.Handle(request, body) : ConsoleBusy();
   co_await loop->Switch();
   Respond(*exchange, std::move(reply));
@@ -96,10 +97,10 @@ std::shared_ptr<const void> ConsoleEndpoint::Charge(const std::string& host, siz
   return {held_.get(), release};
 }
 
-void LogConsoleUrls(const std::vector<Endpoint>& endpoints,
+void LogConsoleUrls(const std::vector<api::Endpoint>& endpoints,
                     const std::vector<std::string>& addresses) {
   for (size_t i = 0; i < endpoints.size(); ++i) {
-    const Endpoint& endpoint = endpoints[i];
+    const api::Endpoint& endpoint = endpoints[i];
     if (!endpoint.http || !endpoint.url.starts_with("http:")) continue;
     LOG_INFO("serving the web console",
              {"url", StrCat(endpoint.secure ? "https://" : "http://",
@@ -107,4 +108,4 @@ void LogConsoleUrls(const std::vector<Endpoint>& endpoints,
   }
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::console

@@ -25,7 +25,7 @@
 #include "features/console/site.h"
 #include "server/server.h"
 
-namespace kvorum::api {
+namespace kvorum::console {
 
 // Thread-safe.
 class ConsoleEndpoint {
@@ -36,7 +36,7 @@ class ConsoleEndpoint {
   explicit ConsoleEndpoint(server::Server* server);
 
   // `router` handles the requests of `loop`, which must finish before this object is destroyed.
-  void Mount(HttpRouter* router, EventLoop* loop);
+  void Mount(api::HttpRouter* router, api::EventLoop* loop);
 
  private:
   struct HeldBytes {
@@ -45,7 +45,7 @@ class ConsoleEndpoint {
     std::map<std::string, size_t> by_host ABSL_GUARDED_BY(mutex);
   };
 
-  Detached ServeWithBody(std::shared_ptr<http::Exchange> exchange, EventLoop* loop);
+  api::Detached ServeWithBody(std::shared_ptr<http::Exchange> exchange, api::EventLoop* loop);
   // Sends `reply`, or 503 if it exceeds a limit.
   void Respond(http::Exchange& exchange, http::Reply reply);
   // Counts `bytes` until the result is released. Returns null if they exceed a limit.
@@ -54,13 +54,13 @@ class ConsoleEndpoint {
   const console::Site site_;
   // Shared, because a connection can release its response after this object is destroyed.
   const std::shared_ptr<HeldBytes> held_ = std::make_shared<HeldBytes>();
-  KeyedLock hosts_;  // Admits one request of each host to the thread.
+  api::KeyedLock hosts_;  // Admits one request of each host to the thread.
   WorkerPool thread_{/*queue_length=*/SIZE_MAX};
 };
 
 // Logs the console's URL on each endpoint that a browser can reach. `addresses` holds the bound
 // address of each endpoint.
-void LogConsoleUrls(const std::vector<Endpoint>& endpoints,
+void LogConsoleUrls(const std::vector<api::Endpoint>& endpoints,
                     const std::vector<std::string>& addresses);
 
-}  // namespace kvorum::api
+}  // namespace kvorum::console

@@ -57,15 +57,15 @@ ClusterId ClusterOf(const kvorumpb::DiagnoseRequest& request) {
   return {};
 }
 
-diagnosis::MemberState SurveyedState(const SurveyedMember& surveyed) {
-  diagnosis::MemberState state = diagnosis::StateOf(surveyed.status());
+health::MemberState SurveyedState(const SurveyedMember& surveyed) {
+  health::MemberState state = health::StateOf(surveyed.status());
   state.read_error = surveyed.read_error();
   if (surveyed.has_describe()) {
-    diagnosis::AddDescription(surveyed.describe(), &state);
+    health::AddDescription(surveyed.describe(), &state);
     return state;
   }
-  if (surveyed.program() == "etcd") state.program = diagnosis::Program::kEtcd;
-  if (surveyed.program() == "kvorum") state.program = diagnosis::Program::kKvorum;
+  if (surveyed.program() == "etcd") state.program = health::Program::kEtcd;
+  if (surveyed.program() == "kvorum") state.program = health::Program::kKvorum;
   state.describe_error = surveyed.describe_error();
   if (surveyed.has_served_certificate()) {
     const kvorumpb::Certificate& served = surveyed.served_certificate();
@@ -74,10 +74,10 @@ diagnosis::MemberState SurveyedState(const SurveyedMember& surveyed) {
   return state;
 }
 
-diagnosis::Member ConvertMember(const SurveyedMember& surveyed, ClusterId cluster) {
-  diagnosis::Member member = diagnosis::MemberOf(surveyed.member());
+health::Member ConvertMember(const SurveyedMember& surveyed, ClusterId cluster) {
+  health::Member member = health::MemberOf(surveyed.member());
   if (surveyed.has_status()) {
-    diagnosis::MemberState state = SurveyedState(surveyed);
+    health::MemberState state = SurveyedState(surveyed);
     if (state.cluster == cluster && state.id == member.id) {
       member.state = std::move(state);
       member.endpoint = surveyed.endpoint();
@@ -96,13 +96,13 @@ diagnosis::Member ConvertMember(const SurveyedMember& surveyed, ClusterId cluste
 
 }  // namespace
 
-StatusOr<diagnosis::ClusterView> ParseDiagnoseRequest(std::string_view json) {
+StatusOr<health::ClusterView> ParseDiagnoseRequest(std::string_view json) {
   kvorumpb::DiagnoseRequest request;
-  RETURN_IF_ERROR(server::protojson::ParseJsonText(json, &request));
+  RETURN_IF_ERROR(protojson::ParseJsonText(json, &request));
   RETURN_IF_ERROR(CheckMembers(request));
-  diagnosis::ClusterView view = {.id = ClusterOf(request),
-                                 .list_error = request.list_error(),
-                                 .committed = Index(request.committed())};
+  health::ClusterView view = {.id = ClusterOf(request),
+                              .list_error = request.list_error(),
+                              .committed = Index(request.committed())};
   for (const SurveyedMember& surveyed : request.members()) {
     view.members.push_back(ConvertMember(surveyed, view.id));
   }

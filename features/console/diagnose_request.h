@@ -18,6 +18,6 @@ inline constexpr int kMaxEntries = 2048;
 
 // Returns InvalidArgument for malformed JSON, a member that occurs twice, or an exceeded limit.
 // Leaves ClusterView::now unset.
-StatusOr<diagnosis::ClusterView> ParseDiagnoseRequest(std::string_view json);
+StatusOr<health::ClusterView> ParseDiagnoseRequest(std::string_view json);
 
 }  // namespace kvorum::console

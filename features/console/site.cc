@@ -16,10 +16,10 @@
 namespace kvorum::console {
 namespace {
 
-using server::http::Headers;
-using server::http::Reply;
-using server::http::Request;
-using server::http::TextReply;
+using http::Headers;
+using http::Reply;
+using http::Request;
+using http::TextReply;
 
 constexpr std::string_view kPageFile = "index.html";
 constexpr std::string_view kConfigPath = "/ui/config";
@@ -50,7 +50,7 @@ Reply ConfigReply(const std::optional<HostMember>& member) {
     StrAppend(&json, R"(,"cluster_id":")", member->cluster.value(), R"(","member_id":")",
               member->id.value(), "\"");
   }
-  return UncachedJson(server::http::kOk, json + "}");
+  return UncachedJson(http::kOk, json + "}");
 }
 
 Reply DiagnoseReply(std::string_view body, WallTime now) {
@@ -58,10 +58,10 @@ Reply DiagnoseReply(std::string_view body, WallTime now) {
     return JsonError(413, absl::ResourceExhaustedError(
                               StrCat("the request is larger than ", kMaxBodyBytes, " bytes")));
   }
-  StatusOr<diagnosis::ClusterView> view = ParseDiagnoseRequest(body);
+  StatusOr<health::ClusterView> view = ParseDiagnoseRequest(body);
   if (!view.ok()) return JsonError(400, view.status());
   view->now = std::chrono::floor<std::chrono::seconds>(now.time_since_epoch()).count();
-  return UncachedJson(server::http::kOk, StatusJson(*view, Diagnose(*view)));
+  return UncachedJson(http::kOk, StatusJson(*view, Diagnose(*view)));
 }
 
 // Returns null for an unknown path. The page has only one path, "/ui/".
@@ -84,7 +84,7 @@ const char* MediaTypeOf(std::string_view name) {
 }
 
 Reply FileReply(const Request& request, const EmbeddedFile& file) {
-  const bool gzip = server::http::PrefersGzip(request.HeaderText("Accept-Encoding"));
+  const bool gzip = http::PrefersGzip(request.HeaderText("Accept-Encoding"));
   const std::string tag = StrCat("\"", file.hash, gzip ? "-gzip" : "", "\"");
   Reply reply = {
       .headers = {{"ETag", tag}, {"Cache-Control", "no-cache"}, {"Vary", "Accept-Encoding"}}};
@@ -143,7 +143,7 @@ Reply Site::Handle(const Request& request, std::string_view body) const {
     reply = ResourceReply(request, member_);
   }
   for (auto& header : SecurityHeaders()) {
-    if (server::http::FindHeader(reply.headers, header.first) != nullptr) continue;
+    if (http::FindHeader(reply.headers, header.first) != nullptr) continue;
     reply.headers.push_back(std::move(header));
   }
   return reply;

@@ -35,11 +35,11 @@ Status CheckAvailable();
 
 // Returns the headers for a response of the host's own, such as /ui/session. They include a
 // Content-Security-Policy that allows only the page's origin, and no Cache-Control.
-server::http::Headers SecurityHeaders();
+http::Headers SecurityHeaders();
 
 // Returns true if Handle uses the request's body. Such a request can take milliseconds of CPU time,
 // and all others take microseconds.
-bool NeedsBody(const server::http::Request& request);
+bool NeedsBody(const http::Request& request);
 
 // The member that serves the page.
 struct HostMember {
@@ -56,8 +56,7 @@ class Site {
 
   // Returns the response to any request: "/ui" redirects, and an unknown path gives 404. As for any
   // Reply, the transport omits the body of the response to HEAD.
-  server::http::Reply Handle(const server::http::Request& request,
-                             std::string_view body = {}) const;
+  http::Reply Handle(const http::Request& request, std::string_view body = {}) const;
 
  private:
   const std::optional<HostMember> member_;

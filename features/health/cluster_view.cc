@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "base/utf8.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 constexpr size_t kNameBytesMax = 64;
@@ -137,4 +137,4 @@ BackupState ClusterBackupOf(const ClusterView& view, const Member& reporter) {
   return backup;
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

@@ -10,7 +10,7 @@
 
 #include "base/types.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 
 enum class Program { kUnknown, kEtcd, kKvorum };
 
@@ -178,4 +178,4 @@ const Member* BackupReporterOf(const ClusterView& view);
 // the drills come from another member on its timeline. REQUIRES: `reporter` is that member.
 BackupState ClusterBackupOf(const ClusterView& view, const Member& reporter);
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "features/health/diagnosis_rules.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 void DiagnoseVersions(const ClusterView& view, Findings* findings) {
@@ -109,4 +109,4 @@ std::string CountText(uint64_t count, std::string_view noun) {
   return StrCat(count, " ", noun, count == 1 ? "" : "s");
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

@@ -11,7 +11,7 @@
 #include "base/types.h"
 #include "features/health/cluster_view.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 
 enum class Severity {
   kNotice,    // Needs no action now.
@@ -39,4 +39,4 @@ Severity WorstOf(const Findings& findings);
 // Returns "notice", "warning" or "critical".
 const char* SeverityName(Severity severity);
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

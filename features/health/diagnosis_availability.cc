@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "features/health/diagnosis_rules.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 constexpr char kFindingMembersPage[] = "docs/kvorumctl.md#how-members-are-found";
@@ -328,4 +328,4 @@ void DiagnoseClusterSize(const ClusterView& view, Findings* findings) {
   findings->push_back(finding);
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

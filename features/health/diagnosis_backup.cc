@@ -8,7 +8,7 @@
 #include "features/health/diagnosis_rules.h"
 #include "features/health/time_text.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 constexpr int64_t kMaxBackupAgeMilliseconds = 60'000;
@@ -159,4 +159,4 @@ void DiagnoseBackup(const ClusterView& view, Findings* findings) {
   DiagnoseBackupSettings(view, findings);
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

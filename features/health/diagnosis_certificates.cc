@@ -11,7 +11,7 @@
 #include "features/health/time_text.h"
 #include "net/tls/expiry.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 constexpr int64_t kExpiryCriticalDays = 7;
@@ -50,7 +50,7 @@ void DiagnoseCertificate(const ClusterView& view, const CertificateUse& use, Fin
     finding.code = "certificate-not-yet-valid";
     StrAppend(&finding.summary, "is not valid before ", UtcTimeText(certificate.not_before), ".");
     finding.remedy = "Check the clocks of this host, the members and the issuer.";
-  } else if (left < server::tls::kExpiryWarningDays * kSecondsPerDay) {
+  } else if (left < tls::kExpiryWarningDays * kSecondsPerDay) {
     if (left >= kExpiryCriticalDays * kSecondsPerDay) finding.severity = Severity::kWarning;
     finding.code = "certificate-expiring";
     StrAppend(&finding.summary, "expires in ", TimeLeftText(left), ", at ",
@@ -78,4 +78,4 @@ void DiagnoseCertificates(const ClusterView& view, Findings* findings) {
   for (const auto& [key, use] : uses) DiagnoseCertificate(view, use, findings);
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "features/health/diagnosis_rules.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 // Peers reconnect to a restarted member within this time.
@@ -213,4 +213,4 @@ void DiagnoseConditions(const ClusterView& view, Findings* findings) {
   DiagnoseLinks(view, findings);
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

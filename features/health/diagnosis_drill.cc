@@ -4,7 +4,7 @@
 #include "features/health/diagnosis_rules.h"
 #include "features/health/time_text.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 constexpr int64_t kMaxVerifiedAgeMilliseconds = 3 * kSecondsPerDay * 1000;
@@ -37,4 +37,4 @@ void DiagnoseDrills(const ClusterView& view, Findings* findings) {
   }
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

@@ -9,7 +9,7 @@
 #include "features/health/cluster_view.h"
 #include "features/health/diagnosis.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 
 void DiagnoseAvailability(const ClusterView& view, Findings* findings);
 void DiagnoseClusterSize(const ClusterView& view, Findings* findings);
@@ -28,4 +28,4 @@ std::string QuotedText(const std::string& text);
 // Returns, for example, "1 day" or "2 days".
 std::string CountText(uint64_t count, std::string_view noun);
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

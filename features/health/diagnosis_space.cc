@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "features/health/diagnosis_rules.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 constexpr double kQuotaShareMax = 0.9;
@@ -196,4 +196,4 @@ void DiagnoseSpace(const ClusterView& view, Findings* findings) {
   }
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

@@ -19,7 +19,7 @@
 #include "server/conditions.h"
 #include "server/jobs/auto_compactor.h"
 
-namespace kvorum::api {
+namespace kvorum::health {
 namespace {
 
 constexpr size_t kMaxDescribedQuotas = 16;
@@ -38,7 +38,7 @@ void DescribeSettings(const server::Config& config, kvorumpb::DescribeResponse* 
   response->set_auto_compaction(retention.ok() && !retention->off());
 }
 
-void DescribeDrill(const server::DrillStatus& drill, kvorumpb::RestoreDrill* out) {
+void DescribeDrill(const backup::DrillStatus& drill, kvorumpb::RestoreDrill* out) {
   using std::chrono::milliseconds;
   out->set_time_unix_milliseconds(
       std::chrono::floor<milliseconds>(drill.time.time_since_epoch()).count());
@@ -47,7 +47,7 @@ void DescribeDrill(const server::DrillStatus& drill, kvorumpb::RestoreDrill* out
   out->set_error(Utf8OrEscaped(drill.error));
 }
 
-void DescribeBackup(const server::BackupStatus& status, kvorumpb::Backup* out) {
+void DescribeBackup(const backup::BackupStatus& status, kvorumpb::Backup* out) {
   if (status.last_drill) DescribeDrill(*status.last_drill, out->mutable_last_drill());
   if (status.last_verified_drill) {
     DescribeDrill(*status.last_verified_drill, out->mutable_last_verified_drill());
@@ -84,18 +84,18 @@ void DescribeCondition(const server::Condition& condition, kvorumpb::Condition* 
 }
 
 void DescribeTlsFailures(kvorumpb::DescribeResponse* response) {
-  for (const server::tls::FileStatus& file : server::tls::FileStatuses()) {
+  for (const tls::FileStatus& file : tls::FileStatuses()) {
     if (file.status.ok()) continue;
     kvorumpb::Condition* const out = response->add_conditions();
     out->set_type(file.kind == "crl" ? "crl_unusable" : "tls_reload_failing");
     out->set_subject(Utf8OrEscaped(file.path));
-    out->set_detail(Utf8OrEscaped(StrCat(server::tls::EffectOfFailure(file.kind), " Loading ",
-                                         file.path, " failed: ", file.status.message())));
+    out->set_detail(Utf8OrEscaped(StrCat(tls::EffectOfFailure(file.kind), " Loading ", file.path,
+                                         " failed: ", file.status.message())));
   }
 }
 
 void DescribeIneffectiveSettings(kvorumpb::DescribeResponse* response) {
-  for (const server::flags::Doubt& doubt : server::flags::IneffectiveSettings()) {
+  for (const Doubt& doubt : IneffectiveSettings()) {
     kvorumpb::Condition* const out = response->add_conditions();
     out->set_type("setting_ineffective");
     out->set_subject(doubt.flag);
@@ -103,14 +103,15 @@ void DescribeIneffectiveSettings(kvorumpb::DescribeResponse* response) {
   }
 }
 
-void DescribeQuotas(const server::PrefixQuotas& quotas, kvorumpb::DescribeResponse* response) {
-  std::vector<server::PrefixQuotas::Use> uses = quotas.Uses();
-  std::ranges::stable_sort(uses, std::greater(), [](const server::PrefixQuotas::Use& use) {
+void DescribeQuotas(const prefix_quota::PrefixQuotas& quotas,
+                    kvorumpb::DescribeResponse* response) {
+  std::vector<prefix_quota::PrefixQuotas::Use> uses = quotas.Uses();
+  std::ranges::stable_sort(uses, std::greater(), [](const prefix_quota::PrefixQuotas::Use& use) {
     return static_cast<double>(use.used_bytes) /
            static_cast<double>(std::max<int64_t>(use.limit_bytes, 1));
   });
   if (uses.size() > kMaxDescribedQuotas) uses.resize(kMaxDescribedQuotas);
-  for (const server::PrefixQuotas::Use& use : uses) {
+  for (const prefix_quota::PrefixQuotas::Use& use : uses) {
     kvorumpb::PrefixQuotaUse* const out = response->add_prefix_quotas();
     out->set_prefix(use.prefix);
     out->set_used_bytes(use.used_bytes);
@@ -118,7 +119,7 @@ void DescribeQuotas(const server::PrefixQuotas& quotas, kvorumpb::DescribeRespon
   }
 }
 
-void DescribeCertificate(const server::tls::CertificateInUse& used, kvorumpb::Certificate* out) {
+void DescribeCertificate(const tls::CertificateInUse& used, kvorumpb::Certificate* out) {
   out->set_flag(used.file.flag);
   out->set_subject(used.validity.subject);
   out->set_not_before(used.validity.not_before);
@@ -128,16 +129,16 @@ void DescribeCertificate(const server::tls::CertificateInUse& used, kvorumpb::Ce
 
 }  // namespace
 
-DiagnosticsService::DiagnosticsService(const ServiceContext& context,
-                                       CertificateSource certificates)
-    : Service(context, "kvorumpb.Diagnostics"), certificates_(std::move(certificates)) {
-  Add(UnaryMethod{.name = "Describe",
-                  .handle = Handler(&DiagnosticsService::Describe),
-                  .on_learner = OnLearner::kServed,
-                  .required_role = RequiredRole::kUsers});
+DiagnosticsService::DiagnosticsService(const api::ServiceContext& context,
+                                       api::CertificateSource certificates)
+    : api::Service(context, "kvorumpb.Diagnostics"), certificates_(std::move(certificates)) {
+  Add(api::UnaryMethod{.name = "Describe",
+                       .handle = Handler(&DiagnosticsService::Describe),
+                       .on_learner = api::OnLearner::kServed,
+                       .required_role = api::RequiredRole::kUsers});
 }
 
-Task<Reply> DiagnosticsService::Describe(UnaryCall& call) {
+api::Task<api::Reply> DiagnosticsService::Describe(api::UnaryCall& call) {
   kvorumpb::DescribeRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
@@ -155,16 +156,16 @@ Task<Reply> DiagnosticsService::Describe(UnaryCall& call) {
   DescribeIneffectiveSettings(&response);
   const Duration uptime = std::chrono::steady_clock::now() - started_;
   response.set_uptime_milliseconds(std::max<int64_t>(uptime / std::chrono::milliseconds(1), 1));
-  if (const server::PrefixQuotas* const quotas = server().prefix_quotas()) {
+  if (const prefix_quota::PrefixQuotas* const quotas = server().prefix_quotas()) {
     DescribeQuotas(*quotas, &response);
   }
   if (status.backup) DescribeBackup(*status.backup, response.mutable_backup());
   if (certificates_) {
-    for (const server::tls::CertificateInUse& used : certificates_()) {
+    for (const tls::CertificateInUse& used : certificates_()) {
       DescribeCertificate(used, response.add_certificates());
     }
   }
   co_return response;
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::health

@@ -5,18 +5,18 @@
 #include "api/api.h"
 #include "api/rpc/service.h"
 
-namespace kvorum::api {
+namespace kvorum::health {
 
-class DiagnosticsService final : public Service {
+class DiagnosticsService final : public api::Service {
  public:
   // `certificates` may be empty.
-  DiagnosticsService(const ServiceContext& context, CertificateSource certificates);
+  DiagnosticsService(const api::ServiceContext& context, api::CertificateSource certificates);
 
  private:
-  Task<Reply> Describe(UnaryCall& call);
+  api::Task<api::Reply> Describe(api::UnaryCall& call);
 
-  const CertificateSource certificates_;
+  const api::CertificateSource certificates_;
   const TimePoint started_ = std::chrono::steady_clock::now();
 };
 
-}  // namespace kvorum::api
+}  // namespace kvorum::health

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-namespace kvorum::server::flags {
+namespace kvorum::health {
 namespace {
 
 // Bounds the size of a DescribeResponse.
@@ -26,4 +26,4 @@ void SetProcessDoubts(const Doubts& doubts) {
 
 const Doubts& IneffectiveSettings() { return ProcessDoubts(); }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::health

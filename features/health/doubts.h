@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace kvorum::server::flags {
+namespace kvorum::health {
 
 struct Doubt {
   std::string flag;
@@ -21,4 +21,4 @@ void SetProcessDoubts(const Doubts& doubts);
 // Returns those of them that are `ineffective`.
 const Doubts& IneffectiveSettings();
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::health

@@ -7,7 +7,7 @@
 #include "base/url_credentials.h"
 #include "features/health/time_text.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -115,4 +115,4 @@ std::string StatusJson(const ClusterView& view, const Findings& findings) {
          "\n";
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

@@ -10,7 +10,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 // The range of X.509 times, the years 0 to 9999. Clamping to it rules out overflows.
@@ -154,4 +154,4 @@ void CompleteView(ClusterView* view) {
   });
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

@@ -9,7 +9,7 @@
 #include "proto/kvorum.pb.h"
 #include "proto/rpc.pb.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 
 // Converts an entry of the member list. The result has no state and no failures.
 Member MemberOf(const etcdserverpb::Member& member);
@@ -29,4 +29,4 @@ Failure Misdirected(const std::string& endpoint, const MemberState& state, Clust
 // Sets the view's alarms and sorts its members. Call it after adding the members' states.
 void CompleteView(ClusterView* view);
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

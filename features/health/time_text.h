@@ -8,7 +8,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 
 inline constexpr int64_t kSecondsPerDay = int64_t{24} * 3600;
 
@@ -30,4 +30,4 @@ inline std::string AgeText(int64_t milliseconds) {
   return absl::FormatDuration(absl::Seconds(milliseconds / 1000));
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

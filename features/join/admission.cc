@@ -10,14 +10,14 @@
 #include "features/join/members.h"
 #include "server/membership/membership.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 Admission Postpone(Reason reason, std::string detail) {
   return {.verdict = {.reason = reason, .detail = std::move(detail)}};
 }
 
-Admission Conclude(Verdict::Kind kind, const MemberInfo& member = {}) {
+Admission Conclude(Verdict::Kind kind, const server::MemberInfo& member = {}) {
   return {.verdict = {.kind = kind, .member = member}};
 }
 
@@ -38,7 +38,8 @@ std::optional<Admission> CheckSender(const Request& request, const LeaderView& v
     return Postpone(Reason::kSettingsDiffer,
                     StrCat("the leader has --max-learners=", view.table.max_learners));
   }
-  if (ParseMinorVersion(request.server_version) < ParseMinorVersion(view.cluster_version)) {
+  if (server::ParseMinorVersion(request.server_version) <
+      server::ParseMinorVersion(view.cluster_version)) {
     return Postpone(Reason::kRefused,
                     StrCat("this server is older than the cluster version ", view.cluster_version));
   }
@@ -46,8 +47,8 @@ std::optional<Admission> CheckSender(const Request& request, const LeaderView& v
 }
 
 // Returns the member whose place the sender claims: the one at its URL, or else one with its name.
-const MemberInfo* FindFormer(const State& sender, const MemberTable& table) {
-  const MemberInfo* named = nullptr;
+const server::MemberInfo* FindFormer(const State& sender, const server::MemberTable& table) {
+  const server::MemberInfo* named = nullptr;
   for (const auto& [id, member] : table.members) {
     if (ShareUrl(member.peer_urls, sender.peer_urls)) return &member;
     if (member.name == sender.name) named = &member;
@@ -56,7 +57,7 @@ const MemberInfo* FindFormer(const State& sender, const MemberTable& table) {
 }
 
 // Waits if the learners other than `leaving` use up --max-learners.
-std::optional<Admission> CheckLearnerLimit(const MemberTable& table, MemberId leaving) {
+std::optional<Admission> CheckLearnerLimit(const server::MemberTable& table, MemberId leaving) {
   std::vector<std::string> learners;
   for (const auto& [id, member] : table.members) {
     if (member.is_learner && id != leaving) learners.push_back(Describe(member));
@@ -68,7 +69,7 @@ std::optional<Admission> CheckLearnerLimit(const MemberTable& table, MemberId le
 }
 
 // Returns true if no learner slot becomes free without an operator.
-bool LearnerSlotsArePermanent(const MemberTable& table) {
+bool LearnerSlotsArePermanent(const server::MemberTable& table) {
   return std::ranges::count_if(table.members, [](const auto& entry) {
            return IsPermanentLearner(entry.second);
          }) >= table.max_learners;
@@ -90,7 +91,8 @@ bool KeepsQuorum(const LeaderView& view, MemberId changed) {
 // removal, and does not need the successor for its quorum.
 Admission Add(const Request& request, const LeaderView& view) {
   const State& sender = request.sender;
-  const MemberInfo member{.id = sender.id, .name = sender.name, .peer_urls = sender.peer_urls};
+  const server::MemberInfo member{
+      .id = sender.id, .name = sender.name, .peer_urls = sender.peer_urls};
   const std::optional<Admission> wait = CheckLearnerLimit(view.table, MemberId(0));
   if (!wait) return {.action = Admission::Action::kAdd, .member = member};
   if (!view.table.removed.contains(request.former) || !IsPromotable(sender.id) ||
@@ -103,7 +105,8 @@ Admission Add(const Request& request, const LeaderView& view) {
   return {.action = Admission::Action::kAddVoter, .member = member};
 }
 
-Admission Replace(const Request& request, const LeaderView& view, const MemberInfo& former) {
+Admission Replace(const Request& request, const LeaderView& view,
+                  const server::MemberInfo& former) {
   const State& sender = request.sender;
   const bool damaged = sender.phase == Phase::kDamaged;
   // A member without client URLs has not published its name yet.
@@ -145,7 +148,7 @@ Admission Admit(const Request& request, const LeaderView& view) {
   if (damaged && view.table.removed.contains(request.former)) {
     return Conclude(Verdict::Kind::kRemoved);
   }
-  if (const MemberInfo* const former = FindFormer(sender, view.table)) {
+  if (const server::MemberInfo* const former = FindFormer(sender, view.table)) {
     return Replace(request, view, *former);
   }
   if (damaged) return Conclude(Verdict::Kind::kNotAMember);
@@ -168,7 +171,7 @@ Status ReachesSender(const Request& request, const Responses& responses) {
   return status;
 }
 
-std::optional<MemberInfo> NextPromotion(const LeaderView& view) {
+std::optional<server::MemberInfo> NextPromotion(const LeaderView& view) {
   for (const auto& [id, member] : view.table.members) {
     // A learner publishes its name once it knows the leader and can propose.
     if (member.is_learner && IsPromotable(id) && !member.name.empty() && view.health.IsStable(id) &&
@@ -179,4 +182,4 @@ std::optional<MemberInfo> NextPromotion(const LeaderView& view) {
   return std::nullopt;
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

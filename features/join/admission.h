@@ -10,14 +10,14 @@
 #include "features/join/survey.h"
 #include "server/membership/member_table.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 struct LeaderView {
   MemberId self;
   ClusterId cluster;
   std::string cluster_version;
   std::string token_digest;
-  MemberTable table;
+  server::MemberTable table;
   FollowerHealth health;
 };
 
@@ -26,7 +26,7 @@ struct Admission {
   // kAdd adds a learner. kAddVoter gives a removed voter's place back if no learner can be added.
   enum class Action { kNone, kRemove, kAdd, kAddVoter, kAssign };
   Action action = Action::kNone;
-  MemberInfo member;
+  server::MemberInfo member;
   Verdict verdict;  // The response if there is no action.
 };
 
@@ -38,6 +38,6 @@ Admission Admit(const Request& request, const LeaderView& view);
 Status ReachesSender(const Request& request, const Responses& responses);
 
 // Returns a learner that has joined with --auto-join and can be promoted now.
-std::optional<MemberInfo> NextPromotion(const LeaderView& view);
+std::optional<server::MemberInfo> NextPromotion(const LeaderView& view);
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "base/types.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 // A snapshot file from which a founder can build its backend.
 struct RestoredFile {
@@ -34,4 +34,4 @@ class BackupSource {
   virtual StatusOr<RestoredFile> Restore(const std::string& dir, const OnProgress& on_progress) = 0;
 };
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

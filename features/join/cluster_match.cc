@@ -5,16 +5,17 @@
 
 #include "features/join/members.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
-bool IsOwnCluster(const View& view, ClusterId cluster, const std::vector<MemberInfo>& members) {
+bool IsOwnCluster(const View& view, ClusterId cluster,
+                  const std::vector<server::MemberInfo>& members) {
   if (view.known_cluster == cluster) return true;
   if (view.known_cluster != ClusterId(0) && view.self.phase == Phase::kDamaged) return false;
 
   std::set<MemberId> listed;  // The members of the cluster that the list names.
   const auto mark_listed = [&](const std::vector<std::string>& urls) {
     bool found = false;
-    for (const MemberInfo& member : members) {
+    for (const server::MemberInfo& member : members) {
       if (!ShareUrl(member.peer_urls, urls)) continue;
       listed.insert(member.id);
       found = true;
@@ -40,8 +41,8 @@ bool IsOwnCluster(const View& view, ClusterId cluster, const std::vector<MemberI
   if (inside + (has_own_entry ? 1 : 0) > outside) return true;
   // The cluster is growing, and the members outside it are about to join as well.
   return inside > 0 && !members.empty() &&
-         std::ranges::all_of(members,
-                             [&](const MemberInfo& member) { return listed.contains(member.id); });
+         std::ranges::all_of(
+             members, [&](const server::MemberInfo& member) { return listed.contains(member.id); });
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -9,12 +9,13 @@
 #include "features/join/decision.h"
 #include "server/member.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 // `members` are the members of `cluster`. Returns true if View::known_cluster is that cluster, if
 // the list names all of its other members, or if it has a majority of the listed members. A list
 // without another member matches every cluster. A damaged member matches only its known cluster, if
 // it has one.
-bool IsOwnCluster(const View& view, ClusterId cluster, const std::vector<MemberInfo>& members);
+bool IsOwnCluster(const View& view, ClusterId cluster,
+                  const std::vector<server::MemberInfo>& members);
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -12,7 +12,7 @@
 #include "features/join/id_check.h"
 #include "features/join/members.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 using Kind = Decision::Kind;
@@ -43,12 +43,12 @@ constexpr std::string_view kOriginSeparator = " with the data of ";
 
 // The hash for a restored cluster includes the invalid ID 0. No member, whatever its release and
 // flags, can therefore mistake it for a cluster whose founders write an empty WAL.
-ClusterId ClusterIdOf(const std::vector<MemberInfo>& founders, bool restored) {
+ClusterId ClusterIdOf(const std::vector<server::MemberInfo>& founders, bool restored) {
   std::vector<MemberId> ids;
   ids.reserve(founders.size() + 1);
   if (restored) ids.emplace_back(0);
-  for (const MemberInfo& member : founders) ids.push_back(member.id);
-  return ComputeClusterId(std::move(ids));
+  for (const server::MemberInfo& member : founders) ids.push_back(member.id);
+  return server::ComputeClusterId(std::move(ids));
 }
 
 class Decider {
@@ -126,9 +126,9 @@ class Decider {
 
   // Returns `use`, which starts Raft with an empty log, once enough of `members` have responded to
   // make the result of CheckId conclusive.
-  Decision IfWitnessed(const std::vector<MemberInfo>& members, const Decision& use) const {
+  Decision IfWitnessed(const std::vector<server::MemberInfo>& members, const Decision& use) const {
     std::vector<std::string> missing;
-    for (const MemberInfo& member : MissingWitnesses(view_, members)) {
+    for (const server::MemberInfo& member : MissingWitnesses(view_, members)) {
       const Response* const response = ResponseOf(member.peer_urls);
       if (response != nullptr && response->sender.replaying) {
         return WaitFor(Reason::kStarting, StrCat(Describe(member), " is replaying its WAL"));
@@ -168,7 +168,7 @@ class Decider {
 
   Decision Join(ClusterId cluster, const std::vector<Responder>& peers) const {
     const State& informant = BestInformed(peers);
-    const std::vector<MemberInfo>& members = informant.members;
+    const std::vector<server::MemberInfo>& members = informant.members;
     const auto enter = [&](MemberId id) {
       return Decision{.kind = Kind::kCreate,
                       .plan = {.cluster = cluster, .self = id, .members = members, .joins = true}};
@@ -179,7 +179,7 @@ class Decider {
     }
     for (const Responder& peer : peers) {
       if (peer.runs_auto_join()) continue;
-      const MemberInfo* const reserved = empty ? ReservedLearner(peers) : nullptr;
+      const server::MemberInfo* const reserved = empty ? ReservedLearner(peers) : nullptr;
       if (reserved != nullptr) return enter(reserved->id);
       return WaitFor(Reason::kUnsupportedMember,
                      StrCat(peer.url, " runs etcd, or kvorum without --auto-join"));
@@ -211,18 +211,19 @@ class Decider {
 
   // Returns the learner that an operator has added for this member. No leader can be asked, so a
   // majority of the voters must respond, and all responses must agree that it has never run.
-  const MemberInfo* ReservedLearner(const std::vector<Responder>& peers) const {
-    const std::vector<MemberInfo>& members = peers.front().state().members;
-    const auto reserved = std::ranges::find_if(
-        members, [&](const MemberInfo& member) { return IsReservedFor(member, self_.peer_urls); });
+  const server::MemberInfo* ReservedLearner(const std::vector<Responder>& peers) const {
+    const std::vector<server::MemberInfo>& members = peers.front().state().members;
+    const auto reserved = std::ranges::find_if(members, [&](const server::MemberInfo& member) {
+      return IsReservedFor(member, self_.peer_urls);
+    });
     if (reserved == members.end()) return nullptr;
     for (const Responder& peer : peers) {
-      const MemberInfo* const theirs = FindMember(peer.state().members, reserved->id);
+      const server::MemberInfo* const theirs = FindMember(peer.state().members, reserved->id);
       if (theirs == nullptr || *theirs != *reserved) return nullptr;
     }
     size_t voters = 0;
     size_t responded = 0;
-    for (const MemberInfo& member : members) {
+    for (const server::MemberInfo& member : members) {
       if (member.is_learner) continue;
       ++voters;
       const Response* const response = ResponseOf(member.peer_urls);
@@ -231,11 +232,11 @@ class Decider {
     return responded >= Quorum(voters) ? &*reserved : nullptr;
   }
 
-  Decision WithoutLeader(ClusterId cluster, const std::vector<MemberInfo>& members) const {
+  Decision WithoutLeader(ClusterId cluster, const std::vector<server::MemberInfo>& members) const {
     size_t voters = 0;
     std::vector<std::string> lost;
     std::string_view hint;
-    for (const MemberInfo& member : members) {
+    for (const server::MemberInfo& member : members) {
       if (member.is_learner) continue;
       ++voters;
       const Response* const response = ResponseOf(member.peer_urls);
@@ -358,7 +359,7 @@ class Decider {
   }
 
   Decision CollectFounders() const {
-    std::vector<MemberInfo> founders;
+    std::vector<server::MemberInfo> founders;
     for (const auto& [name, urls] : view_.list) {
       const State* state = &self_;
       if (name != self_.name) {
@@ -367,14 +368,14 @@ class Decider {
         if (const auto wait = CheckFounder(name, urls.front(), *response)) return *wait;
         state = &response->sender;
       }
-      for (const MemberInfo& other : founders) {
+      for (const server::MemberInfo& other : founders) {
         if (other.id != state->id && other.name != state->name) continue;
         return WaitFor(Reason::kSettingsDiffer,
                        StrCat("two listed members have the name ", state->name));
       }
       founders.push_back({.id = state->id, .name = state->name, .peer_urls = urls});
     }
-    std::ranges::sort(founders, {}, &MemberInfo::id);
+    std::ranges::sort(founders, {}, &server::MemberInfo::id);
     const bool restores = !view_.origin->empty();
     return {
         .kind = founders == view_.proposed ? Kind::kCreate : Kind::kPropose,
@@ -396,7 +397,7 @@ class Decider {
     }
     if (!clusters_.empty()) return DifferentClusters();
     if (self_.cluster_exists) return ClusterExists();
-    const auto ready = std::ranges::count_if(self_.members, [&](const MemberInfo& founder) {
+    const auto ready = std::ranges::count_if(self_.members, [&](const server::MemberInfo& founder) {
       const Response* const response = ResponseOf(founder.peer_urls);
       return founder.id == self_.id ||
              (response != nullptr && response->sender.cluster == self_.cluster);
@@ -423,7 +424,7 @@ class Decider {
         return listed.first == self_.name || IsLost(ResponseOf(listed.second), MemberId(0));
       });
     }
-    const auto left = std::ranges::count_if(self_.members, [&](const MemberInfo& founder) {
+    const auto left = std::ranges::count_if(self_.members, [&](const server::MemberInfo& founder) {
       return founder.id == self_.id || !IsLost(ResponseOf(founder.peer_urls), founder.id);
     });
     return static_cast<size_t>(left) < Quorum(self_.members.size());
@@ -439,7 +440,7 @@ class Decider {
 
 Decision Decide(const View& view) { return Decider(view).Run(); }
 
-std::string ListText(const InitialCluster& list) {
+std::string ListText(const server::InitialCluster& list) {
   std::vector<std::string> members;
   for (const auto& [name, urls] : list) members.push_back(absl::StrJoin(urls, "+"));
   std::ranges::sort(members);
@@ -451,11 +452,11 @@ std::string ConfirmationText(const View& view) {
   return view.origin->empty() ? list : StrCat(list, kOriginSeparator, *view.origin);
 }
 
-bool AreFounders(const std::vector<MemberInfo>& members, ClusterId cluster) {
+bool AreFounders(const std::vector<server::MemberInfo>& members, ClusterId cluster) {
   return !members.empty() && ClusterIdOf(members, /*restored=*/false) == cluster;
 }
 
-bool AreRestoredFounders(const std::vector<MemberInfo>& members, ClusterId cluster) {
+bool AreRestoredFounders(const std::vector<server::MemberInfo>& members, ClusterId cluster) {
   return !members.empty() && ClusterIdOf(members, /*restored=*/true) == cluster;
 }
 
@@ -527,4 +528,4 @@ std::string_view NextStep(Reason reason) {
   return "";
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

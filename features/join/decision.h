@@ -15,11 +15,11 @@
 #include "server/bootstrap/cluster_plan.h"
 #include "server/membership/initial_cluster.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 struct View {
   State self;
-  InitialCluster list;  // Empty if DNS has not provided it yet.
+  server::InitialCluster list;  // Empty if DNS has not provided it yet.
   std::string list_error;
   bool list_has_names = true;  // DNS does not name the other members.
   uint64_t expected_size = 0;  // 0 accepts any size.
@@ -32,7 +32,7 @@ struct View {
   // Peer URLs that have been seen to belong to a cluster, whether they are listed or not.
   std::set<std::string> others;
   // The founders that the previous survey proposed, if it ended before this one began.
-  std::vector<MemberInfo> proposed;
+  std::vector<server::MemberInfo> proposed;
   // The data of a new cluster: "" for none, or RestoredFile::origin. It is nullopt while the member
   // has yet to check its backup.
   std::optional<std::string> origin = "";
@@ -54,7 +54,7 @@ struct Decision {
     kNewId,        // Give up the ID. `detail` is the evidence against it, if there is any.
   };
   Kind kind = Kind::kWait;
-  ClusterPlan plan;
+  server::ClusterPlan plan;
   ClusterId own_cluster;  // Not 0 if the survey has found the member's cluster (cluster_match.h).
   std::string leader_url;
   Reason reason = Reason::kStarting;  // For kWait, as is `detail`.
@@ -67,15 +67,15 @@ struct Decision {
 Decision Decide(const View& view);
 
 // Returns the URLs of `list` in a form that is the same for all members with that list.
-std::string ListText(const InitialCluster& list);
+std::string ListText(const server::InitialCluster& list);
 // Returns what a founder confirms: its list, and the origin of the data if there is any.
 // REQUIRES: view.origin is set.
 std::string ConfirmationText(const View& view);
 // Returns true if `members` are exactly the founders of `cluster`, and it started empty.
-bool AreFounders(const std::vector<MemberInfo>& members, ClusterId cluster);
+bool AreFounders(const std::vector<server::MemberInfo>& members, ClusterId cluster);
 // Like AreFounders, for a cluster that started from a backup.
-bool AreRestoredFounders(const std::vector<MemberInfo>& members, ClusterId cluster);
+bool AreRestoredFounders(const std::vector<server::MemberInfo>& members, ClusterId cluster);
 // Returns what the operator can do about `reason`, or an empty string if nothing is needed.
 std::string_view NextStep(Reason reason);
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -27,7 +27,7 @@
 #include "wal/inspect.h"
 #include "wal/segment.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 std::string CopyIn(const std::string& dir) { return JoinPath(dir, "damaged"); }
@@ -104,13 +104,13 @@ std::optional<Record> ParseRecord(const std::string& text) {
 
 // Returns the member that `entry` adds, if it is an entry that founding members write themselves.
 // Every leader has a term above 1.
-std::optional<MemberInfo> FounderOf(const LogEntry& entry) {
+std::optional<server::MemberInfo> FounderOf(const LogEntry& entry) {
   raftpb::ConfChange change;
   if (entry.term != Term(1) || entry.type != EntryType::kConfChange ||
       !ParseMessage(entry.data.view(), &change) || change.type() != raftpb::ConfChangeAddNode) {
     return std::nullopt;
   }
-  const StatusOr<ConfChangeContext> context = ContextOf(change);
+  const StatusOr<server::ConfChangeContext> context = server::ContextOf(change);
   if (!context.ok()) return std::nullopt;
   return context->member;
 }
@@ -196,12 +196,12 @@ std::optional<BlankLog> Directory::ReadBlankLog() {
   if (snapshots.ok() && std::ranges::any_of(*snapshots, IsMemberFile)) return std::nullopt;
   BlankLog blank{.identity = log->replay.metadata};
   for (const LogEntry& entry : log->replay.entries) {
-    std::optional<MemberInfo> founder = FounderOf(entry);
+    std::optional<server::MemberInfo> founder = FounderOf(entry);
     if (!founder) return std::nullopt;
     blank.founders.push_back(*std::move(founder));
   }
   // A backend that is ahead of the WAL has data.
-  if (!VerifyDataDirectory(env_, paths_).ok()) return std::nullopt;
+  if (!server::VerifyDataDirectory(env_, paths_).ok()) return std::nullopt;
   if (!AreFounders(blank.founders, blank.identity.cluster) ||
       log->replay.hard_state.commit < log->last_index()) {
     blank.founders.clear();
@@ -211,18 +211,19 @@ std::optional<BlankLog> Directory::ReadBlankLog() {
 
 // The cluster ID tells this WAL from the result of `snapshot restore`, which is never blank.
 std::optional<BlankLog> Directory::ReadRestoredLog(const wal::Inspection& log) {
-  const auto additions = ReadRestoredMembers(env_, paths_, log.start, !log.replay.entries.empty());
+  const auto additions =
+      server::ReadRestoredMembers(env_, paths_, log.start, !log.replay.entries.empty());
   if (!additions.ok()) return std::nullopt;
   BlankLog blank{.identity = log.replay.metadata, .restored = true};
   for (const raftpb::ConfChange& addition : *additions) {
-    const StatusOr<ConfChangeContext> context = ContextOf(addition);
+    const StatusOr<server::ConfChangeContext> context = server::ContextOf(addition);
     if (!context.ok()) return std::nullopt;
     blank.founders.push_back(context->member);
   }
   if (!AreRestoredFounders(blank.founders, blank.identity.cluster)) return std::nullopt;
   // The backend is missing while it is created or discarded. One that is ahead has data.
-  const StatusOr<bool> has_store = HasStore(env_, paths_);
-  if (!has_store.ok() || (*has_store && !VerifyDataDirectory(env_, paths_).ok())) {
+  const StatusOr<bool> has_store = server::HasStore(env_, paths_);
+  if (!has_store.ok() || (*has_store && !server::VerifyDataDirectory(env_, paths_).ok())) {
     return std::nullopt;
   }
   return blank;
@@ -230,7 +231,7 @@ std::optional<BlankLog> Directory::ReadRestoredLog(const wal::Inspection& log) {
 
 Status Directory::DiscardRestoredLog() {
   RETURN_IF_ERROR(mvcc::DisownStoreDir(env_, paths_.member));
-  RETURN_IF_ERROR(RemoveEtcdDatabase(env_, paths_));
+  RETURN_IF_ERROR(server::RemoveEtcdDatabase(env_, paths_));
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env_.List(paths_.snap));
   for (const std::string& name : names) {
     if (IsMemberFile(name)) RETURN_IF_ERROR(env_.RemoveAll(JoinPath(paths_.snap, name)));
@@ -276,4 +277,4 @@ Status Directory::MoveDamagedFiles() {
   });
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

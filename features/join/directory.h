@@ -22,7 +22,7 @@
 #include "wal/inspect.h"
 #include "wal/wal.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 // The progress of a member that is joining.
 struct Record {
@@ -42,14 +42,14 @@ struct Record {
 // A WAL that holds at most the entries that founding members write themselves.
 struct BlankLog {
   wal::Metadata identity;
-  std::vector<MemberInfo> founders;  // Empty unless the WAL has all their entries.
+  std::vector<server::MemberInfo> founders;  // Empty unless the WAL has all their entries.
   // True if the founders have restored a backup. The backend then has the data of that backup.
   bool restored = false;
 };
 
 class Directory {
  public:
-  Directory(Env* env, DataPaths paths) : env_(*env), paths_(std::move(paths)) {}
+  Directory(Env* env, server::DataPaths paths) : env_(*env), paths_(std::move(paths)) {}
 
   // Returns nullopt if there is no record or it fails its checksum. Forgetting a record is safe.
   StatusOr<std::optional<Record>> ReadRecord();
@@ -80,7 +80,7 @@ class Directory {
   bool HasOwnWalDir() const { return paths_.wal != JoinPath(paths_.member, "wal"); }
 
   Env& env_;
-  const DataPaths paths_;
+  const server::DataPaths paths_;
 };
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 // n + 1 samples span n intervals.
@@ -51,4 +51,4 @@ bool FollowerHealth::HasNoEntries(MemberId id) const {
   return followers_.contains(id) && Of(id).last.match == Index(0);
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

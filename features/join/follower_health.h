@@ -10,7 +10,7 @@
 
 #include "base/types.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 class FollowerHealth {
  public:
@@ -55,4 +55,4 @@ class FollowerHealth {
   std::map<MemberId, History> followers_;
 };
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -5,12 +5,12 @@
 #include "base/strings.h"
 #include "features/join/members.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 std::optional<std::string> FindIdConflict(const View& view,
-                                          const std::vector<MemberInfo>& members) {
+                                          const std::vector<server::MemberInfo>& members) {
   const State& self = view.self;
-  const MemberInfo* const member = FindMember(members, self.id);
+  const server::MemberInfo* const member = FindMember(members, self.id);
   if (member == nullptr) return std::nullopt;
   // A founder's entry has the URLs of the list, which may be other names of the advertised ones.
   if (member->name != self.name && !ShareUrl(member->peer_urls, self.peer_urls)) {
@@ -25,10 +25,11 @@ std::optional<std::string> FindIdConflict(const View& view,
   return "has already run in the cluster, but this member has no Raft log entries";
 }
 
-std::vector<MemberInfo> MissingWitnesses(const View& view, const std::vector<MemberInfo>& members) {
+std::vector<server::MemberInfo> MissingWitnesses(const View& view,
+                                                 const std::vector<server::MemberInfo>& members) {
   size_t voters = 1;  // A learner may have been promoted since.
-  std::vector<MemberInfo> missing;
-  for (const MemberInfo& member : members) {
+  std::vector<server::MemberInfo> missing;
+  for (const server::MemberInfo& member : members) {
     if (member.is_learner || member.id == view.self.id) continue;
     ++voters;
     const Response* const response = FirstResponse(view.responses, member.peer_urls);
@@ -41,4 +42,4 @@ std::vector<MemberInfo> MissingWitnesses(const View& view, const std::vector<Mem
   return missing;
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -12,15 +12,17 @@
 #include "features/join/decision.h"
 #include "server/member.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 // Returns the evidence in `members` that this member must not use its ID, or nullopt if there is
 // none. The result continues a sentence whose subject is the ID.
-std::optional<std::string> FindIdConflict(const View& view, const std::vector<MemberInfo>& members);
+std::optional<std::string> FindIdConflict(const View& view,
+                                          const std::vector<server::MemberInfo>& members);
 
 // Returns the voters among `members` whose state is unknown, if they could have committed entries
 // together with this member's ID. Otherwise every quorum includes a peer that has responded, and
 // the result is empty.
-std::vector<MemberInfo> MissingWitnesses(const View& view, const std::vector<MemberInfo>& members);
+std::vector<server::MemberInfo> MissingWitnesses(const View& view,
+                                                 const std::vector<server::MemberInfo>& members);
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/status.h"
 
-namespace kvorum::server::peer {
+namespace kvorum::join {
 
 inline constexpr char kJoinPath[] = "/kvorum/join";
 // Maximum size of a request or a response.
@@ -40,4 +40,4 @@ class JoinPort {
                                Done done) = 0;
 };
 
-}  // namespace kvorum::server::peer
+}  // namespace kvorum::join

@@ -6,7 +6,7 @@
 #include "server/peer/routes.h"
 #include "server/version.h"
 
-namespace kvorum::server::peer {
+namespace kvorum::join {
 namespace {
 
 http::Reply JoinReply(StatusOr<std::string> response) {
@@ -18,7 +18,7 @@ http::Reply JoinReply(StatusOr<std::string> response) {
 
 bool JoinRoute::Handle(const std::shared_ptr<http::Exchange>& exchange) {
   if (!handlers_.on_request || exchange->request().path != kJoinPath) return false;
-  if (!AllowMethod(exchange, "POST")) return true;
+  if (!server::peer::AllowMethod(exchange, "POST")) return true;
   bodies_.Read(exchange, kMaxJoinMessageBytes, [this, exchange](StatusOr<std::string> body) {
     if (absl::IsResourceExhausted(body.status())) {
       return exchange->Respond(http::TextReply(413, "request body too large"));
@@ -41,8 +41,8 @@ void JoinRoute::Reject(const std::shared_ptr<http::Exchange>& exchange) const {
     handlers_.on_raft_request(absl::StrSplit(urls, ','));
   }
   http::Reply reply = http::TextReply(503, "this member is waiting to join a cluster");
-  reply.headers.emplace_back("X-Server-Version", kServerVersion);
+  reply.headers.emplace_back("X-Server-Version", server::kServerVersion);
   exchange->Respond(std::move(reply));
 }
 
-}  // namespace kvorum::server::peer
+}  // namespace kvorum::join

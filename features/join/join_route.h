@@ -11,7 +11,7 @@
 #include "net/http/exchange.h"
 #include "net/http/io_loop.h"
 
-namespace kvorum::server::peer {
+namespace kvorum::join {
 
 class JoinRoute {
  public:
@@ -29,4 +29,4 @@ class JoinRoute {
   http::BodyReader bodies_;
 };
 
-}  // namespace kvorum::server::peer
+}  // namespace kvorum::join

@@ -20,7 +20,7 @@
 #include "server/bootstrap/verify_directory.h"
 #include "server/version.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 // These are in election timeouts. Members redial a lost peer within a dial timeout, which is two
@@ -90,7 +90,7 @@ Joiner::Joiner(Deps deps)
     : deps_(std::move(deps)),
       config_(*deps_.config),
       election_timeout_(ElectionTimeout(config_)),
-      directory_(deps_.env, DataPaths::Of(config_)),
+      directory_(deps_.env, server::DataPaths::Of(config_)),
       responder_(std::make_shared<Responder>(Digest(config_.initial_cluster_token))) {
   view_.list_has_names = !deps_.hooks.discover;
   view_.expected_size = config_.auto_join_expect;
@@ -112,16 +112,17 @@ StatusOr<Outcome> Joiner::Run(const Status& damage) {
 
 Status Joiner::Begin(const Status& damage) {
   damage_ = damage;
-  RETURN_IF_ERROR(WithNextStep(LoadDirectory(), DataPaths::Of(config_)));
+  RETURN_IF_ERROR(server::WithNextStep(LoadDirectory(), server::DataPaths::Of(config_)));
   if (outcome_) return absl::OkStatus();
   // The flag would apply to the new WAL, and split this member off as an empty cluster.
   if (config_.force_new_cluster) {
-    return absl::FailedPreconditionError(StrCat(
-        "--force-new-cluster is set, but this member has no data in ", DataPaths::Of(config_).data,
-        ". Pass the flag only to the survivor, and start this member without it"));
+    return absl::FailedPreconditionError(
+        StrCat("--force-new-cluster is set, but this member has no data in ",
+               server::DataPaths::Of(config_).data,
+               ". Pass the flag only to the survivor, and start this member without it"));
   }
   if (!deps_.hooks.discover) {
-    ASSIGN_OR_RETURN(view_.list, ParseInitialCluster(config_.initial_cluster));
+    ASSIGN_OR_RETURN(view_.list, server::ParseInitialCluster(config_.initial_cluster));
     view_.list_error = "--initial-cluster is empty";
   }
   WaitingGauge().Set(1);
@@ -136,7 +137,7 @@ Status Joiner::Begin(const Status& damage) {
 }
 
 Status Joiner::LoadDirectory() {
-  const DataPaths paths = DataPaths::Of(config_);
+  const server::DataPaths paths = server::DataPaths::Of(config_);
   RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, paths));
   ASSIGN_OR_RETURN(const std::optional<Record> record, directory_.ReadRecord());
   if (record) {
@@ -149,9 +150,9 @@ Status Joiner::LoadDirectory() {
     return FinishReplacement();
   }
   if (!wal::Exists(*deps_.env, paths.wal)) {
-    RETURN_IF_ERROR(VerifyNoDataWithoutWal(*deps_.env, paths));
+    RETURN_IF_ERROR(server::VerifyNoDataWithoutWal(*deps_.env, paths));
     if (record) return BecomeEmpty(*record);
-    WarnOfNearbyData(*deps_.env, paths.data);
+    server::WarnOfNearbyData(*deps_.env, paths.data);
     // The directory may be a mount point without its volume. This member confirms no list, so its
     // ID need not be durable until it sends a join request.
     record_is_deferred_ = config_.cluster_exists;
@@ -169,7 +170,8 @@ Status Joiner::LoadLog(const std::optional<Record>& record) {
   // The record is removed before Raft starts, which needs a backend. Without either, the creation
   // of this WAL was interrupted, and nobody has seen it.
   if (log && record && !record->damaged) {
-    ASSIGN_OR_RETURN(const bool has_store, HasStore(*deps_.env, DataPaths::Of(config_)));
+    ASSIGN_OR_RETURN(const bool has_store,
+                     server::HasStore(*deps_.env, server::DataPaths::Of(config_)));
     if (!has_store) {
       RETURN_IF_ERROR(log->restored ? directory_.DiscardRestoredLog()
                                     : directory_.DiscardBlankLog());
@@ -274,7 +276,7 @@ Status Joiner::AbandonId(const std::string& evidence) {
 
 // The leader has reported that the ID, or the damaged member, was removed.
 Status Joiner::HandleRemoval(const State& leader) {
-  for (const MemberInfo& member : leader.members) {
+  for (const server::MemberInfo& member : leader.members) {
     if (!ShareUrl(member.peer_urls, view_.self.peer_urls)) continue;
     return AbandonId(StrCat("the ID has been replaced by ", Describe(member)));
   }
@@ -303,10 +305,10 @@ Status Joiner::GiveUpReplacement() {
   return absl::OkStatus();
 }
 
-Status Joiner::CreateLog(const ClusterPlan& plan, bool restores) {
+Status Joiner::CreateLog(const server::ClusterPlan& plan, bool restores) {
   std::vector<std::string> members;
   members.reserve(plan.members.size());
-  for (const MemberInfo& member : plan.members) members.push_back(Describe(member));
+  for (const server::MemberInfo& member : plan.members) members.push_back(Describe(member));
   LOG_INFO(
       plan.joins ? "auto-join is joining the cluster" : "auto-join is bootstrapping a new cluster",
       {"cluster-id", HexId(plan.cluster)}, {"local-member-id", HexId(plan.self)},
@@ -315,14 +317,14 @@ Status Joiner::CreateLog(const ClusterPlan& plan, bool restores) {
     LOG_INFO("auto-join is starting from the backup", {"origin", restored_file_->origin});
     RETURN_IF_ERROR(CreateRestoredMember(config_, *deps_.env, *deps_.clock, plan, *restored_file_));
   } else {
-    RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, DataPaths::Of(config_)));
-    RETURN_IF_ERROR(CreateMemberLog(config_, *deps_.env, *deps_.clock, plan));
+    RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, server::DataPaths::Of(config_)));
+    RETURN_IF_ERROR(server::CreateMemberLog(config_, *deps_.env, *deps_.clock, plan));
   }
   restored_file_.reset();
   if (deps_.hooks.backup != nullptr) view_.origin.reset();
   RETURN_IF_ERROR(directory_.RemoveRecord());
   BecomePrepared({.identity = {.node = plan.self, .cluster = plan.cluster},
-                  .founders = plan.joins ? std::vector<MemberInfo>() : plan.members,
+                  .founders = plan.joins ? std::vector<server::MemberInfo>() : plan.members,
                   .restored = restores});
   if (plan.joins) outcome_ = {.has_data = false, .peers = plan.members};
   return absl::OkStatus();
@@ -380,7 +382,7 @@ Status Joiner::DetermineOrigin() {
   ASSIGN_OR_RETURN(const std::string point, deps_.hooks.backup->ChoosePoint());
   if (restored_file_ && point != restored_point_) {
     restored_file_.reset();
-    RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, DataPaths::Of(config_)));
+    RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, server::DataPaths::Of(config_)));
     return absl::AbortedError(StrCat("the backup has changed since this member restored ",
                                      restored_point_, "; another cluster may still write to it"));
   }
@@ -390,7 +392,7 @@ Status Joiner::DetermineOrigin() {
 }
 
 Status Joiner::RestoreBackup(const std::string& point) {
-  const DataPaths paths = DataPaths::Of(config_);
+  const server::DataPaths paths = server::DataPaths::Of(config_);
   RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, paths));
   RETURN_IF_ERROR(CreateDurableDirs(*deps_.env, RestoreDir(paths)));
   LOG_INFO("auto-join is restoring the backup", {"point", point});
@@ -421,7 +423,8 @@ Status Joiner::RestoreBackup(const std::string& point) {
 void Joiner::RefreshList() {
   if (!deps_.hooks.discover || deps_.clock->Now() < next_lookup_) return;
   const StatusOr<std::string> text = deps_.hooks.discover();
-  StatusOr<InitialCluster> list = text.ok() ? ParseInitialCluster(*text) : text.status();
+  StatusOr<server::InitialCluster> list =
+      text.ok() ? server::ParseInitialCluster(*text) : text.status();
   view_.list_error = std::string(list.status().message());
   if (list.ok()) view_.list = *std::move(list);
   next_lookup_ = deps_.clock->Now() + kLookupInterval;
@@ -446,7 +449,7 @@ bool Joiner::SurveyPeers() {
   for (const auto& [name, listed] : view_.list) {
     if (name != config_.name) urls.insert(listed.begin(), listed.end());
   }
-  for (const MemberInfo& founder : view_.self.members) {
+  for (const server::MemberInfo& founder : view_.self.members) {
     if (founder.id == view_.self.id) continue;
     urls.insert(founder.peer_urls.begin(), founder.peer_urls.end());
   }
@@ -461,7 +464,7 @@ bool Joiner::SurveyPeers() {
   });
   for (auto& [url, response] : view_.responses) {
     if (absl::IsUnimplemented(response.status())) {
-      const StatusOr<Peers::Cluster> cluster = deps_.query_members(url);
+      const StatusOr<server::Peers::Cluster> cluster = deps_.query_members(url);
       if (!cluster.ok()) continue;
       response = Response{.sender = {.phase = Phase::kRunning,
                                      .cluster = cluster->id,
@@ -469,7 +472,7 @@ bool Joiner::SurveyPeers() {
                                      .members = cluster->members}};
     }
     if (!response.ok() || !response->sender.has_data) continue;
-    for (const MemberInfo& member : response->sender.members) {
+    for (const server::MemberInfo& member : response->sender.members) {
       responder_->AddOthers(member.peer_urls);
     }
   }
@@ -548,7 +551,7 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
                         .cluster = decision.plan.cluster,
                         .former = record_.former,
                         .max_learners = config_.max_learners,
-                        .server_version = kServerVersion};
+                        .server_version = server::kServerVersion};
   const StatusOr<Response> response =
       SurveyAndWait({decision.leader_url}, request, config_.request_timeout()).begin()->second;
   if (!response.ok()) {
@@ -612,8 +615,8 @@ StatusOr<Duration> Joiner::Wait(Reason reason, const std::string& detail) {
   return election_timeout_ / 2;
 }
 
-bool ReportDamagedCopy(const Config& config, Env& env) {
-  const bool exists = !Directory(&env, DataPaths::Of(config)).CheckNoDamagedCopy().ok();
+bool ReportDamagedCopy(const server::Config& config, Env& env) {
+  const bool exists = !Directory(&env, server::DataPaths::Of(config)).CheckNoDamagedCopy().ok();
   metrics::Default()
       .AddGauge("kvorum_auto_join_damaged_copy",
                 "1 while the member has a copy of damaged files, which blocks another repair.")
@@ -621,11 +624,12 @@ bool ReportDamagedCopy(const Config& config, Env& env) {
   return exists;
 }
 
-Status RecordDamage(const Config& config, Env& env, Random& random, DamageKind kind) {
-  return Directory(&env, DataPaths::Of(config))
+Status RecordDamage(const server::Config& config, Env& env, Random& random,
+                    server::DamageKind kind) {
+  return Directory(&env, server::DataPaths::Of(config))
       .WriteRecord({.id = NewMemberId(random, true),
                     .damaged = true,
-                    .lost_entries = kind == DamageKind::kLostEntries});
+                    .lost_entries = kind == server::DamageKind::kLostEntries});
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

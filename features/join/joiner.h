@@ -27,7 +27,7 @@
 #include "server/exit_on_corruption.h"
 #include "server/peer/peers.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 // Optional functions that the process around the member provides.
 struct Hooks {
@@ -44,20 +44,20 @@ struct Hooks {
 // The result of joining, with which the member starts Raft.
 struct Outcome {
   bool has_data = true;
-  std::vector<MemberInfo> peers;  // The members to contact until the Raft log names them.
+  std::vector<server::MemberInfo> peers;  // The members to contact until the Raft log names them.
 };
 
 class Joiner {
  public:
   // All pointers must outlive the joiner.
   struct Deps {
-    const Config* config = nullptr;
+    const server::Config* config = nullptr;
     Env* env = nullptr;
     Clock* clock = nullptr;
     Random* random = nullptr;
-    peer::JoinPort* port = nullptr;
+    JoinPort* port = nullptr;
     // Fetches the members from a peer that does not run with --auto-join.
-    std::function<StatusOr<Peers::Cluster>(const std::string& url)> query_members;
+    std::function<StatusOr<server::Peers::Cluster>(const std::string& url)> query_members;
     Hooks hooks;
   };
   explicit Joiner(Deps deps);
@@ -92,7 +92,7 @@ class Joiner {
   // Returns false if the ID has confirmed another list, and had to be replaced.
   StatusOr<bool> BindToList();
   StatusOr<Duration> Act(const Decision& decision);
-  Status CreateLog(const ClusterPlan& plan, bool restores = false);
+  Status CreateLog(const server::ClusterPlan& plan, bool restores = false);
   StatusOr<Duration> Discard();
   Status AbandonId(const std::string& evidence);
   Status HandleRemoval(const State& leader);
@@ -106,7 +106,7 @@ class Joiner {
   Status RestoreBackup(const std::string& point);
 
   const Deps deps_;
-  const Config& config_;
+  const server::Config& config_;
   const Duration election_timeout_;
   Directory directory_;
   const std::shared_ptr<Responder> responder_;  // Shared with the port's handlers.
@@ -128,9 +128,10 @@ class Joiner {
 };
 
 // Updates the metric that shows a copy of damaged files, and returns true if there is one.
-bool ReportDamagedCopy(const Config& config, Env& env);
+bool ReportDamagedCopy(const server::Config& config, Env& env);
 
 // Records that the running member has found damage, so that its next start replaces it.
-Status RecordDamage(const Config& config, Env& env, Random& random, DamageKind kind);
+Status RecordDamage(const server::Config& config, Env& env, Random& random,
+                    server::DamageKind kind);
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

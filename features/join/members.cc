@@ -5,7 +5,7 @@
 #include "base/crc32c.h"
 #include "base/strings.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 // The low bits stay random, because they distinguish the members' request IDs.
@@ -27,7 +27,7 @@ MemberId NewMemberId(Random& random, bool promotable) {
 
 bool IsPromotable(MemberId id) { return id.value() == WithIdChecksum(id.value()); }
 
-bool IsReservedFor(const MemberInfo& member, const std::vector<std::string>& urls) {
+bool IsReservedFor(const server::MemberInfo& member, const std::vector<std::string>& urls) {
   return IsPermanentLearner(member) && member.name.empty() &&
          std::is_permutation(urls.begin(), urls.end(), member.peer_urls.begin(),
                              member.peer_urls.end());
@@ -37,13 +37,13 @@ bool ShareUrl(const std::vector<std::string>& a, const std::vector<std::string>&
   return std::find_first_of(a.begin(), a.end(), b.begin(), b.end()) != a.end();
 }
 
-const MemberInfo* FindMember(const std::vector<MemberInfo>& members, MemberId id) {
-  const auto found = std::ranges::find(members, id, &MemberInfo::id);
+const server::MemberInfo* FindMember(const std::vector<server::MemberInfo>& members, MemberId id) {
+  const auto found = std::ranges::find(members, id, &server::MemberInfo::id);
   return found == members.end() ? nullptr : &*found;
 }
 
-std::string Describe(const MemberInfo& member) {
+std::string Describe(const server::MemberInfo& member) {
   return StrCat("member ", HexId(member.id), member.name.empty() ? "" : " (" + member.name + ")");
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -13,24 +13,24 @@
 #include "base/types.h"
 #include "server/member.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 MemberId NewMemberId(Random& random, bool promotable);
 bool IsPromotable(MemberId id);
 
 // Returns true for a learner that only an operator may promote.
-inline bool IsPermanentLearner(const MemberInfo& member) {
+inline bool IsPermanentLearner(const server::MemberInfo& member) {
   return member.is_learner && !IsPromotable(member.id);
 }
 // Returns true for a permanent learner at exactly `urls` that has not published its name yet.
-bool IsReservedFor(const MemberInfo& member, const std::vector<std::string>& urls);
+bool IsReservedFor(const server::MemberInfo& member, const std::vector<std::string>& urls);
 
 bool ShareUrl(const std::vector<std::string>& a, const std::vector<std::string>& b);
 // Returns null if there is no such member.
-const MemberInfo* FindMember(const std::vector<MemberInfo>& members, MemberId id);
+const server::MemberInfo* FindMember(const std::vector<server::MemberInfo>& members, MemberId id);
 // Returns the member's name and ID, for messages.
-std::string Describe(const MemberInfo& member);
+std::string Describe(const server::MemberInfo& member);
 
 inline size_t Quorum(size_t voters) { return voters / 2 + 1; }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -15,7 +15,7 @@
 #include "base/strings.h"
 #include "features/join/join_port.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 using Json = nlohmann::json;
@@ -118,7 +118,7 @@ class FieldReader {
   Status* error_;
 };
 
-Json JsonOfMember(const MemberInfo& member) {
+Json JsonOfMember(const server::MemberInfo& member) {
   return {{"id", member.id.value()},
           {"name", member.name},
           {"peer_urls", member.peer_urls},
@@ -126,7 +126,7 @@ Json JsonOfMember(const MemberInfo& member) {
           {"is_learner", member.is_learner}};
 }
 
-MemberInfo ReadMember(const FieldReader& in) {
+server::MemberInfo ReadMember(const FieldReader& in) {
   return {.id = MemberId(in.Number("id")),
           .name = in.Text("name"),
           .peer_urls = in.Texts("peer_urls"),
@@ -136,7 +136,7 @@ MemberInfo ReadMember(const FieldReader& in) {
 
 Json JsonOfState(const State& state) {
   Json members = Json::array();
-  for (const MemberInfo& member : state.members) members.push_back(JsonOfMember(member));
+  for (const server::MemberInfo& member : state.members) members.push_back(JsonOfMember(member));
   return {{"phase", kPhaseNames.at(static_cast<size_t>(state.phase))},
           {"id", state.id.value()},
           {"name", state.name},
@@ -183,7 +183,7 @@ std::string DumpMessage(const Json& json) {
 
 // Returns a discarded value, which has no fields, for invalid or oversized input.
 Json ParseMessageJson(std::string_view text) {
-  if (text.size() > peer::kMaxJoinMessageBytes) text = "";
+  if (text.size() > kMaxJoinMessageBytes) text = "";
   return Json::parse(text, nullptr, /*allow_exceptions=*/false);
 }
 
@@ -246,4 +246,4 @@ std::string Digest(std::string_view text) {
   return absl::BytesToHexString(sum.Finish());
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

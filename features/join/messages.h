@@ -14,7 +14,7 @@
 #include "base/types.h"
 #include "server/member.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 enum class Phase {
   kEmpty,     // The member has no WAL.
@@ -33,7 +33,7 @@ struct State {
   // False if the Raft log holds at most the entries that founding members write themselves.
   bool has_data = false;
   MemberId leader;
-  std::vector<MemberInfo> members;
+  std::vector<server::MemberInfo> members;
   // In kEmpty: ConfirmationText (decision.h), if the member is willing to found a cluster.
   std::string confirmed_list;
   // Earlier releases send neither of these.
@@ -92,7 +92,7 @@ struct Verdict {
     kAssigned,       // `member` was added for the sender with `member add --learner`.
   };
   Kind kind = Kind::kWait;
-  MemberInfo member;
+  server::MemberInfo member;
   Reason reason = Reason::kStarting;  // For kWait, as is `detail`.
   std::string detail;
 };
@@ -111,4 +111,4 @@ StatusOr<Response> ParseResponse(std::string_view json);
 // Returns the SHA-256 of `text` in hex.
 std::string Digest(std::string_view text);
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

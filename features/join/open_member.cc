@@ -3,14 +3,16 @@
 #include "features/join/service.h"
 #include "server/exit_on_corruption.h"
 
-namespace kvorum::server {
+namespace kvorum::join {
 
-StatusOr<std::unique_ptr<EtcdServer>> OpenMember(const Config& config, const Dependencies& deps,
-                                                 const join::Hooks& hooks) {
-  if (!config.auto_join) return EtcdServer::OpenStepped(config, deps);
+StatusOr<std::unique_ptr<server::EtcdServer>> OpenMember(const server::Config& config,
+                                                         const server::Dependencies& deps,
+                                                         const join::Hooks& hooks) {
+  if (!config.auto_join) return server::EtcdServer::OpenStepped(config, deps);
   const std::unique_ptr<Random> random = deps.new_random();
   const auto query_members = [&](const std::string& url) {
-    return deps.peers->QueryMembers({url}, join::SurveyTimeout(config), Peers::Silence::kExpected);
+    return deps.peers->QueryMembers({url}, join::SurveyTimeout(config),
+                                    server::Peers::Silence::kExpected);
   };
   // A second replacement fails, because the first has left its copy of the damaged files.
   for (Status damage;;) {
@@ -22,14 +24,16 @@ StatusOr<std::unique_ptr<EtcdServer>> OpenMember(const Config& config, const Dep
                          .query_members = query_members,
                          .hooks = hooks});
     ASSIGN_OR_RETURN(const join::Outcome outcome, joiner.Run(damage));
-    StatusOr<std::unique_ptr<EtcdServer>> server = EtcdServer::OpenStepped(config, deps);
+    StatusOr<std::unique_ptr<server::EtcdServer>> server =
+        server::EtcdServer::OpenStepped(config, deps);
     if (server.ok()) (*server)->EnableAutoJoin(outcome.has_data, outcome.peers);
-    if (!IsOwnDamage(server.status()) || config.force_new_cluster) return server;
+    if (!server::IsOwnDamage(server.status()) || config.force_new_cluster) return server;
     damage = server.status();
   }
 }
 
-void EtcdServer::EnableAutoJoin(bool has_data, const std::vector<MemberInfo>& remotes) {
+void server::EtcdServer::EnableAutoJoin(bool has_data,
+                                        const std::vector<server::MemberInfo>& remotes) {
   peers_.AddRemotes(remotes);
   // The alert for a damaged copy ends when the operator deletes the copy.
   if (join::ReportDamagedCopy(config_, *deps_.env)) {
@@ -47,4 +51,4 @@ void EtcdServer::EnableAutoJoin(bool has_data, const std::vector<MemberInfo>& re
                                                           .has_data = has_data}));
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::join

@@ -7,11 +7,12 @@
 #include "features/join/joiner.h"
 #include "server/etcdserver/etcd_server.h"
 
-namespace kvorum::server {
+namespace kvorum::join {
 
 // With --auto-join, blocks without a time limit until the member belongs to a cluster, and replaces
 // the member if its files are damaged. REQUIRES: with --auto-join, deps.peers has a join port.
-StatusOr<std::unique_ptr<EtcdServer>> OpenMember(const Config& config, const Dependencies& deps,
-                                                 const join::Hooks& hooks);
+StatusOr<std::unique_ptr<server::EtcdServer>> OpenMember(const server::Config& config,
+                                                         const server::Dependencies& deps,
+                                                         const join::Hooks& hooks);
 
-}  // namespace kvorum::server
+}  // namespace kvorum::join

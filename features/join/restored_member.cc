@@ -17,7 +17,7 @@
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 constexpr char kRestoreDirName[] = "restore.tmp";
@@ -43,12 +43,12 @@ Status VerifyAndStripHash(Env& env, const std::string& path) {
 
 // The WAL appears atomically. Without its snapshot record, it would start a member that has the
 // same Raft log as the other founders but none of their data.
-Status CreateWalWithSnapshot(const Config& config, Env& env, Clock& clock, const ClusterPlan& plan,
-                             const wal::WalSnapshot& start) {
-  const std::string wal_dir = DataPaths::Of(config).wal;
-  Config staged = config;
+Status CreateWalWithSnapshot(const server::Config& config, Env& env, Clock& clock,
+                             const server::ClusterPlan& plan, const wal::WalSnapshot& start) {
+  const std::string wal_dir = server::DataPaths::Of(config).wal;
+  server::Config staged = config;
   staged.wal_dir = JoinPath(JoinPath(wal_dir, kRestoreDirName), "wal");
-  RETURN_IF_ERROR(CreateMemberLog(staged, env, clock, plan));
+  RETURN_IF_ERROR(server::CreateMemberLog(staged, env, clock, plan));
   ASSIGN_OR_RETURN(const auto opened, wal::Wal::Open(env, staged.wal_dir, {}));
   RETURN_IF_ERROR(opened.wal->SaveSnapshot(start));
   RETURN_IF_ERROR(opened.wal->Close());
@@ -61,9 +61,9 @@ Status CreateWalWithSnapshot(const Config& config, Env& env, Clock& clock, const
 }
 
 // Only etcd reads this file, after a rollback.
-Status WriteFoundersSnapFile(Env& env, const DataPaths& paths, MemberId self,
+Status WriteFoundersSnapFile(Env& env, const server::DataPaths& paths, MemberId self,
                              const std::vector<raftpb::ConfChange>& additions) {
-  Membership membership(self);
+  server::Membership membership(self);
   DiscardingBatch batch;
   for (const raftpb::ConfChange& addition : additions) {
     RETURN_IF_ERROR(membership.ApplyConfChange(addition, batch).status());
@@ -72,15 +72,17 @@ Status WriteFoundersSnapFile(Env& env, const DataPaths& paths, MemberId self,
   snapshot.mutable_metadata()->set_index(additions.size());
   snapshot.mutable_metadata()->set_term(1);
   *snapshot.mutable_metadata()->mutable_conf_state() = membership.conf_state();
-  snapshot.set_data(V2StoreJson(membership));
+  snapshot.set_data(server::V2StoreJson(membership));
   return wal::snap::Snapshotter(env, paths.snap).SaveSnap(snapshot);
 }
 
 }  // namespace
 
-std::string RestoreDir(const DataPaths& paths) { return JoinPath(paths.snap, kRestoreDirName); }
+std::string RestoreDir(const server::DataPaths& paths) {
+  return JoinPath(paths.snap, kRestoreDirName);
+}
 
-Status RemoveRestoreFiles(Env& env, const DataPaths& paths) {
+Status RemoveRestoreFiles(Env& env, const server::DataPaths& paths) {
   for (const std::string& parent : {paths.snap, paths.wal}) {
     const std::string dir = JoinPath(parent, kRestoreDirName);
     if (!env.Exists(dir)) continue;
@@ -90,24 +92,24 @@ Status RemoveRestoreFiles(Env& env, const DataPaths& paths) {
   return absl::OkStatus();
 }
 
-Status CreateRestoredMember(const Config& config, Env& env, Clock& clock, const ClusterPlan& plan,
-                            const RestoredFile& file) {
-  const DataPaths paths = DataPaths::Of(config);
+Status CreateRestoredMember(const server::Config& config, Env& env, Clock& clock,
+                            const server::ClusterPlan& plan, const RestoredFile& file) {
+  const server::DataPaths paths = server::DataPaths::Of(config);
   RETURN_IF_ERROR(VerifyAndStripHash(env, file.path), file.path);
   raftpb::ConfState voters;
-  for (const MemberInfo& member : plan.members) voters.add_voters(member.id.value());
+  for (const server::MemberInfo& member : plan.members) voters.add_voters(member.id.value());
   const wal::WalSnapshot start{
       .index = Index(plan.members.size()), .term = Term(1), .conf_state = voters};
   RETURN_IF_ERROR(CreateWalWithSnapshot(config, env, clock, plan, start));
   ASSIGN_OR_RETURN(const auto additions,
-                   ReadRestoredMembers(env, paths, start, /*continues=*/false));
+                   server::ReadRestoredMembers(env, paths, start, /*continues=*/false));
   RETURN_IF_ERROR(WriteFoundersSnapFile(env, paths, plan.self, additions));
   // The alarms name members that no longer exist. A member raises an alarm again if it applies.
-  RETURN_IF_ERROR(ImportRestoredDatabase(
+  RETURN_IF_ERROR(server::ImportRestoredDatabase(
                       env, paths, {.cluster = plan.cluster, .member = plan.self}, start, additions,
                       {.database = file.path, .clear_alarms = true, .bump_to = file.bump_to})
                       .status());
   return RemoveRestoreFiles(env, paths);
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

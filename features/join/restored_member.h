@@ -13,17 +13,17 @@
 #include "server/bootstrap/data_paths.h"
 #include "server/config.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 // Returns the directory for the temporary files of a restore.
-std::string RestoreDir(const DataPaths& paths);
+std::string RestoreDir(const server::DataPaths& paths);
 // Removes all temporary files of a restore. It writes nothing if there are none.
-Status RemoveRestoreFiles(Env& env, const DataPaths& paths);
+Status RemoveRestoreFiles(Env& env, const server::DataPaths& paths);
 
 // Creates the WAL and then the backend, and removes the temporary files. A crash leaves no WAL, a
 // WAL without a backend, which Bootstrap refuses, or a complete member.
 // REQUIRES: the member has no WAL, and `file` is in RestoreDir.
-Status CreateRestoredMember(const Config& config, Env& env, Clock& clock, const ClusterPlan& plan,
-                            const RestoredFile& file);
+Status CreateRestoredMember(const server::Config& config, Env& env, Clock& clock,
+                            const server::ClusterPlan& plan, const RestoredFile& file);
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -9,7 +9,7 @@
 #include "server/fatal.h"
 #include "server/wait/internal_call.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 // A member without data exits after this many election timeouts, if a peer is waiting.
@@ -22,21 +22,21 @@ metrics::Counter& ChangesTotal(const char* change) {
       {{"change", change}});
 }
 
-MemberChange::Kind KindOf(Admission::Action action) {
-  if (action == Admission::Action::kRemove) return MemberChange::Kind::kRemove;
-  return action == Admission::Action::kAddVoter ? MemberChange::Kind::kAdd
-                                                : MemberChange::Kind::kAddLearner;
+server::MemberChange::Kind KindOf(Admission::Action action) {
+  if (action == Admission::Action::kRemove) return server::MemberChange::Kind::kRemove;
+  return action == Admission::Action::kAddVoter ? server::MemberChange::Kind::kAdd
+                                                : server::MemberChange::Kind::kAddLearner;
 }
 
-void ReportChange(MemberChange::Kind kind, const MemberInfo& member) {
+void ReportChange(server::MemberChange::Kind kind, const server::MemberInfo& member) {
   const char* change = "add";
   const char* message = "auto-join added a learner";
-  if (kind == MemberChange::Kind::kAdd) {
+  if (kind == server::MemberChange::Kind::kAdd) {
     message = "auto-join added a voter, because permanent learners use up --max-learners";
-  } else if (kind == MemberChange::Kind::kRemove) {
+  } else if (kind == server::MemberChange::Kind::kRemove) {
     change = "remove";
     message = "auto-join removed a former member";
-  } else if (kind == MemberChange::Kind::kPromote) {
+  } else if (kind == server::MemberChange::Kind::kPromote) {
     change = "promote";
     message = "auto-join promoted a learner";
   }
@@ -86,7 +86,7 @@ LeaderView Service::View() const {
 
 // ---- Join requests ------------------------------------------------------------------------------
 
-void Service::OnRequest(const std::string& bytes, const peer::JoinPort::Done& respond) {
+void Service::OnRequest(const std::string& bytes, const JoinPort::Done& respond) {
   const StatusOr<Request> request = ParseRequest(bytes);
   if (!request.ok()) return respond(request.status());
   if (request->sender.phase == Phase::kEmpty) empty_peer_seen_ = true;
@@ -99,9 +99,9 @@ void Service::OnRequest(const std::string& bytes, const peer::JoinPort::Done& re
   }
   // The read index proves that this member still leads a quorum and knows the current membership.
   deps_.server->ReadIndex(
-      Deadline(), NewInternalWait([this, request = *request, reply](Error error) {
-        if (error == Error::kOk) return Consider(request, reply);
-        reply({.reason = Reason::kNoLeader, .detail = std::string(TextOf(error))});
+      Deadline(), server::NewInternalWait([this, request = *request, reply](server::Error error) {
+        if (error == server::Error::kOk) return Consider(request, reply);
+        reply({.reason = Reason::kNoLeader, .detail = std::string(server::TextOf(error))});
       }));
 }
 
@@ -134,28 +134,29 @@ void Service::Carry(const Admission& admission, const Reply& reply) {
     return reply({.kind = Verdict::Kind::kAssigned, .member = admission.member});
   }
   const bool adds = admission.action != Admission::Action::kRemove;
-  Change(KindOf(admission.action), admission.member, [reply, adds](Error error) {
-    if (error == Error::kOk) {
+  Change(KindOf(admission.action), admission.member, [reply, adds](server::Error error) {
+    if (error == server::Error::kOk) {
       reply({.detail = adds ? "this member has been added" : "the former member is removed"});
-    } else if (error == Error::kTooManyRequests) {
+    } else if (error == server::Error::kTooManyRequests) {
       reply({.detail = "another membership change is in progress"});
     } else {
-      reply({.reason = Reason::kRefused, .detail = std::string(TextOf(error))});
+      reply({.reason = Reason::kRefused, .detail = std::string(server::TextOf(error))});
     }
   });
 }
 
-void Service::Change(MemberChange::Kind kind, const MemberInfo& member,
-                     std::function<void(Error)> done) {
-  if (!deps_.raft->is_leader()) return done(Error::kNotLeader);
-  if (changing_.exchange(true)) return done(Error::kTooManyRequests);
-  deps_.server->ChangeMember(
-      {.kind = kind, .id = member.id, .peer_urls = member.peer_urls}, Deadline(),
-      NewInternalProposal([this, kind, member, done = std::move(done)](Error error) {
-        if (error == Error::kOk) ReportChange(kind, member);
-        changing_ = false;
-        done(error);
-      }));
+void Service::Change(server::MemberChange::Kind kind, const server::MemberInfo& member,
+                     std::function<void(server::Error)> done) {
+  if (!deps_.raft->is_leader()) return done(server::Error::kNotLeader);
+  if (changing_.exchange(true)) return done(server::Error::kTooManyRequests);
+  deps_.server->ChangeMember({.kind = kind, .id = member.id, .peer_urls = member.peer_urls},
+                             Deadline(),
+                             server::NewInternalProposal(
+                                 [this, kind, member, done = std::move(done)](server::Error error) {
+                                   if (error == server::Error::kOk) ReportChange(kind, member);
+                                   changing_ = false;
+                                   done(error);
+                                 }));
 }
 
 // ---- The periodic job ---------------------------------------------------------------------------
@@ -168,7 +169,7 @@ TimePoint Service::Step(TimePoint now) {
   if (steps_without_data_ < kStalledSteps) {
     ++steps_without_data_;
   } else if (peer_waits && !OwnState().has_data) {
-    Fatal(kBootstrapStalled, {{"cluster-id", HexId(deps_.server->cluster_id())}});
+    server::Fatal(kBootstrapStalled, {{"cluster-id", HexId(deps_.server->cluster_id())}});
   }
   // Samples that queued up behind a stalled Raft loop would be too close together.
   if (!sampling_.exchange(true)) {
@@ -199,9 +200,9 @@ void Service::TakeSample(const raft::RawNode& node) {
 // A promotion that fails is logged where it is rejected, and is retried after the next sample.
 void Service::MaybePromote() {
   if (!deps_.raft->is_leader() || deps_.membership->conf_state().learners_size() == 0) return;
-  if (const std::optional<MemberInfo> learner = NextPromotion(View())) {
-    Change(MemberChange::Kind::kPromote, *learner, [](Error) {});
+  if (const std::optional<server::MemberInfo> learner = NextPromotion(View())) {
+    Change(server::MemberChange::Kind::kPromote, *learner, [](server::Error) {});
   }
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -24,21 +24,21 @@
 #include "server/stages/job_stage.h"
 #include "server/stages/raft_loop.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 // The message with which a member exits whose cluster has never elected a leader.
 inline constexpr std::string_view kBootstrapStalled =
     "auto-join could not complete the bootstrap; exiting so that the next start can repeat it";
 
-class Service final : public Job {
+class Service final : public server::Job {
  public:
   // All pointers must outlive the service, and the peers must be stopped before it is destroyed.
   struct Deps {
     const Clock* clock = nullptr;
-    const Membership* membership = nullptr;
-    RaftLoop* raft = nullptr;
-    Peers* peers = nullptr;
-    Server* server = nullptr;
+    const server::Membership* membership = nullptr;
+    server::RaftLoop* raft = nullptr;
+    server::Peers* peers = nullptr;
+    server::Server* server = nullptr;
     bool has_data = true;  // See State::has_data.
   };
   // Starts serving join requests. REQUIRES: the peers and the stages have not been started.
@@ -51,7 +51,7 @@ class Service final : public Job {
 
   State OwnState() const;
   LeaderView View() const;
-  void OnRequest(const std::string& bytes, const peer::JoinPort::Done& respond);
+  void OnRequest(const std::string& bytes, const JoinPort::Done& respond);
   // These are the steps of one join request. Each ends with a call of `reply`.
   void Consider(const Request& request, const Reply& reply);
   void Verify(const Request& request, const Admission& admission, const Reply& reply);
@@ -59,11 +59,12 @@ class Service final : public Job {
 
   void TakeSample(const raft::RawNode& node);
   void MaybePromote();
-  void Change(MemberChange::Kind kind, const MemberInfo& member, std::function<void(Error)> done);
+  void Change(server::MemberChange::Kind kind, const server::MemberInfo& member,
+              std::function<void(server::Error)> done);
   TimePoint Deadline() const { return deps_.clock->Now() + config_.request_timeout(); }
 
   const Deps deps_;
-  const Config& config_;
+  const server::Config& config_;
   const std::string token_digest_;
   const Index initial_last_index_;
   const Index initial_commit_;
@@ -78,4 +79,4 @@ class Service final : public Job {
   FollowerHealth health_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -11,7 +11,7 @@
 #include "net/tls/shared_ca.h"
 #include "server/membership/initial_cluster.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 Status Insecure(std::string_view problem) {
@@ -30,16 +30,16 @@ bool IsLoopbackUrl(const std::string& text) {
 }
 
 // An empty list means that DNS provides the peers.
-bool AllOnLoopback(const Config& config, const InitialCluster& list) {
+bool AllOnLoopback(const server::Config& config, const server::InitialCluster& list) {
   const auto on_loopback = [](const std::vector<std::string>& urls) {
     return std::ranges::all_of(urls, IsLoopbackUrl);
   };
   return !list.empty() && on_loopback(config.listen_peer_urls) &&
          on_loopback(config.initial_advertise_peer_urls) &&
-         std::ranges::all_of(list, on_loopback, &InitialCluster::value_type::second);
+         std::ranges::all_of(list, on_loopback, &server::InitialCluster::value_type::second);
 }
 
-Status CheckPeerTls(const Config& config) {
+Status CheckPeerTls(const server::Config& config) {
   for (const std::string& url : config.listen_peer_urls) {
     if (url.starts_with("https:") || url.starts_with("unixs:")) continue;
     return Insecure(StrCat("mTLS on all peer URLs, but ", url, " has no TLS"));
@@ -62,7 +62,7 @@ Status CheckPeerTls(const Config& config) {
 
 }  // namespace
 
-Status CheckSettings(const Config& config, const discovery::Options& discovery) {
+Status CheckSettings(const server::Config& config, const server::discovery::Options& discovery) {
   if (!config.auto_join) {
     if (config.auto_join_insecure || config.auto_join_bootstrap || config.auto_join_expect != 0) {
       LOG_WARN("the --auto-join-* flags have no effect without --auto-join");
@@ -79,9 +79,9 @@ Status CheckSettings(const Config& config, const discovery::Options& discovery) 
         "--auto-join with --discovery-srv requires --auto-join-expect, because DNS may list only "
         "some of the members");
   }
-  const StatusOr<InitialCluster> list = ParseInitialCluster(config.initial_cluster);
+  const StatusOr<server::InitialCluster> list = server::ParseInitialCluster(config.initial_cluster);
   RETURN_IF_ERROR(list.status(), "--auto-join: invalid --initial-cluster");
-  RETURN_IF_ERROR(MembersOf(*list, config.initial_cluster_token).status(), "--auto-join");
+  RETURN_IF_ERROR(server::MembersOf(*list, config.initial_cluster_token).status(), "--auto-join");
   if (AllOnLoopback(config, *list)) return absl::OkStatus();
   const Status secure = CheckPeerTls(config);
   if (secure.ok() || !config.auto_join_insecure) return secure;
@@ -89,4 +89,4 @@ Status CheckSettings(const Config& config, const discovery::Options& discovery) 
   return absl::OkStatus();
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -6,9 +6,9 @@
 #include "server/config.h"
 #include "server/discovery/options.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 // Returns OK without --auto-join. Reads the CA files, and does not use the network.
-Status CheckSettings(const Config& config, const discovery::Options& discovery);
+Status CheckSettings(const server::Config& config, const server::discovery::Options& discovery);
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -5,9 +5,9 @@
 #include <memory>
 #include <utility>
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
-void Survey(peer::JoinPort& port, const std::set<std::string>& urls, const Request& request,
+void Survey(JoinPort& port, const std::set<std::string>& urls, const Request& request,
             Duration timeout, std::function<void(Responses)> done) {
   if (urls.empty()) return done({});
   struct Collected {
@@ -41,4 +41,4 @@ const Response* FirstResponse(const Responses& responses, const std::vector<std:
   return nullptr;
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -13,24 +13,24 @@
 #include "features/join/messages.h"
 #include "server/config.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 using Responses = std::map<std::string, StatusOr<Response>>;  // By URL.
 
 // Calls `done` once, on any thread, when every URL has responded or `timeout` has passed.
-void Survey(peer::JoinPort& port, const std::set<std::string>& urls, const Request& request,
+void Survey(JoinPort& port, const std::set<std::string>& urls, const Request& request,
             Duration timeout, std::function<void(Responses)> done);
 
 // The unit of all times in the protocol.
-inline Duration ElectionTimeout(const Config& config) {
+inline Duration ElectionTimeout(const server::Config& config) {
   return std::chrono::milliseconds(config.election_timeout_ms);
 }
 // Returns the timeout of a request for a peer's state, which allows for a TLS handshake.
-inline Duration SurveyTimeout(const Config& config) {
+inline Duration SurveyTimeout(const server::Config& config) {
   return std::chrono::seconds(1) + 2 * ElectionTimeout(config);
 }
 
 // Returns the response of the first of `urls` that has responded, or null.
 const Response* FirstResponse(const Responses& responses, const std::vector<std::string>& urls);
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

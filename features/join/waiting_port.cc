@@ -11,7 +11,7 @@
 #include "net/http/server.h"
 #include "net/tls/context.h"
 
-namespace kvorum::server {
+namespace kvorum::join {
 namespace {
 
 std::shared_ptr<tls::Context> WaitingTls(tls::Options options) {
@@ -32,7 +32,7 @@ http::Reply WaitingReply(const std::string& path, const std::string& reason) {
 
 // Everything but `thread` is used only on that thread.
 struct WaitingPort::Impl {
-  Impl(const Config& config, std::string first_reason)
+  Impl(const server::Config& config, std::string first_reason)
       : reason(std::move(first_reason)), tls(WaitingTls(config.client_tls)) {}
 
   std::string reason;
@@ -44,7 +44,7 @@ struct WaitingPort::Impl {
   http::Acceptor acceptor{thread.shared_loop(), &server, {.context = tls.get()}};
 };
 
-WaitingPort::WaitingPort(const Config& config, std::string reason)
+WaitingPort::WaitingPort(const server::Config& config, std::string reason)
     : impl_(std::make_unique<Impl>(config, std::move(reason))) {
   std::vector<http::ListeningSocket> sockets;
   for (const auto* const urls :
@@ -70,4 +70,4 @@ void WaitingPort::SetReason(std::string reason) {
   impl_->thread.loop().Post([this, text = std::move(reason)] { impl_->reason = text; });
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::join

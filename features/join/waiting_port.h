@@ -8,12 +8,12 @@
 
 #include "server/config.h"
 
-namespace kvorum::server {
+namespace kvorum::join {
 
 class WaitingPort {
  public:
   // Starts serving on a thread of its own. A URL that cannot be bound is skipped.
-  WaitingPort(const Config& config, std::string reason);
+  WaitingPort(const server::Config& config, std::string reason);
   ~WaitingPort();  // Closes the ports.
 
   void SetReason(std::string reason);
@@ -23,4 +23,4 @@ class WaitingPort {
   const std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace kvorum::server
+}  // namespace kvorum::join

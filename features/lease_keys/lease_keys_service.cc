@@ -11,7 +11,7 @@
 #include "proto/lease_keys.pb.h"
 #include "server/lease/lessor.h"
 
-namespace kvorum::api {
+namespace kvorum::lease_keys {
 
 using server::Error;
 
@@ -60,14 +60,14 @@ std::optional<mvcc::RangeSize> MeasureLeaseKeysPage(int64_t /*max_keys*/) {
 
 }  // namespace
 
-LeaseKeysService::LeaseKeysService(const ServiceContext& context)
-    : Service(context, "kvorumpb.Leases"), access_(context) {
-  Add(UnaryMethod{.name = "Keys",
-                  .handle = Handler(&LeaseKeysService::Keys),
-                  .required_role = RequiredRole::kUsers});
+LeaseKeysService::LeaseKeysService(const api::ServiceContext& context)
+    : api::Service(context, "kvorumpb.Leases"), access_(context) {
+  Add(api::UnaryMethod{.name = "Keys",
+                       .handle = Handler(&LeaseKeysService::Keys),
+                       .required_role = api::RequiredRole::kUsers});
 }
 
-Task<Reply> LeaseKeysService::Keys(UnaryCall& call) {
+api::Task<api::Reply> LeaseKeysService::Keys(api::UnaryCall& call) {
   kvorumpb::LeaseKeysRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
@@ -81,9 +81,9 @@ Task<Reply> LeaseKeysService::Keys(UnaryCall& call) {
   Error error = co_await Authorize(call, user, lease);
   if (error != Error::kOk) co_return error;
 
-  Admission admission(&server(), &budgets(), &call);
-  const Admission::Measure measure = MeasureLeaseKeysPage;
-  error = co_await admission.Admit(measure, Admission::Encoding::kMessage);
+  api::Admission admission(&server(), &budgets(), &call);
+  const api::Admission::Measure measure = MeasureLeaseKeysPage;
+  error = co_await admission.Admit(measure, api::Admission::Encoding::kMessage);
   if (error != Error::kOk) co_return error;
   kvorumpb::LeaseKeysResponse response;
   interceptors().FillHeader(response.mutable_header());
@@ -95,19 +95,19 @@ Task<Reply> LeaseKeysService::Keys(UnaryCall& call) {
   if (!info) co_return Error::kLeaseNotFound;
   response.set_count(static_cast<int64_t>(info->key_count));
 
-  Reply reply = response;
+  api::Reply reply = response;
   reply.bytes = admission.reservation().Attach(std::move(reply.bytes));
   reply.charged = true;
   co_return reply;
 }
 
-Task<Error> LeaseKeysService::Authorize(UnaryCall& call, const server::AuthInfo& user,
-                                        LeaseId lease) {
+api::Task<Error> LeaseKeysService::Authorize(api::UnaryCall& call, const server::AuthInfo& user,
+                                             LeaseId lease) {
   if (call.audit != nullptr) call.audit->SetLease(lease.value());
   if (server().auth().MayAdminister(user) == Error::kOk) co_return Error::kOk;
-  const Error entered = co_await EnterReadPool(server());
+  const Error entered = co_await api::EnterReadPool(server());
   if (entered != Error::kOk) co_return entered;
   co_return co_await access_.AdmitRead(call, std::span(&lease, 1));
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::lease_keys

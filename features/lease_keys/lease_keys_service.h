@@ -9,17 +9,18 @@
 #include "api/rpc/service.h"
 #include "api/services/lease_access.h"
 
-namespace kvorum::api {
+namespace kvorum::lease_keys {
 
-class LeaseKeysService final : public Service {
+class LeaseKeysService final : public api::Service {
  public:
-  explicit LeaseKeysService(const ServiceContext& context);
+  explicit LeaseKeysService(const api::ServiceContext& context);
 
  private:
-  Task<Reply> Keys(UnaryCall& call);
-  Task<server::Error> Authorize(UnaryCall& call, const server::AuthInfo& user, LeaseId lease);
+  api::Task<api::Reply> Keys(api::UnaryCall& call);
+  api::Task<server::Error> Authorize(api::UnaryCall& call, const server::AuthInfo& user,
+                                     LeaseId lease);
 
-  LeaseAccess access_;
+  api::LeaseAccess access_;
 };
 
-}  // namespace kvorum::api
+}  // namespace kvorum::lease_keys

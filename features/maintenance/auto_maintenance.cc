@@ -9,7 +9,7 @@
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
 
-namespace kvorum::server {
+namespace kvorum::maintenance {
 namespace {
 
 // Counts the results of one kind of action.
@@ -73,11 +73,11 @@ void LogDisarmObstacle(const DisarmVerdict& verdict) {
   constexpr std::string_view kMessage = "auto-maintenance cannot clear the NOSPACE alarm yet";
   const std::string member = HexId(verdict.member.id);
   const std::string_view reason = DescribeDisarmObstacle(verdict);
-  if (verdict.member.response.error != Error::kOk) {
+  if (verdict.member.response.error != server::Error::kOk) {
     LOG_WARN(kMessage, {"member-id", member}, {"reason", reason});
     return;
   }
-  const peer::SpaceReport& report = verdict.member.response.value;
+  const server::peer::SpaceReport& report = verdict.member.response.value;
   LOG_WARN(kMessage, {"member-id", member}, {"reason", reason},
            {"db-size-bytes", report.size_bytes}, {"db-size-in-use-bytes", report.in_use_bytes},
            {"quota-size-bytes", report.quota_bytes});
@@ -101,16 +101,16 @@ class AutoMaintenance::Pending {
   std::atomic<bool> arrived_ = false;
 };
 
-OnDone AutoMaintenance::Action::Begin(TimePoint now) {
-  result = std::make_shared<Pending<Error>>();
+server::OnDone AutoMaintenance::Action::Begin(TimePoint now) {
+  result = std::make_shared<Pending<server::Error>>();
   began = now;
-  return [pending = result](Error error) { pending->Set(error); };
+  return [pending = result](server::Error error) { pending->Set(error); };
 }
 
-std::optional<Error> AutoMaintenance::Action::TakeResult() {
-  const Error* const arrived = result == nullptr ? nullptr : result->Get();
+std::optional<server::Error> AutoMaintenance::Action::TakeResult() {
+  const server::Error* const arrived = result == nullptr ? nullptr : result->Get();
   if (arrived == nullptr) return std::nullopt;
-  const Error error = *arrived;
+  const server::Error error = *arrived;
   result.reset();
   return error;
 }
@@ -122,7 +122,7 @@ TimePoint AutoMaintenance::Step(TimePoint now) {
   const int64_t quota = deps_.config->quota_backend_bytes;
   const SpaceState space{.size_bytes = store->size_bytes(),
                          .in_use_bytes = store->size_in_use_bytes(),
-                         .quota_bytes = quota == 0 ? kDefaultQuotaBytes : quota,
+                         .quota_bytes = quota == 0 ? server::kDefaultQuotaBytes : quota,
                          .alarm = deps_.alarms->Any(etcdserverpb::NOSPACE)};
   StepCompaction(space, store->compacted_revision(), now);
   StepDefragmentation(space, now);
@@ -136,12 +136,12 @@ TimePoint AutoMaintenance::Step(TimePoint now) {
 }
 
 void AutoMaintenance::StepCompaction(const SpaceState& space, Revision compacted, TimePoint now) {
-  if (const std::optional<Error> error = compaction_.TakeResult()) {
+  if (const std::optional<server::Error> error = compaction_.TakeResult()) {
     // A client or the regular schedule may have compacted the revision first.
-    const bool ok = error == Error::kOk || error == Error::kCompacted;
+    const bool ok = error == server::Error::kOk || error == server::Error::kCompacted;
     compaction_policy_.OnFinished(ok, space.in_use_bytes, now);
     kAutoCompactions.Count(ok);
-    if (!ok) LOG_WARN("auto-maintenance failed to compact", {"error", TextOf(*error)});
+    if (!ok) LOG_WARN("auto-maintenance failed to compact", {"error", server::TextOf(*error)});
   }
   if (deps_.compactor == nullptr || compaction_.result) return;
   if (!compaction_policy_.Decide(space, now) || !deps_.leads()) return;
@@ -157,11 +157,11 @@ void AutoMaintenance::StepCompaction(const SpaceState& space, Revision compacted
 }
 
 void AutoMaintenance::StepDefragmentation(const SpaceState& space, TimePoint now) {
-  if (const std::optional<Error> error = defragmentation_.TakeResult()) {
-    const bool ok = error == Error::kOk;
+  if (const std::optional<server::Error> error = defragmentation_.TakeResult()) {
+    const bool ok = error == server::Error::kOk;
     defragment_policy_.OnFinished(ok, now - defragmentation_.began, now);
     kAutoDefragmentations.Count(ok);
-    if (!ok) LOG_WARN("auto-maintenance failed to defragment", {"error", TextOf(*error)});
+    if (!ok) LOG_WARN("auto-maintenance failed to defragment", {"error", server::TextOf(*error)});
   }
   if (defragmentation_.result) return;
   const auto reason = defragment_policy_.Decide(space, Rank(), now);
@@ -174,7 +174,7 @@ void AutoMaintenance::StepDefragmentation(const SpaceState& space, TimePoint now
 
 size_t AutoMaintenance::Rank() const {
   size_t rank = 0;
-  for (const MemberInfo& member : deps_.membership->Members()) {
+  for (const server::MemberInfo& member : deps_.membership->Members()) {
     if (member.id < deps_.membership->self()) ++rank;
   }
   return rank;
@@ -208,8 +208,8 @@ void AutoMaintenance::StepDisarm(const SpaceState& space, TimePoint now) {
 }
 
 void AutoMaintenance::PollMembers(const SpaceState& space) {
-  using Response = peer::Response<peer::SpaceReport>;
-  for (const MemberInfo& member : deps_.membership->Members()) {
+  using Response = server::peer::Response<server::peer::SpaceReport>;
+  for (const server::MemberInfo& member : deps_.membership->Members()) {
     const auto response = std::make_shared<Pending<Response>>();
     queries_.push_back(
         {.member = member.id, .has_started = !member.client_urls.empty(), .response = response});
@@ -220,7 +220,7 @@ void AutoMaintenance::PollMembers(const SpaceState& space) {
                                .applied = deps_.applied(),
                                .auto_maintenance = true}});
     } else if (deps_.peers == nullptr) {
-      response->Set({.error = Error::kNoLeader});
+      response->Set({.error = server::Error::kNoLeader});
     } else {
       deps_.peers->QuerySpace(member.peer_urls,
                               [response](const Response& arrived) { response->Set(arrived); });
@@ -234,7 +234,8 @@ std::optional<std::vector<MemberSpace>> AutoMaintenance::TakeResponses() {
   for (const Query& query : queries_) {
     const auto* const response = query.response->Get();
     if (response == nullptr) return std::nullopt;
-    if (!query.has_started && response->error != Error::kOk) continue;  // It has no database.
+    if (!query.has_started && response->error != server::Error::kOk)
+      continue;  // It has no database.
     members.push_back({.id = query.member, .response = *response});
   }
   queries_.clear();
@@ -255,18 +256,18 @@ void AutoMaintenance::BeginDisarm(TimePoint now) {
 
 void AutoMaintenance::FinishDisarm() {
   for (auto& [member, action] : disarms_) {
-    const std::optional<Error> error = action.TakeResult();
+    const std::optional<server::Error> error = action.TakeResult();
     if (!error) continue;
-    kAutoDisarms.Count(error == Error::kOk);
-    if (error == Error::kOk) {
+    kAutoDisarms.Count(error == server::Error::kOk);
+    if (error == server::Error::kOk) {
       LOG_INFO("auto-maintenance cleared the NOSPACE alarm; every member is below its quota",
                {"alarm-member-id", HexId(member)});
     } else {
       LOG_WARN("auto-maintenance failed to clear the NOSPACE alarm",
-               {"alarm-member-id", HexId(member)}, {"error", TextOf(*error)});
+               {"alarm-member-id", HexId(member)}, {"error", server::TextOf(*error)});
     }
   }
   std::erase_if(disarms_, [](const auto& disarm) { return disarm.second.result == nullptr; });
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::maintenance

@@ -38,9 +38,9 @@
 #include "server/store_slot.h"
 #include "server/wait/internal_call.h"
 
-namespace kvorum::server {
+namespace kvorum::maintenance {
 
-class AutoMaintenance final : public Job {
+class AutoMaintenance final : public server::Job {
  public:
   // Intervals between checks while the database is changing, and while it is idle.
   static constexpr Duration kBusyInterval = std::chrono::milliseconds(100);
@@ -56,18 +56,18 @@ class AutoMaintenance final : public Job {
 
   // All pointers must outlive the last Step.
   struct Deps {
-    const Config* config = nullptr;
-    const StoreSlot* store = nullptr;
-    const Membership* membership = nullptr;
-    const AlarmStore* alarms = nullptr;
-    const AutoCompactor* compactor = nullptr;  // Null if auto-compaction is off.
-    Peers* peers = nullptr;                    // Null if there are no peers.
-    std::function<bool()> ready;               // Returns false while the WAL is being replayed.
+    const server::Config* config = nullptr;
+    const server::StoreSlot* store = nullptr;
+    const server::Membership* membership = nullptr;
+    const server::AlarmStore* alarms = nullptr;
+    const server::AutoCompactor* compactor = nullptr;  // Null if auto-compaction is off.
+    server::Peers* peers = nullptr;                    // Null if there are no peers.
+    std::function<bool()> ready;  // Returns false while the WAL is being replayed.
     std::function<bool()> leads;
     std::function<Index()> applied;
     // These call back exactly once, on any thread.
-    std::function<void(OnDone)> defragment;
-    std::function<void(etcdserverpb::InternalRaftRequest, OnDone)> propose;
+    std::function<void(server::OnDone)> defragment;
+    std::function<void(etcdserverpb::InternalRaftRequest, server::OnDone)> propose;
   };
   explicit AutoMaintenance(Deps deps) : deps_(std::move(deps)) {}
 
@@ -79,18 +79,18 @@ class AutoMaintenance final : public Job {
   class Pending;
 
   struct Action {
-    std::shared_ptr<Pending<Error>> result;  // Null if the action is not in progress.
+    std::shared_ptr<Pending<server::Error>> result;  // Null if the action is not in progress.
     TimePoint began;
 
     // Returns the callback that receives the result.
-    OnDone Begin(TimePoint now);
+    server::OnDone Begin(TimePoint now);
     // Returns the result once, when it has arrived.
-    std::optional<Error> TakeResult();
+    std::optional<server::Error> TakeResult();
   };
   struct Query {
     MemberId member;
     bool has_started = false;  // False if the member has never published its client URLs.
-    std::shared_ptr<Pending<peer::Response<peer::SpaceReport>>> response;
+    std::shared_ptr<Pending<server::peer::Response<server::peer::SpaceReport>>> response;
   };
 
   void StepCompaction(const SpaceState& space, Revision compacted, TimePoint now);
@@ -121,4 +121,4 @@ class AutoMaintenance final : public Job {
   std::vector<std::pair<MemberId, Action>> disarms_;  // By the member that the alarm names.
 };
 
-}  // namespace kvorum::server
+}  // namespace kvorum::maintenance

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kvorum::server {
+namespace kvorum::maintenance {
 namespace {
 
 // Thresholds, in percent of the quota.
@@ -53,9 +53,9 @@ std::optional<DefragmentPolicy::Reason> ReasonToDefragment(const SpaceState& spa
 
 DisarmVerdict::Kind ObstacleToDisarm(const MemberSpace& member, Index alarm_index) {
   using Kind = DisarmVerdict::Kind;
-  if (member.response.error == Error::kUnimplemented) return Kind::kUnsupported;
-  if (member.response.error != Error::kOk) return Kind::kUnreachable;
-  const peer::SpaceReport& report = member.response.value;
+  if (member.response.error == server::Error::kUnimplemented) return Kind::kUnsupported;
+  if (member.response.error != server::Error::kOk) return Kind::kUnreachable;
+  const server::peer::SpaceReport& report = member.response.value;
   if (report.applied < alarm_index) return Kind::kLagging;
   if (!SafelyBelowQuota(report.in_use_bytes, report.quota_bytes)) return Kind::kFull;
   if (!SafelyBelowQuota(report.size_bytes, report.quota_bytes)) return Kind::kFragmented;
@@ -119,4 +119,4 @@ DisarmVerdict DecideDisarm(const std::vector<MemberSpace>& members, Index alarm_
   return verdict;
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::maintenance

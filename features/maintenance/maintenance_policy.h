@@ -15,7 +15,7 @@
 #include "base/types.h"
 #include "server/peer/handler.h"
 
-namespace kvorum::server {
+namespace kvorum::maintenance {
 
 // The state of one member's database.
 struct SpaceState {
@@ -67,7 +67,7 @@ class EarlyCompactionPolicy {
 // One member's response to a request for its size.
 struct MemberSpace {
   MemberId id;
-  peer::Response<peer::SpaceReport> response;
+  server::peer::Response<server::peer::SpaceReport> response;
 };
 
 // Whether the NOSPACE alarms may be cleared.
@@ -91,4 +91,4 @@ struct DisarmVerdict {
 // alarm was active.
 DisarmVerdict DecideDisarm(const std::vector<MemberSpace>& members, Index alarm_index);
 
-}  // namespace kvorum::server
+}  // namespace kvorum::maintenance

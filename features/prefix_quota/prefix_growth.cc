@@ -9,7 +9,7 @@
 #include "mvcc/backend/schema.h"
 #include "mvcc/prefix_end.h"
 
-namespace kvorum::server {
+namespace kvorum::prefix_quota {
 namespace {
 
 using TxnBranch = google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>;
@@ -147,4 +147,4 @@ std::optional<int64_t> PredictGrowth(const mvcc::Store& store, const etcdserverp
   return std::max(success, BranchGrowth(store, prefix).Predict(txn.failure()));
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::prefix_quota

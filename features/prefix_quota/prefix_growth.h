@@ -11,7 +11,7 @@
 #include "mvcc/store/store.h"
 #include "proto/rpc.pb.h"
 
-namespace kvorum::server {
+namespace kvorum::prefix_quota {
 
 // Returns an upper bound of PredictGrowth for any state of the store.
 int64_t MaxGrowth(const etcdserverpb::PutRequest& put);
@@ -25,4 +25,4 @@ std::optional<int64_t> PredictGrowth(const mvcc::Store& store, const etcdserverp
 std::optional<int64_t> PredictGrowth(const mvcc::Store& store, const etcdserverpb::TxnRequest& txn,
                                      const std::string& prefix);
 
-}  // namespace kvorum::server
+}  // namespace kvorum::prefix_quota

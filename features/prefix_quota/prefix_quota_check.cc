@@ -6,26 +6,26 @@
 #include "features/prefix_quota/prefix_quotas.h"
 #include "server/auth/permissions.h"
 
-namespace kvorum::api {
+namespace kvorum::prefix_quota {
 
 using server::Error;
 
 bool MayExceedPrefixQuota(server::Server& server,
                           const etcdserverpb::InternalRaftRequest& request) {
-  const server::PrefixQuotas* const quotas = server.prefix_quotas();
+  const PrefixQuotas* const quotas = server.prefix_quotas();
   return quotas != nullptr && !quotas->SurelyFits(request);
 }
 
-Task<Error> CheckPrefixQuotas(server::Server& server, EventLoop& loop, TimePoint deadline,
-                              const etcdserverpb::InternalRaftRequest& request,
-                              std::string* detail) {
+api::Task<Error> CheckPrefixQuotas(server::Server& server, api::EventLoop& loop, TimePoint deadline,
+                                   const etcdserverpb::InternalRaftRequest& request,
+                                   std::string* detail) {
   // The client may just have freed space through another member.
-  Error error = co_await WaitLinearizable(server, loop, deadline);
+  Error error = co_await api::WaitLinearizable(server, loop, deadline);
   if (error != Error::kOk) co_return error;
-  if (server::HasRangeDelete(request.txn())) {
-    error = co_await EnterReadPool(server);
+  if (HasRangeDelete(request.txn())) {
+    error = co_await api::EnterReadPool(server);
   } else {
-    error = co_await EnterShortReadPool(server);
+    error = co_await api::EnterShortReadPool(server);
   }
   if (error != Error::kOk) co_return error;
   if (SystemClock().Now() >= deadline) co_return Error::kDeadlineExceeded;
@@ -38,8 +38,8 @@ Task<Error> CheckPrefixQuotas(server::Server& server, EventLoop& loop, TimePoint
 }
 
 grpc::Status PrefixQuotaStatus(const std::string& detail) {
-  const ErrorEntry entry = DescribeError(Error::kPrefixQuota);
+  const api::ErrorEntry entry = api::DescribeError(Error::kPrefixQuota);
   return {entry.code, StrCat(entry.text, ": ", detail)};
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::prefix_quota

@@ -9,18 +9,19 @@
 #include "api/async/task.h"
 #include "server/server.h"
 
-namespace kvorum::api {
+namespace kvorum::prefix_quota {
 
 // Returns false if `request` may be proposed without CheckPrefixQuotas.
 bool MayExceedPrefixQuota(server::Server& server, const etcdserverpb::InternalRaftRequest& request);
 
 // Returns kOk if `request`, whose header names its user, may be proposed. Sets `*detail` if it
 // returns kPrefixQuota. May resume on any thread. REQUIRES: MayExceedPrefixQuota returned true.
-Task<server::Error> CheckPrefixQuotas(server::Server& server, EventLoop& loop, TimePoint deadline,
-                                      const etcdserverpb::InternalRaftRequest& request,
-                                      std::string* detail);
+api::Task<server::Error> CheckPrefixQuotas(server::Server& server, api::EventLoop& loop,
+                                           TimePoint deadline,
+                                           const etcdserverpb::InternalRaftRequest& request,
+                                           std::string* detail);
 
 // Returns the status of a write that failed with kPrefixQuota.
 grpc::Status PrefixQuotaStatus(const std::string& detail);
 
-}  // namespace kvorum::api
+}  // namespace kvorum::prefix_quota

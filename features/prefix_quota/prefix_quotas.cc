@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "features/prefix_quota/prefix_growth.h"
 
-namespace kvorum::server {
+namespace kvorum::prefix_quota {
 namespace {
 
 // Calls `visit` for the puts of all branches.
@@ -28,7 +28,7 @@ void ForEachPutIn(const etcdserverpb::TxnRequest& txn, const Visit& visit) {
 // Returns the positions of the quotas that `request` would exceed if each of its puts created a
 // key. A nested prefix precedes those that enclose it.
 std::vector<size_t> QuotasAtRisk(const etcdserverpb::InternalRaftRequest& request,
-                                 const std::vector<PrefixQuota>& quotas,
+                                 const std::vector<server::PrefixQuota>& quotas,
                                  const mvcc::PrefixCounters& used) {
   absl::InlinedVector<std::pair<size_t, int64_t>, 4> charges;
   const auto charge = [&](const etcdserverpb::PutRequest& put) {
@@ -58,7 +58,8 @@ bool HasRangeDelete(const etcdserverpb::TxnRequest& txn) {
          std::any_of(txn.failure().begin(), txn.failure().end(), deletes_range);
 }
 
-PrefixQuotas::PrefixQuotas(const std::vector<PrefixQuota>& quotas, const StoreSlot& store)
+PrefixQuotas::PrefixQuotas(const std::vector<server::PrefixQuota>& quotas,
+                           const server::StoreSlot& store)
     : quotas_(quotas), store_(store), rejected_(quotas.size()) {}
 
 bool PrefixQuotas::SurelyFits(const etcdserverpb::InternalRaftRequest& request) const {
@@ -67,11 +68,12 @@ bool PrefixQuotas::SurelyFits(const etcdserverpb::InternalRaftRequest& request) 
   return store != nullptr && QuotasAtRisk(request, quotas_, store->live_bytes()).empty();
 }
 
-Error PrefixQuotas::Check(const etcdserverpb::InternalRaftRequest& request, std::string* detail) {
+server::Error PrefixQuotas::Check(const etcdserverpb::InternalRaftRequest& request,
+                                  std::string* detail) {
   const std::shared_ptr<mvcc::Store> store = store_.GetReadable();
-  if (store == nullptr) return Error::kRebuilding;
+  if (store == nullptr) return server::Error::kRebuilding;
   for (const size_t at : QuotasAtRisk(request, quotas_, store->live_bytes())) {
-    const PrefixQuota& quota = quotas_[at];
+    const server::PrefixQuota& quota = quotas_[at];
     const std::optional<int64_t> growth = request.has_put()
                                               ? PredictGrowth(*store, request.put())
                                               : PredictGrowth(*store, request.txn(), quota.prefix);
@@ -79,9 +81,9 @@ Error PrefixQuotas::Check(const etcdserverpb::InternalRaftRequest& request, std:
     rejected_[at].fetch_add(1, std::memory_order_relaxed);
     // The text omits the usage, because the user may lack read permission on the prefix.
     *detail = StrCat(GoQuote(quota.prefix), " is limited to ", quota.bytes, " bytes");
-    return Error::kPrefixQuota;
+    return server::Error::kPrefixQuota;
   }
-  return Error::kOk;
+  return server::Error::kOk;
 }
 
 std::vector<PrefixQuotas::Use> PrefixQuotas::Uses() const {
@@ -112,4 +114,4 @@ void PrefixQuotas::CollectMetrics(metrics::Samples* samples) const {
   }
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::prefix_quota

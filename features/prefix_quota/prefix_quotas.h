@@ -19,7 +19,7 @@
 #include "server/errors.h"
 #include "server/store_slot.h"
 
-namespace kvorum::server {
+namespace kvorum::prefix_quota {
 
 // Returns true if PrefixQuotas::Check may visit a whole range of keys for `txn`.
 bool HasRangeDelete(const etcdserverpb::TxnRequest& txn);
@@ -27,14 +27,14 @@ bool HasRangeDelete(const etcdserverpb::TxnRequest& txn);
 class PrefixQuotas {
  public:
   // The stores in `store` must count the prefixes of `quotas`. Both arguments must outlive this.
-  PrefixQuotas(const std::vector<PrefixQuota>& quotas, const StoreSlot& store);
+  PrefixQuotas(const std::vector<server::PrefixQuota>& quotas, const server::StoreSlot& store);
 
   // Returns true if `request` fits even if each of its puts creates a key. It does not read the
   // index, so an event loop may call it.
   bool SurelyFits(const etcdserverpb::InternalRaftRequest& request) const;
   // Returns kOk, kRebuilding, or kPrefixQuota. In the last case, it counts the rejection and sets
   // `*detail` to a text that names the prefix. REQUIRES: `request` is validated.
-  Error Check(const etcdserverpb::InternalRaftRequest& request, std::string* detail);
+  server::Error Check(const etcdserverpb::InternalRaftRequest& request, std::string* detail);
 
   struct Use {
     std::string prefix;
@@ -46,9 +46,9 @@ class PrefixQuotas {
   void CollectMetrics(metrics::Samples* samples) const;
 
  private:
-  const std::vector<PrefixQuota>& quotas_;
-  const StoreSlot& store_;
+  const std::vector<server::PrefixQuota>& quotas_;
+  const server::StoreSlot& store_;
   std::vector<std::atomic<int64_t>> rejected_;  // One counter for each quota.
 };
 
-}  // namespace kvorum::server
+}  // namespace kvorum::prefix_quota

@@ -16,7 +16,7 @@
 #include "features/relay/protocol.h"
 #include "net/http/message.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 
 // Destroying the handle of an operation cancels it, and its callback is then never called. A
 // callback may destroy its own handle, and never runs before the handle has been returned.
@@ -26,7 +26,7 @@ struct PeerRequest {
   std::string url;
   std::string method = "POST";
   std::string path;
-  server::http::Headers headers;
+  http::Headers headers;
 };
 
 class Environment {
@@ -43,18 +43,17 @@ class Environment {
   virtual bool auth_enabled() const = 0;
   // Returns true if the peer connections in both directions have verified certificates: the one
   // on which `announcement` has arrived, and one to `url`.
-  virtual bool IsVerified(const server::http::Request& announcement,
-                          const std::string& url) const = 0;
+  virtual bool IsVerified(const http::Request& announcement, const std::string& url) const = 0;
   // Returns the time in which a running member fetches an announced request.
   virtual Duration fetch_timeout() const = 0;
 
   virtual Handle After(Duration delay, std::function<void()> work) = 0;
   // Only the connection attempt has a timeout.
   virtual Handle Send(const PeerRequest& request,
-                      std::function<void(StatusOr<server::http::Reply>)> done) = 0;
+                      std::function<void(StatusOr<http::Reply>)> done) = 0;
   // Serves the request on this member.
   virtual Handle Serve(const Forwarded& forwarded, MemberId relayed_by,
                        std::function<void(Outcome)> done) = 0;
 };
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

@@ -9,7 +9,7 @@
 #include "net/http/url.h"
 #include "server/auth/auth_store.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 namespace {
 
 // Longer than kMaxTimeout, so that the timers of Sender and Receiver expire first.
@@ -32,7 +32,7 @@ struct Running {
 // on the thread of `io`, unless the operation has been cancelled by then.
 template <typename Result>
 std::function<void(Result)> CompletionOf(const std::shared_ptr<Running<Result>>& running,
-                                         std::shared_ptr<server::http::IoLoop> io) {
+                                         std::shared_ptr<http::IoLoop> io) {
   return [weak = std::weak_ptr(running), io = std::move(io)](Result result) {
     io->Post([weak, result = std::move(result)]() mutable {
       const std::shared_ptr<Running<Result>> alive = weak.lock();
@@ -43,17 +43,17 @@ std::function<void(Result)> CompletionOf(const std::shared_ptr<Running<Result>>&
   };
 }
 
-server::http::Client::Options ClientOptions(const MemberEnvironment::Options& options,
-                                            size_t max_connections) {
+http::Client::Options ClientOptions(const MemberEnvironment::Options& options,
+                                    size_t max_connections) {
   return {.dial_timeout = options.dial_timeout,
           .io_timeout = kIoTimeout,
           .dial = options.dial,
           .max_connections = max_connections};
 }
 
-void DescribeCall(const Forwarded& forwarded, MemberId relayed_by, CallContext* context) {
+void DescribeCall(const Forwarded& forwarded, MemberId relayed_by, api::CallContext* context) {
   const Caller& caller = forwarded.caller;
-  auto client = std::make_shared<ClientIdentity>();
+  auto client = std::make_shared<api::ClientIdentity>();
   client->remote_address = caller.address;
   client->relayed_by = relayed_by;
   if (caller.is_certificate_user) {
@@ -67,21 +67,23 @@ void DescribeCall(const Forwarded& forwarded, MemberId relayed_by, CallContext* 
   if (forwarded.request.require_leader()) context->Add("hasleader", "true");
 }
 
-Detached RunLocalCall(EventLoop* loop, LocalCaller* services, std::shared_ptr<LocalCall> call,
-                      std::string path, std::function<void(Outcome)> done) {
-  const EventLoop::Hold hold(loop);
+api::Detached RunLocalCall(api::EventLoop* loop, api::LocalCaller* services,
+                           std::shared_ptr<api::LocalCall> call, std::string path,
+                           std::function<void(Outcome)> done) {
+  const api::EventLoop::Hold hold(loop);
   co_await loop->Switch();
   services->Begin(call, std::move(path));
-  ByteBuffer response;
-  bool more = co_await Operation([&](Tag* tag) { return call->Receive(&response, tag); });
-  ByteBuffer ignored;
-  while (more) more = co_await Operation([&](Tag* tag) { return call->Receive(&ignored, tag); });
+  api::ByteBuffer response;
+  bool more = co_await api::Operation([&](api::Tag* tag) { return call->Receive(&response, tag); });
+  api::ByteBuffer ignored;
+  while (more)
+    more = co_await api::Operation([&](api::Tag* tag) { return call->Receive(&ignored, tag); });
   done({.status = call->status(), .response = response.ToString()});
 }
 
 // The loop runs posted work in order, so the call has begun by then.
-Detached CancelLocalCall(EventLoop* loop, std::shared_ptr<LocalCall> call) {
-  const EventLoop::Hold hold(loop);
+api::Detached CancelLocalCall(api::EventLoop* loop, std::shared_ptr<api::LocalCall> call) {
+  const api::EventLoop::Hold hold(loop);
   co_await loop->Switch();
   call->Cancel();
 }
@@ -91,7 +93,7 @@ Detached CancelLocalCall(EventLoop* loop, std::shared_ptr<LocalCall> call) {
 MemberEnvironment::MemberEnvironment(const Options& options)
     : options_(options),
       announcements_(options.io, ClientOptions(options, /*max_connections=*/0)),
-      fetches_(options.io, ClientOptions(options, server::http::kBaseConnections)) {}
+      fetches_(options.io, ClientOptions(options, http::kBaseConnections)) {}
 
 std::optional<std::vector<std::string>> MemberEnvironment::PeerUrls(MemberId id) {
   std::vector<server::MemberInfo> members = options_.server->Members();
@@ -110,14 +112,14 @@ std::optional<std::vector<std::string>> MemberEnvironment::PeerUrls(MemberId id)
 
 bool MemberEnvironment::auth_enabled() const { return options_.server->auth().enabled(); }
 
-bool IsMutuallyVerified(const server::tls::Options& tls, const server::http::Request& announcement,
+bool IsMutuallyVerified(const tls::Options& tls, const http::Request& announcement,
                         const std::string& url) {
   const bool verifies_clients = tls.client_cert_auth || !tls.trusted_ca_file.empty();
   const bool dials_with_tls = url.starts_with("https://") || url.starts_with("unixs://");
   return announcement.secure && verifies_clients && dials_with_tls && !tls.skip_server_verification;
 }
 
-bool MemberEnvironment::IsVerified(const server::http::Request& announcement,
+bool MemberEnvironment::IsVerified(const http::Request& announcement,
                                    const std::string& url) const {
   return options_.dial.tls != nullptr &&
          IsMutuallyVerified(options_.dial.tls->options(), announcement, url);
@@ -129,25 +131,25 @@ Duration MemberEnvironment::fetch_timeout() const {
 }
 
 Handle MemberEnvironment::After(Duration delay, std::function<void()> work) {
-  auto timer = std::make_shared<server::http::Timer>(options_.io.get());
+  auto timer = std::make_shared<http::Timer>(options_.io.get());
   timer->After(delay, std::move(work));
   return timer;
 }
 
 Handle MemberEnvironment::Send(const PeerRequest& request,
-                               std::function<void(StatusOr<server::http::Reply>)> done) {
-  auto running = std::make_shared<Running<StatusOr<server::http::Reply>>>();
+                               std::function<void(StatusOr<http::Reply>)> done) {
+  auto running = std::make_shared<Running<StatusOr<http::Reply>>>();
   running->done = std::move(done);
   const auto complete = CompletionOf(running, options_.io);
-  const StatusOr<Url> url = server::http::ParseEndpointUrl(request.url);
+  const StatusOr<Url> url = http::ParseEndpointUrl(request.url);
   if (!url.ok()) {
     complete(url.status());
     return running;
   }
   const bool is_fetch = request.path == kFetchPath;
-  const server::http::Client::Call call = {
-      .request = std::make_shared<const std::string>(server::http::RequestHead(
-          request.method, request.path, server::http::HostHeader(*url), request.headers, {})),
+  const http::Client::Call call = {
+      .request = std::make_shared<const std::string>(http::RequestHead(
+          request.method, request.path, http::HostHeader(*url), request.headers, {})),
       .response_timeout = kIoTimeout,
       .max_body_bytes = is_fetch ? kMaxRequestBytes : kMaxResponseBytes};
   running->cancel = [sent = (is_fetch ? fetches_ : announcements_).Send(*url, call, complete)] {
@@ -167,12 +169,12 @@ Handle MemberEnvironment::Serve(const Forwarded& forwarded, MemberId relayed_by,
                                    "the member's release does not serve this request")});
     return running;
   }
-  const auto call = std::make_shared<LocalCall>(options_.loop);
+  const auto call = std::make_shared<api::LocalCall>(options_.loop);
   DescribeCall(forwarded, relayed_by, call->mutable_context());
-  call->SetOnlyRequest(Encode(InnerRequest(forwarded.request)));
+  call->SetOnlyRequest(api::Encode(InnerRequest(forwarded.request)));
   RunLocalCall(options_.loop, options_.services, call, path, complete);
   running->cancel = [loop = options_.loop, call] { CancelLocalCall(loop, call); };
   return running;
 }
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

@@ -15,18 +15,18 @@
 #include "net/http/io_loop.h"
 #include "server/server.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 
 class MemberEnvironment final : public Environment {
  public:
   // All pointers must stay valid while an operation has a handle.
   struct Options {
     server::Server* server = nullptr;
-    std::shared_ptr<server::http::IoLoop> io;
-    server::http::DialOptions dial;
+    std::shared_ptr<http::IoLoop> io;
+    http::DialOptions dial;
     Duration dial_timeout{};
-    EventLoop* loop = nullptr;  // The event loop of `services`.
-    LocalCaller* services = nullptr;
+    api::EventLoop* loop = nullptr;  // The event loop of `services`.
+    api::LocalCaller* services = nullptr;
   };
 
   explicit MemberEnvironment(const Options& options);
@@ -36,12 +36,11 @@ class MemberEnvironment final : public Environment {
   std::optional<std::vector<std::string>> PeerUrls(MemberId id) override;
   void Prefer(MemberId id, const std::string& url) override { preferred_urls_[id] = url; }
   bool auth_enabled() const override;
-  bool IsVerified(const server::http::Request& announcement, const std::string& url) const override;
+  bool IsVerified(const http::Request& announcement, const std::string& url) const override;
   Duration fetch_timeout() const override;
 
   Handle After(Duration delay, std::function<void()> work) override;
-  Handle Send(const PeerRequest& request,
-              std::function<void(StatusOr<server::http::Reply>)> done) override;
+  Handle Send(const PeerRequest& request, std::function<void(StatusOr<http::Reply>)> done) override;
   Handle Serve(const Forwarded& forwarded, MemberId relayed_by,
                std::function<void(Outcome)> done) override;
 
@@ -49,13 +48,13 @@ class MemberEnvironment final : public Environment {
   const Options options_;
   // Fetches have a small pool of their own. They never wait for a long request, and forged
   // announcements cannot use up another member's connections.
-  server::http::Client announcements_;
-  server::http::Client fetches_;
+  http::Client announcements_;
+  http::Client fetches_;
   std::map<MemberId, std::string> preferred_urls_;
 };
 
 // Implements Environment::IsVerified for a member with these peer TLS settings.
-bool IsMutuallyVerified(const server::tls::Options& tls, const server::http::Request& announcement,
+bool IsMutuallyVerified(const tls::Options& tls, const http::Request& announcement,
                         const std::string& url);
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

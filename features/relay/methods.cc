@@ -1,6 +1,6 @@
 #include "features/relay/methods.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 
 using kvorumpb::RelayRequest;
 using kvorumpb::RelayResponse;
@@ -36,4 +36,4 @@ google::protobuf::Message* InnerResponse(const RelayRequest& request, RelayRespo
       response, RelayResponse::descriptor()->FindFieldByNumber(request.request_case()));
 }
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

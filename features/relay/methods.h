@@ -5,7 +5,7 @@
 
 #include "proto/relay.pb.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 
 // Returns the path of the method that serves `request`, or null if it has no known request.
 const char* MethodOf(const kvorumpb::RelayRequest& request);
@@ -16,4 +16,4 @@ const google::protobuf::Message& InnerRequest(const kvorumpb::RelayRequest& requ
 google::protobuf::Message* InnerResponse(const kvorumpb::RelayRequest& request,
                                          kvorumpb::RelayResponse* response);
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

@@ -11,11 +11,11 @@
 #include "base/utf8.h"
 #include "server/peer/identity.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 namespace {
 
-using server::http::FindHeader;
-using server::http::Headers;
+using http::FindHeader;
+using http::Headers;
 
 constexpr char kClusterHeader[] = "X-Etcd-Cluster-ID";
 constexpr char kFromHeader[] = "X-Kvorum-From";
@@ -75,7 +75,7 @@ Headers EncodeEnvelope(const Envelope& envelope) {
   return headers;
 }
 
-std::optional<Envelope> DecodeEnvelope(const server::http::Request& request) {
+std::optional<Envelope> DecodeEnvelope(const http::Request& request) {
   const std::optional<uint64_t> cluster = FindId(request.headers, kClusterHeader);
   const std::optional<uint64_t> from = FindId(request.headers, kFromHeader);
   const std::optional<uint64_t> to = FindId(request.headers, kToHeader);
@@ -84,9 +84,9 @@ std::optional<Envelope> DecodeEnvelope(const server::http::Request& request) {
   return Envelope{ClusterId(*cluster), MemberId(*from), MemberId(*to), *std::move(ticket)};
 }
 
-server::http::Reply EncodeForwarded(const Forwarded& forwarded) {
+http::Reply EncodeForwarded(const Forwarded& forwarded) {
   const Caller& caller = forwarded.caller;
-  server::http::Reply reply = {.body = SerializeBounded(forwarded.request)};
+  http::Reply reply = {.body = SerializeBounded(forwarded.request)};
   reply.headers = {{"Content-Type", "application/protobuf"},
                    {kTimeoutHeader, StrCat(forwarded.timeout / std::chrono::milliseconds(1))}};
   AddBytes(&reply.headers, kAddressHeader, caller.address);
@@ -96,11 +96,10 @@ server::http::Reply EncodeForwarded(const Forwarded& forwarded) {
   return reply;
 }
 
-std::optional<Forwarded> DecodeForwarded(const server::http::Reply& reply) {
+std::optional<Forwarded> DecodeForwarded(const http::Reply& reply) {
   const std::optional<uint32_t> timeout_ms = FindNumber(reply.headers, kTimeoutHeader);
   Forwarded forwarded;
-  if (reply.status != server::http::kOk || !timeout_ms ||
-      !ParseMessage(reply.body, &forwarded.request)) {
+  if (reply.status != http::kOk || !timeout_ms || !ParseMessage(reply.body, &forwarded.request)) {
     return std::nullopt;
   }
   forwarded.timeout = std::min<Duration>(std::chrono::milliseconds(*timeout_ms), kMaxTimeout);
@@ -112,7 +111,7 @@ std::optional<Forwarded> DecodeForwarded(const server::http::Reply& reply) {
   return forwarded;
 }
 
-server::http::Reply EncodeOutcome(Outcome outcome) {
+http::Reply EncodeOutcome(Outcome outcome) {
   if (outcome.response.size() > kMaxResponseBytes) {
     outcome.status = RelayError(
         grpc::StatusCode::RESOURCE_EXHAUSTED,
@@ -124,9 +123,9 @@ server::http::Reply EncodeOutcome(Outcome outcome) {
       .body = outcome.status.ok() ? std::move(outcome.response) : outcome.status.error_message()};
 }
 
-std::optional<Outcome> DecodeOutcome(server::http::Reply reply) {
+std::optional<Outcome> DecodeOutcome(http::Reply reply) {
   const std::optional<uint32_t> code = FindNumber(reply.headers, kCodeHeader);
-  if (reply.status != server::http::kOk || !code || *code > grpc::StatusCode::UNAUTHENTICATED) {
+  if (reply.status != http::kOk || !code || *code > grpc::StatusCode::UNAUTHENTICATED) {
     return std::nullopt;
   }
   if (*code == grpc::StatusCode::OK) return Outcome{.response = std::move(reply.body)};
@@ -134,20 +133,20 @@ std::optional<Outcome> DecodeOutcome(server::http::Reply reply) {
                             ShortText(std::move(reply.body), kMaxErrorBytes)}};
 }
 
-server::http::Reply Refusal(int http_status, std::string_view reason) {
-  server::http::Reply reply = server::http::TextReply(http_status, reason);
+http::Reply Refusal(int http_status, std::string_view reason) {
+  http::Reply reply = http::TextReply(http_status, reason);
   reply.headers.emplace_back(kRefusalHeader, reason);
   return reply;
 }
 
-std::string ReasonOf(const server::http::Reply& reply) {
+std::string ReasonOf(const http::Reply& reply) {
   const std::string* const reason = FindHeader(reply.headers, kRefusalHeader);
   return reason != nullptr ? ShortText(*reason, kMaxReasonBytes)
                            : StrCat("unexpected response with HTTP status ", reply.status);
 }
 
-bool NamesCluster(const server::http::Reply& reply, ClusterId cluster) {
+bool NamesCluster(const http::Reply& reply, ClusterId cluster) {
   return FindId(reply.headers, kClusterHeader) == cluster.value();
 }
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

@@ -21,7 +21,7 @@
 #include "net/http/message.h"
 #include "proto/relay.pb.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 
 inline constexpr char kPathPrefix[] = "/kvorum/relay/";
 inline constexpr char kAnnouncePath[] = "/kvorum/relay/announce";
@@ -69,24 +69,24 @@ struct Outcome {
 // Returns an error of the relay itself, as opposed to one of the relayed method.
 grpc::Status RelayError(grpc::StatusCode code, std::string_view text);
 
-server::http::Headers EncodeEnvelope(const Envelope& envelope);
-std::optional<Envelope> DecodeEnvelope(const server::http::Request& request);
+http::Headers EncodeEnvelope(const Envelope& envelope);
+std::optional<Envelope> DecodeEnvelope(const http::Request& request);
 
 // REQUIRES: the request and its caller are within the limits above.
-server::http::Reply EncodeForwarded(const Forwarded& forwarded);
-std::optional<Forwarded> DecodeForwarded(const server::http::Reply& reply);
+http::Reply EncodeForwarded(const Forwarded& forwarded);
+std::optional<Forwarded> DecodeForwarded(const http::Reply& reply);
 
 // Replaces a response of more than kMaxResponseBytes by an error.
-server::http::Reply EncodeOutcome(Outcome outcome);
-std::optional<Outcome> DecodeOutcome(server::http::Reply reply);
+http::Reply EncodeOutcome(Outcome outcome);
+std::optional<Outcome> DecodeOutcome(http::Reply reply);
 
 // Returns the response to a request that is not served. `reason` is a constant text, which the
 // other member can show to its client.
-server::http::Reply Refusal(int http_status, std::string_view reason);
+http::Reply Refusal(int http_status, std::string_view reason);
 // Returns the reason of a Refusal, or else names the status of any other response.
-std::string ReasonOf(const server::http::Reply& reply);
+std::string ReasonOf(const http::Reply& reply);
 
 // Returns true if `reply` has the header with which etcd and kvorum name `cluster`.
-bool NamesCluster(const server::http::Reply& reply, ClusterId cluster);
+bool NamesCluster(const http::Reply& reply, ClusterId cluster);
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

@@ -4,9 +4,9 @@
 
 #include "base/strings.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 
-void Receiver::Serve(uint64_t id, const server::http::Request* request, Respond respond) {
+void Receiver::Serve(uint64_t id, const http::Request* request, Respond respond) {
   std::optional<Envelope> envelope = DecodeEnvelope(*request);
   if (!envelope) return respond(Refusal(400, "malformed relay request"));
   if (envelope->cluster != environment_.cluster()) {
@@ -33,11 +33,11 @@ void Receiver::Fetch(uint64_t id) {
   std::swap(envelope.from, envelope.to);
   pending.operation = environment_.Send(
       {.url = pending.urls[pending.url], .path = kFetchPath, .headers = EncodeEnvelope(envelope)},
-      [this, id](const StatusOr<server::http::Reply>& reply) { OnFetched(id, reply); });
+      [this, id](const StatusOr<http::Reply>& reply) { OnFetched(id, reply); });
   pending.timer = environment_.After(environment_.fetch_timeout(), [this, id] { FailAttempt(id); });
 }
 
-void Receiver::OnFetched(uint64_t id, const StatusOr<server::http::Reply>& reply) {
+void Receiver::OnFetched(uint64_t id, const StatusOr<http::Reply>& reply) {
   std::optional<Forwarded> forwarded = reply.ok() ? DecodeForwarded(*reply) : std::nullopt;
   if (!forwarded) return FailAttempt(id);
   Pending& pending = pending_.at(id);
@@ -70,7 +70,7 @@ void Receiver::FailAttempt(uint64_t id) {
   Finish(id, Refusal(502, "it cannot fetch the request from the relaying member's peer URL"));
 }
 
-void Receiver::Finish(uint64_t id, server::http::Reply reply) {
+void Receiver::Finish(uint64_t id, http::Reply reply) {
   const auto node = pending_.extract(id);
   if (node) node.mapped().respond(std::move(reply));
 }
@@ -81,4 +81,4 @@ void Receiver::CancelAll() {
   while (!pending_.empty()) Cancel(pending_.begin()->first);
 }
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

@@ -17,28 +17,28 @@
 #include "features/relay/environment.h"
 #include "features/relay/protocol.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 
 class Receiver {
  public:
   // The limit of announcements that are being fetched or served.
   static constexpr size_t kMaxRequests = 128;
 
-  using Respond = std::function<void(server::http::Reply)>;
+  using Respond = std::function<void(http::Reply)>;
 
   // `environment` must outlive this object.
   explicit Receiver(Environment* environment) : environment_(*environment) {}
 
   // Serves a request for kAnnouncePath. Calls `respond` once, possibly at once. `request` must stay
   // valid until then, and `id` must differ from that of any pending request.
-  void Serve(uint64_t id, const server::http::Request* request, Respond respond);
+  void Serve(uint64_t id, const http::Request* request, Respond respond);
   // Stops serving the request and responds to it, unless it has finished already.
   void Cancel(uint64_t id);
   void CancelAll();
 
  private:
   struct Pending {
-    const server::http::Request* announcement = nullptr;
+    const http::Request* announcement = nullptr;
     Envelope envelope;
     Respond respond;
     std::vector<std::string> urls;
@@ -48,12 +48,12 @@ class Receiver {
   };
 
   void Fetch(uint64_t id);
-  void OnFetched(uint64_t id, const StatusOr<server::http::Reply>& reply);
+  void OnFetched(uint64_t id, const StatusOr<http::Reply>& reply);
   void FailAttempt(uint64_t id);
-  void Finish(uint64_t id, server::http::Reply reply);
+  void Finish(uint64_t id, http::Reply reply);
 
   Environment& environment_;
   std::map<uint64_t, Pending> pending_;
 };
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

@@ -6,23 +6,24 @@
 #include "features/relay/relay_service.h"
 #include "server/peer/routes.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 namespace {
 
-server::http::Reply NotServing() { return Refusal(503, "it is starting or stopping"); }
+http::Reply NotServing() { return Refusal(503, "it is starting or stopping"); }
 
 }  // namespace
 
 // The handler can outlive this object, but its posted work then no longer runs.
 Relay::Relay(server::peer::Transport* transport) : transport_(*transport) {
-  transport->Mount(kPathPrefix, [this, io = io_.shared_loop()](
-                                    const std::shared_ptr<server::http::Exchange>& exchange) {
-    if (!io->Post([this, exchange] { Dispatch(exchange); })) exchange->Respond(NotServing());
-  });
+  transport->Mount(kPathPrefix,
+                   [this, io = io_.shared_loop()](const std::shared_ptr<http::Exchange>& exchange) {
+                     if (!io->Post([this, exchange] { Dispatch(exchange); }))
+                       exchange->Respond(NotServing());
+                   });
 }
 
-ServiceFactory Relay::NewService() {
-  return [this](const ServiceContext& context, LocalCaller* services) {
+api::ServiceFactory Relay::NewService() {
+  return [this](const api::ServiceContext& context, api::LocalCaller* services) {
     io_.loop().PostAndWait([&] {
       environment_.emplace(MemberEnvironment::Options{.server = context.server,
                                                       .io = io_.shared_loop(),
@@ -42,7 +43,7 @@ void Relay::Start() {
 
 void Relay::Stop() {
   io_.loop().PostAndWait([this] {
-    if (sender_) sender_->CancelAll(ToStatus(server::Error::kStopped));
+    if (sender_) sender_->CancelAll(api::ToStatus(server::Error::kStopped));
     if (receiver_) receiver_->CancelAll();
     sender_.reset();
     receiver_.reset();
@@ -53,7 +54,7 @@ void Relay::Stop() {
 
 uint64_t Relay::Send(Forwarded forwarded, Sender::Done done) {
   const uint64_t id = next_id_++;
-  const auto stopped = [done] { done({.status = ToStatus(server::Error::kStopped)}); };
+  const auto stopped = [done] { done({.status = api::ToStatus(server::Error::kStopped)}); };
   const bool posted = io_.loop().Post(
       [this, id, stopped, forwarded = std::move(forwarded), done = std::move(done)]() mutable {
         sender_ ? sender_->Send(id, std::move(forwarded), std::move(done)) : stopped();
@@ -64,14 +65,14 @@ uint64_t Relay::Send(Forwarded forwarded, Sender::Done done) {
 
 void Relay::Cancel(uint64_t id) {
   io_.loop().Post([this, id] {
-    if (sender_) sender_->Cancel(id, ToStatus(server::Error::kContextCanceled));
+    if (sender_) sender_->Cancel(id, api::ToStatus(server::Error::kContextCanceled));
   });
 }
 
-void Relay::Dispatch(const std::shared_ptr<server::http::Exchange>& exchange) {
-  const server::http::Request& request = exchange->request();
+void Relay::Dispatch(const std::shared_ptr<http::Exchange>& exchange) {
+  const http::Request& request = exchange->request();
   if (request.path != kAnnouncePath && request.path != kFetchPath) {
-    return exchange->Respond(server::http::TextReply(404, "404 page not found"));
+    return exchange->Respond(http::TextReply(404, "404 page not found"));
   }
   if (!server::peer::AllowMethod(exchange, "POST")) return;
   if (request.path == kFetchPath) {
@@ -85,7 +86,7 @@ void Relay::Dispatch(const std::shared_ptr<server::http::Exchange>& exchange) {
     });
   });
   receiver_->Serve(id, &request,
-                   [exchange](server::http::Reply reply) { exchange->Respond(std::move(reply)); });
+                   [exchange](http::Reply reply) { exchange->Respond(std::move(reply)); });
 }
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

@@ -24,7 +24,7 @@
 #include "net/http/io_loop.h"
 #include "server/peer/transport.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 
 class Relay {
  public:
@@ -32,7 +32,7 @@ class Relay {
   explicit Relay(server::peer::Transport* transport);
   ~Relay() { Stop(); }
 
-  ServiceFactory NewService();
+  api::ServiceFactory NewService();
   void Start();
   void Stop();
 
@@ -41,10 +41,10 @@ class Relay {
   void Cancel(uint64_t id);
 
  private:
-  void Dispatch(const std::shared_ptr<server::http::Exchange>& exchange);
+  void Dispatch(const std::shared_ptr<http::Exchange>& exchange);
 
   const server::peer::Transport& transport_;
-  server::http::IoThread io_{"relay"};
+  http::IoThread io_{"relay"};
   std::atomic<uint64_t> next_id_ = 0;
   // These are used only on the thread of `io_`, and are empty while they must not be used.
   std::optional<MemberEnvironment> environment_;
@@ -52,4 +52,4 @@ class Relay {
   std::optional<Receiver> receiver_;
 };
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

@@ -8,7 +8,7 @@
 #include "features/relay/methods.h"
 #include "features/relay/relay.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 namespace {
 
 // Added to the request timeout, so that the answering member's own timeout expires first.
@@ -18,29 +18,29 @@ constexpr int64_t kMaxSampleMilliseconds = 60'000;
 
 }  // namespace
 
-RelayService::RelayService(const ServiceContext& context, Relay* relay)
-    : Service(context, "kvorumpb.Relay"), relay_(*relay) {
+RelayService::RelayService(const api::ServiceContext& context, Relay* relay)
+    : api::Service(context, "kvorumpb.Relay"), relay_(*relay) {
   // As a stream, the RPC is cancelled when its client leaves, and is not logged as a slow request.
   // Every relayed method requires a user, so anonymous clients are denied before they use the peer
   // port.
-  Add(StreamMethod{.name = "Ask",
-                   .handle = Handler(&RelayService::Ask),
-                   .on_learner = OnLearner::kServed,
-                   .kind = CallKind::kUnary,
-                   .required_role = RequiredRole::kUsers});
+  Add(api::StreamMethod{.name = "Ask",
+                        .handle = Handler(&RelayService::Ask),
+                        .on_learner = api::OnLearner::kServed,
+                        .kind = api::CallKind::kUnary,
+                        .required_role = api::RequiredRole::kUsers});
 }
 
-Task<grpc::Status> RelayService::Ask(StreamCall& call) {
+api::Task<grpc::Status> RelayService::Ask(api::StreamCall& call) {
   kvorumpb::RelayRequest request;
-  const grpc::Status read = co_await ReadRequest(call, &request);
+  const grpc::Status read = co_await api::ReadRequest(call, &request);
   if (!read.ok()) co_return read;
   if (MethodOf(request) == nullptr) {
     co_return RelayError(grpc::StatusCode::INVALID_ARGUMENT, "there is no request to relay");
   }
-  if (call.over()) co_return ToStatus(server::Error::kContextCanceled);
+  if (call.over()) co_return api::ToStatus(server::Error::kContextCanceled);
 
   Outcome outcome;
-  const auto send = [&](Tag* tag) {
+  const auto send = [&](api::Tag* tag) {
     const uint64_t id = relay_.Send(
         {.request = request, .caller = CallerOf(call.context), .timeout = TimeoutOf(request)},
         [&outcome, loop = &call.loop(), tag](Outcome result) {
@@ -48,9 +48,9 @@ Task<grpc::Status> RelayService::Ask(StreamCall& call) {
           loop->Post(tag, true);
         });
     call.OnDone([this, id] { relay_.Cancel(id); });
-    return Progress::kPending;
+    return api::Progress::kPending;
   };
-  co_await Operation(send);
+  co_await api::Operation(send);
   call.OnDone(nullptr);
   if (!outcome.status.ok()) co_return outcome.status;
 
@@ -59,13 +59,13 @@ Task<grpc::Status> RelayService::Ask(StreamCall& call) {
     co_return RelayError(grpc::StatusCode::UNAVAILABLE, "the member's response is malformed");
   }
   interceptors().FillHeader(response.mutable_header());
-  co_return co_await Respond(call, response);
+  co_return co_await api::Respond(call, response);
 }
 
-Caller RelayService::CallerOf(const CallContext& context) const {
+Caller RelayService::CallerOf(const api::CallContext& context) const {
   Caller caller = {.address = std::string(context.client_address()),
                    .certificate_name = std::string(context.certificate_name())};
-  if (const std::optional<std::string_view> token = TokenOf(context)) {
+  if (const std::optional<std::string_view> token = api::TokenOf(context)) {
     caller.token = std::string(*token);
   } else {
     caller.is_certificate_user = !authenticator().IdentifyNow(context).username.empty();
@@ -80,4 +80,4 @@ Duration RelayService::TimeoutOf(const kvorumpb::RelayRequest& request) const {
                             kMaxTimeout);
 }
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

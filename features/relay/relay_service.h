@@ -4,21 +4,21 @@
 #include "api/rpc/service.h"
 #include "features/relay/protocol.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 
 class Relay;
 
-class RelayService final : public Service {
+class RelayService final : public api::Service {
  public:
   // `relay` must outlive this object.
-  RelayService(const ServiceContext& context, Relay* relay);
+  RelayService(const api::ServiceContext& context, Relay* relay);
 
  private:
-  Task<grpc::Status> Ask(StreamCall& call);
-  Caller CallerOf(const CallContext& context) const;
+  api::Task<grpc::Status> Ask(api::StreamCall& call);
+  Caller CallerOf(const api::CallContext& context) const;
   Duration TimeoutOf(const kvorumpb::RelayRequest& request) const;
 
   Relay& relay_;
 };
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "base/url_credentials.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 namespace {
 
 using grpc::StatusCode;
@@ -70,16 +70,16 @@ void Sender::Announce(uint64_t id) {
   pending.ticket = SecretBytes(kTicketBytes);
   const Envelope envelope = {environment_.cluster(), environment_.self(), pending.to,
                              pending.ticket};
-  pending.operation = environment_.Send(
-      {.url = pending.urls[pending.url],
-       .path = kAnnouncePath,
-       .headers = EncodeEnvelope(envelope)},
-      [this, id](StatusOr<server::http::Reply> reply) { OnReply(id, std::move(reply)); });
+  pending.operation =
+      environment_.Send({.url = pending.urls[pending.url],
+                         .path = kAnnouncePath,
+                         .headers = EncodeEnvelope(envelope)},
+                        [this, id](StatusOr<http::Reply> reply) { OnReply(id, std::move(reply)); });
   pending.fetch_timer = environment_.After(environment_.fetch_timeout(),
                                            [this, id] { FailAttempt(id, "timed out"); });
 }
 
-server::http::Reply Sender::ServeFetch(const server::http::Request& request) {
+http::Reply Sender::ServeFetch(const http::Request& request) {
   const std::optional<Envelope> envelope = DecodeEnvelope(request);
   if (!envelope) return Refusal(400, "malformed relay request");
   if (envelope->cluster == environment_.cluster() && envelope->to == environment_.self()) {
@@ -94,10 +94,10 @@ server::http::Reply Sender::ServeFetch(const server::http::Request& request) {
   return Refusal(403, "unknown ticket");
 }
 
-void Sender::OnReply(uint64_t id, StatusOr<server::http::Reply> reply) {
+void Sender::OnReply(uint64_t id, StatusOr<http::Reply> reply) {
   if (!reply.ok()) return FailAttempt(id, std::string(reply.status().message()));
   const bool fetched = pending_.at(id).ticket.empty();
-  if (!fetched && reply->status == server::http::kNotFound) return IdentifyServer(id);
+  if (!fetched && reply->status == http::kNotFound) return IdentifyServer(id);
   const std::string reason = ReasonOf(*reply);
   std::optional<Outcome> outcome = DecodeOutcome(*std::move(reply));
   if (!fetched || !outcome) return FailAttempt(id, reason);
@@ -110,7 +110,7 @@ void Sender::IdentifyServer(uint64_t id) {
   const std::string url = pending.urls[pending.url];
   pending.operation = environment_.Send(
       {.url = url, .method = "GET", .path = "/members"},
-      [this, id, url, to = pending.to](const StatusOr<server::http::Reply>& reply) {
+      [this, id, url, to = pending.to](const StatusOr<http::Reply>& reply) {
         if (!reply.ok()) return FailAttempt(id, std::string(reply.status().message()));
         if (!NamesCluster(*reply, environment_.cluster())) {
           return FailAttempt(id, "the server at this URL is not a member of this cluster");
@@ -139,4 +139,4 @@ void Sender::CancelAll(const grpc::Status& status) {
   while (!pending_.empty()) Cancel(pending_.begin()->first, status);
 }
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

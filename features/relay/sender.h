@@ -17,7 +17,7 @@
 #include "features/relay/environment.h"
 #include "features/relay/protocol.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 
 class Sender {
  public:
@@ -38,7 +38,7 @@ class Sender {
   void CancelAll(const grpc::Status& status);
 
   // Returns the response to a request for kFetchPath.
-  server::http::Reply ServeFetch(const server::http::Request& request);
+  http::Reply ServeFetch(const http::Request& request);
 
  private:
   struct Pending {
@@ -55,7 +55,7 @@ class Sender {
 
   grpc::Status CheckLimits(MemberId to, const Forwarded& forwarded) const;
   void Announce(uint64_t id);
-  void OnReply(uint64_t id, StatusOr<server::http::Reply> reply);
+  void OnReply(uint64_t id, StatusOr<http::Reply> reply);
   // Finds out whether a server without the relay belongs to this cluster.
   void IdentifyServer(uint64_t id);
   // Tries the next URL, or else finishes the request with `reason`.
@@ -66,4 +66,4 @@ class Sender {
   std::map<uint64_t, Pending> pending_;
 };
 
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

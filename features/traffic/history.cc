@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kvorum::api::traffic {
+namespace kvorum::traffic {
 namespace {
 
 constexpr std::chrono::milliseconds kMillisecond(1);
@@ -45,4 +45,4 @@ void History::Report(TimePoint now, Duration window, kvorumpb::TrafficResponse* 
   }
 }
 
-}  // namespace kvorum::api::traffic
+}  // namespace kvorum::traffic

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "proto/traffic.pb.h"
 
-namespace kvorum::api::traffic {
+namespace kvorum::traffic {
 
 // The counts since the start of the process.
 struct Reading {
@@ -46,4 +46,4 @@ class History {
                                   Level{6, std::chrono::hours(3), {}}, Level{24, kMaxWindow, {}}};
 };
 
-}  // namespace kvorum::api::traffic
+}  // namespace kvorum::traffic

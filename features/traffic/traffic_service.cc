@@ -7,21 +7,23 @@
 #include "server/metrics.h"
 #include "server/write_latency.h"
 
-namespace kvorum::api::traffic {
+namespace kvorum::traffic {
 namespace {
 
 constexpr int64_t kDefaultWindowSeconds = 300;
 
-uint64_t Handled(const char* method) { return MethodMetrics("etcdserverpb.KV", method).handled(); }
+uint64_t Handled(const char* method) {
+  return api::MethodMetrics("etcdserverpb.KV", method).handled();
+}
 
 }  // namespace
 
-TrafficService::TrafficService(const ServiceContext& context)
-    : Service(context, "kvorumpb.Traffic") {
-  Add(UnaryMethod{.name = "History",
-                  .handle = Handler(&TrafficService::Report),
-                  .on_learner = OnLearner::kServed,
-                  .required_role = RequiredRole::kUsers});
+TrafficService::TrafficService(const api::ServiceContext& context)
+    : api::Service(context, "kvorumpb.Traffic") {
+  Add(api::UnaryMethod{.name = "History",
+                       .handle = Handler(&TrafficService::Report),
+                       .on_learner = api::OnLearner::kServed,
+                       .required_role = api::RequiredRole::kUsers});
   Record();
   thread_ = std::thread([this] {
     while (!stop_.WaitFor(History::kStep)) Record();
@@ -44,7 +46,7 @@ void TrafficService::Record() {
   history_.Add(reading);
 }
 
-Task<Reply> TrafficService::Report(UnaryCall& call) {
+api::Task<api::Reply> TrafficService::Report(api::UnaryCall& call) {
   kvorumpb::TrafficRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
@@ -66,9 +68,9 @@ Task<Reply> TrafficService::Report(UnaryCall& call) {
   co_return response;
 }
 
-std::unique_ptr<Service> NewTrafficService(const ServiceContext& context,
-                                           LocalCaller* /*services*/) {
+std::unique_ptr<api::Service> NewTrafficService(const api::ServiceContext& context,
+                                                api::LocalCaller* /*services*/) {
   return std::make_unique<TrafficService>(context);
 }
 
-}  // namespace kvorum::api::traffic
+}  // namespace kvorum::traffic

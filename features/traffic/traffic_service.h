@@ -13,15 +13,15 @@
 #include "base/threads/notification.h"
 #include "features/traffic/history.h"
 
-namespace kvorum::api::traffic {
+namespace kvorum::traffic {
 
-class TrafficService final : public Service {
+class TrafficService final : public api::Service {
  public:
-  explicit TrafficService(const ServiceContext& context);
+  explicit TrafficService(const api::ServiceContext& context);
   ~TrafficService() override;
 
  private:
-  Task<Reply> Report(UnaryCall& call);
+  api::Task<api::Reply> Report(api::UnaryCall& call);
   void Record();
 
   absl::Mutex mutex_;
@@ -31,6 +31,7 @@ class TrafficService final : public Service {
 };
 
 // A ServiceFactory (api/api.h).
-std::unique_ptr<Service> NewTrafficService(const ServiceContext& context, LocalCaller* services);
+std::unique_ptr<api::Service> NewTrafficService(const api::ServiceContext& context,
+                                                api::LocalCaller* services);
 
-}  // namespace kvorum::api::traffic
+}  // namespace kvorum::traffic

@@ -7,16 +7,17 @@
 #include "mvcc/store/usage_scan.h"
 #include "mvcc/usage/usage_report.h"
 
-namespace kvorum::server {
+namespace kvorum::usage {
 
-Error MeasureStoreUsage(const mvcc::Store& store, const std::vector<PrefixQuota>& quotas,
-                        const kvorumpb::UsageRequest& request,
-                        const std::function<Error()>& interrupted,
-                        kvorumpb::UsageResponse* response) {
+server::Error MeasureStoreUsage(const mvcc::Store& store,
+                                const std::vector<server::PrefixQuota>& quotas,
+                                const kvorumpb::UsageRequest& request,
+                                const std::function<server::Error()>& interrupted,
+                                kvorumpb::UsageResponse* response) {
   mvcc::UsageReport report(request);
   mvcc::UsageScan scan(store, request.prefix());
   while (!scan.done()) {
-    if (const Error error = interrupted(); error != Error::kOk) return error;
+    if (const server::Error error = interrupted(); error != server::Error::kOk) return error;
     scan.Step([&](std::string_view key, const mvcc::KeyFootprint& footprint) {
       report.Add(key, footprint);
     });
@@ -33,7 +34,7 @@ Error MeasureStoreUsage(const mvcc::Store& store, const std::vector<PrefixQuota>
     quota->set_limit_bytes(quotas[at].bytes);
     quota->set_used_bytes(store.live_bytes().bytes(at));
   }
-  return Error::kOk;
+  return server::Error::kOk;
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::usage

@@ -9,12 +9,13 @@
 #include "server/config.h"
 #include "server/errors.h"
 
-namespace kvorum::server {
+namespace kvorum::usage {
 
 // REQUIRES: `store` counts the prefixes of `quotas`.
-Error MeasureStoreUsage(const mvcc::Store& store, const std::vector<PrefixQuota>& quotas,
-                        const kvorumpb::UsageRequest& request,
-                        const std::function<Error()>& interrupted,
-                        kvorumpb::UsageResponse* response);
+server::Error MeasureStoreUsage(const mvcc::Store& store,
+                                const std::vector<server::PrefixQuota>& quotas,
+                                const kvorumpb::UsageRequest& request,
+                                const std::function<server::Error()>& interrupted,
+                                kvorumpb::UsageResponse* response);
 
-}  // namespace kvorum::server
+}  // namespace kvorum::usage

@@ -9,7 +9,7 @@
 #include "mvcc/usage/usage_report.h"
 #include "proto/usage.pb.h"
 
-namespace kvorum::api {
+namespace kvorum::usage {
 
 using server::Error;
 
@@ -25,15 +25,16 @@ mvcc::RangeSize MaxUsageResponse(const kvorumpb::UsageRequest& request,
 
 }  // namespace
 
-UsageService::UsageService(const ServiceContext& context) : Service(context, "kvorumpb.Usage") {
-  Add(UnaryMethod{.name = "Measure",
-                  .handle = Handler(&UsageService::Measure),
-                  .on_learner = OnLearner::kHandlerDecides,
-                  .may_wait_long = true,
-                  .required_role = RequiredRole::kNone});
+UsageService::UsageService(const api::ServiceContext& context)
+    : api::Service(context, "kvorumpb.Usage") {
+  Add(api::UnaryMethod{.name = "Measure",
+                       .handle = Handler(&UsageService::Measure),
+                       .on_learner = api::OnLearner::kHandlerDecides,
+                       .may_wait_long = true,
+                       .required_role = api::RequiredRole::kNone});
 }
 
-Task<Reply> UsageService::Measure(UnaryCall& call) {
+api::Task<api::Reply> UsageService::Measure(api::UnaryCall& call) {
   kvorumpb::UsageRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
@@ -45,11 +46,11 @@ Task<Reply> UsageService::Measure(UnaryCall& call) {
   Error error = co_await Authorize(call, request, &user);
   if (error != Error::kOk) co_return error;
 
-  Admission admission(&server(), &budgets(), &call);
-  const Admission::Measure measure = [&](int64_t) {
+  api::Admission admission(&server(), &budgets(), &call);
+  const api::Admission::Measure measure = [&](int64_t) {
     return MaxUsageResponse(request, server().config());
   };
-  error = co_await admission.Reserve(measure, Admission::Encoding::kMessage);
+  error = co_await admission.Reserve(measure, api::Admission::Encoding::kMessage);
   kvorumpb::UsageResponse response;
   if (error == Error::kOk) error = co_await ScanInTurn(call, user, request, &response);
   if (error != Error::kOk) co_return error;
@@ -63,19 +64,20 @@ Task<Reply> UsageService::Measure(UnaryCall& call) {
   error = MayReadPrefix(user, request.prefix());
   if (error != Error::kOk) co_return error;
   interceptors().FillHeader(response.mutable_header());
-  Reply reply = response;
+  api::Reply reply = response;
   reply.bytes = admission.reservation().Attach(std::move(reply.bytes));
   reply.charged = true;
   co_return reply;
 }
 
 // As for a range read, the read index precedes the permission check.
-Task<Error> UsageService::Authorize(UnaryCall& call, const kvorumpb::UsageRequest& request,
-                                    server::AuthInfo* user) {
+api::Task<Error> UsageService::Authorize(api::UnaryCall& call,
+                                         const kvorumpb::UsageRequest& request,
+                                         server::AuthInfo* user) {
   Error error = Error::kOk;
   if (!request.serializable()) {
     if (server().is_learner()) co_return Error::kNotSupportedForLearner;
-    error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
+    error = co_await api::WaitLinearizable(server(), call.loop(), call.deadline());
   }
   if (error != Error::kOk || !authenticator().enabled()) co_return error;
   error = co_await authenticator().Identify(call, user);
@@ -83,15 +85,15 @@ Task<Error> UsageService::Authorize(UnaryCall& call, const kvorumpb::UsageReques
   co_return MayReadPrefix(*user, request.prefix());
 }
 
-Task<Error> UsageService::ScanInTurn(UnaryCall& call, const server::AuthInfo& user,
-                                     const kvorumpb::UsageRequest& request,
-                                     kvorumpb::UsageResponse* response) {
+api::Task<Error> UsageService::ScanInTurn(api::UnaryCall& call, const server::AuthInfo& user,
+                                          const kvorumpb::UsageRequest& request,
+                                          kvorumpb::UsageResponse* response) {
   std::string client = user.username.empty() ? authenticator().HostOf(call.context) : user.username;
-  KeyedLock::Guard client_turn(client_turns_, std::move(client), call.loop());
+  api::KeyedLock::Guard client_turn(client_turns_, std::move(client), call.loop());
   co_await client_turn.Lock();
-  KeyedLock::Guard scan_turn(scan_turn_, "", call.loop());
+  api::KeyedLock::Guard scan_turn(scan_turn_, "", call.loop());
   co_await scan_turn.Lock();
-  const Error error = co_await EnterReadPool(server());
+  const Error error = co_await api::EnterReadPool(server());
   if (error != Error::kOk) co_return error;
   const auto interrupted = [&call] { return call.client->reason(); };
   co_return server().MeasureUsage(request, interrupted, response);
@@ -102,4 +104,4 @@ Error UsageService::MayReadPrefix(const server::AuthInfo& user, const std::strin
   return server().auth().MayRead(user, first, mvcc::PrefixEnd(prefix));
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::usage

@@ -9,23 +9,23 @@
 #include "api/async/keyed_lock.h"
 #include "api/rpc/service.h"
 
-namespace kvorum::api {
+namespace kvorum::usage {
 
-class UsageService final : public Service {
+class UsageService final : public api::Service {
  public:
-  explicit UsageService(const ServiceContext& context);
+  explicit UsageService(const api::ServiceContext& context);
 
  private:
-  Task<Reply> Measure(UnaryCall& call);
-  Task<server::Error> Authorize(UnaryCall& call, const kvorumpb::UsageRequest& request,
-                                server::AuthInfo* user);
-  Task<server::Error> ScanInTurn(UnaryCall& call, const server::AuthInfo& user,
-                                 const kvorumpb::UsageRequest& request,
-                                 kvorumpb::UsageResponse* response);
+  api::Task<api::Reply> Measure(api::UnaryCall& call);
+  api::Task<server::Error> Authorize(api::UnaryCall& call, const kvorumpb::UsageRequest& request,
+                                     server::AuthInfo* user);
+  api::Task<server::Error> ScanInTurn(api::UnaryCall& call, const server::AuthInfo& user,
+                                      const kvorumpb::UsageRequest& request,
+                                      kvorumpb::UsageResponse* response);
   server::Error MayReadPrefix(const server::AuthInfo& user, const std::string& prefix) const;
 
-  KeyedLock client_turns_;  // Admits one request of each client to `scan_turn_`.
-  KeyedLock scan_turn_;
+  api::KeyedLock client_turns_;  // Admits one request of each client to `scan_turn_`.
+  api::KeyedLock scan_turn_;
 };
 
-}  // namespace kvorum::api
+}  // namespace kvorum::usage

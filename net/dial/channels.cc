@@ -22,7 +22,7 @@
 #include "net/tls/flag_errors.h"
 #include "net/tls/server_verifier.h"
 
-namespace kvorum::server::discovery {
+namespace kvorum::dial {
 namespace {
 
 using grpc::experimental::StaticDataCertificateProvider;
@@ -41,7 +41,7 @@ int Milliseconds(Duration duration) {
   return static_cast<int>(std::min<int64_t>(count, std::numeric_limits<int>::max()));
 }
 
-bool WantsTls(const ServiceOptions& options) {
+bool WantsTls(const ClientOptions& options) {
   return !options.insecure_transport || options.skip_verification || !options.cert_file.empty() ||
          !options.key_file.empty() || !options.trusted_ca_file.empty() ||
          !options.server_name.empty();
@@ -78,7 +78,7 @@ class ChainVerifier : public grpc::experimental::ExternalCertificateVerifier {
   grpc::experimental::HostNameCertificateVerifier host_names_;
 };
 
-StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const ServiceOptions& options) {
+StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const ClientOptions& options) {
   grpc::experimental::TlsChannelCredentialsOptions settings;
   settings.set_verify_server_certs(false);
   settings.set_check_call_host(false);
@@ -134,7 +134,7 @@ std::string HostsFileTarget(const std::string& authority) {
 
 }  // namespace
 
-Target TargetOf(const std::string& endpoint, const ServiceOptions& options) {
+Target TargetOf(const std::string& endpoint, const ClientOptions& options) {
   const size_t colon = endpoint.find(':');
   const std::string scheme = absl::AsciiStrToLower(endpoint.substr(0, colon));
   if (scheme == "unix" || scheme == "unixs") {
@@ -153,12 +153,12 @@ Target TargetOf(const std::string& endpoint, const ServiceOptions& options) {
           .tls = scheme == "https" || (scheme != "http" && WantsTls(options))};
 }
 
-bool UsesTls(const ServiceOptions& options) {
+bool UsesTls(const ClientOptions& options) {
   return std::any_of(options.endpoints.begin(), options.endpoints.end(),
                      [&](const std::string& endpoint) { return TargetOf(endpoint, options).tls; });
 }
 
-Status CheckTlsFiles(const ServiceOptions& options) {
+Status CheckTlsFiles(const ClientOptions& options) {
   const Status status =
       tls::CheckClientFiles({.cert_file = options.cert_file,
                              .key_file = options.key_file,
@@ -169,7 +169,7 @@ Status CheckTlsFiles(const ServiceOptions& options) {
 }
 
 StatusOr<std::shared_ptr<grpc::Channel>> OpenChannel(const std::string& endpoint,
-                                                     const ServiceOptions& options,
+                                                     const ClientOptions& options,
                                                      grpc::ChannelArguments arguments) {
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS,
                    Milliseconds(std::max(options.keepalive_time, kKeepaliveTimeMin)));
@@ -198,7 +198,7 @@ StatusOr<std::shared_ptr<grpc::Channel>> OpenChannel(const std::string& endpoint
   return grpc::CreateCustomChannel(target.address, credentials, arguments);
 }
 
-StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const ServiceOptions& options) {
+StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const ClientOptions& options) {
   if (UsesTls(options)) RETURN_IF_ERROR(CheckTlsFiles(options));
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   for (const std::string& endpoint : options.endpoints) {
@@ -217,4 +217,4 @@ void PollConnections(Duration time) {
   empty.Next(&tag, &ok);
 }
 
-}  // namespace kvorum::server::discovery
+}  // namespace kvorum::dial

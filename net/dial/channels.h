@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/status.h"
-#include "server/discovery/options.h"
+#include "net/dial/client_options.h"
 
-namespace kvorum::server::discovery {
+namespace kvorum::dial {
 
 // An endpoint converted to a gRPC target. TargetOf accepts "http://h:1", "https://h:1",
 // "unix:///run/x.sock", "unixs:///run/x.sock" and "h:1". The last form uses TLS if the options
@@ -21,26 +21,26 @@ struct Target {
   std::string address;
   bool tls = false;
 };
-Target TargetOf(const std::string& endpoint, const ServiceOptions& options);
+Target TargetOf(const std::string& endpoint, const ClientOptions& options);
 
 // Returns true if at least one endpoint is reached with TLS.
-bool UsesTls(const ServiceOptions& options);
+bool UsesTls(const ClientOptions& options);
 
 // Validates the TLS files, with Go's messages. gRPC would merely fail every handshake.
-Status CheckTlsFiles(const ServiceOptions& options);
+Status CheckTlsFiles(const ClientOptions& options);
 
 // Returns an unconnected channel, with `arguments` in addition to the settings of `options`.
 // REQUIRES: the TLS files have been validated.
 StatusOr<std::shared_ptr<grpc::Channel>> OpenChannel(const std::string& endpoint,
-                                                     const ServiceOptions& options,
+                                                     const ClientOptions& options,
                                                      grpc::ChannelArguments arguments = {});
 
 // Returns one unconnected channel per endpoint, in order. Returns InvalidArgument or NotFound, with
 // Go's message, if a TLS file is unusable.
-StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const ServiceOptions& options);
+StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const ClientOptions& options);
 
 // Runs gRPC's I/O for `time`; connections make progress only while a thread polls. Unlike
 // Channel::WaitForStateChange(), this does not rely on gRPC's timers (see rpc_timeout.h).
 void PollConnections(Duration time);
 
-}  // namespace kvorum::server::discovery
+}  // namespace kvorum::dial

@@ -18,7 +18,7 @@
 #include "base/threads/notification.h"
 #include "base/threads/start_thread.h"
 
-namespace kvorum::server {
+namespace kvorum::dial {
 
 // Returns the time `timeout` from now on gRPC's monotonic clock.
 inline gpr_timespec GrpcDeadlineAfter(Duration timeout) {
@@ -54,4 +54,4 @@ class RpcTimeout {
   std::thread thread_;
 };
 
-}  // namespace kvorum::server
+}  // namespace kvorum::dial

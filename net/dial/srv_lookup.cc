@@ -9,7 +9,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::server::discovery {
+namespace kvorum::dial {
 namespace {
 
 constexpr int kClassIn = 1;
@@ -133,4 +133,4 @@ StatusOr<std::vector<SrvRecord>> LookUpSrv(const std::string& name, const NameSe
   return std::move(answer.records);
 }
 
-}  // namespace kvorum::server::discovery
+}  // namespace kvorum::dial

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/status.h"
 
-namespace kvorum::server::discovery {
+namespace kvorum::dial {
 
 struct SrvRecord {
   std::string target;  // A host name without the trailing dot.
@@ -30,4 +30,4 @@ struct NameServers {
 StatusOr<std::vector<SrvRecord>> LookUpSrv(const std::string& name,
                                            const NameServers& servers = NameServers());
 
-}  // namespace kvorum::server::discovery
+}  // namespace kvorum::dial

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 constexpr double kNotListed = -1;
@@ -36,4 +36,4 @@ bool PrefersGzip(const std::string& accept_encoding) {
   return gzip > 0 && gzip > WeightOf("identity", accept_encoding);
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -3,9 +3,9 @@
 
 #include <string>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // Returns true if an Accept-Encoding header prefers gzip to no compression.
 bool PrefersGzip(const std::string& accept_encoding);
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "net/http/socket.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 namespace asio = boost::asio;
 using boost::system::error_code;
@@ -110,4 +110,4 @@ void Acceptor::Stop() {
   for (const auto& handshaker : std::exchange(handshakers_, {})) handshaker->Close();
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -15,7 +15,7 @@
 #include "net/http/server.h"
 #include "net/http/tls_handshaker.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 inline constexpr size_t kMaxConnections = 1024;
 
@@ -44,4 +44,4 @@ class Acceptor {
   bool stopped_ = false;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

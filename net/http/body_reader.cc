@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 class BodyReader::Reading : public std::enable_shared_from_this<Reading> {
  public:
@@ -52,4 +52,4 @@ void BodyReader::Read(std::shared_ptr<Exchange> exchange, size_t limit_bytes,
   std::make_shared<Reading>(held_bytes_, std::move(exchange), limit_bytes, std::move(done))->Next();
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

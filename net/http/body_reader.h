@@ -11,7 +11,7 @@
 #include "base/status.h"
 #include "net/http/exchange.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // Limit for all buffered bodies together. A single Raft message may be this large.
 inline constexpr size_t kMaxHeldBodyBytes = size_t{512} << 20;
@@ -32,4 +32,4 @@ class BodyReader {
   const std::shared_ptr<size_t> held_bytes_ = std::make_shared<size_t>(0);
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // The queued and running requests to one URL.
 struct Client::Host {
@@ -254,4 +254,4 @@ std::weak_ptr<Closable> Client::Send(const Url& url, Call call, Done done) {
   return pending;
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -26,7 +26,7 @@
 #include "net/http/message.h"
 #include "net/http/url.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // etcd closes a connection that is idle for 5 s.
 inline constexpr Duration kIdleConnection = std::chrono::seconds(4);
@@ -69,4 +69,4 @@ class Client {
   const std::shared_ptr<State> state_;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

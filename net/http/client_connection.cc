@@ -16,7 +16,7 @@
 #include "net/http/proxy_selector.h"
 #include "net/http/socket.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 namespace asio = boost::asio;
 using boost::system::error_code;
@@ -302,4 +302,4 @@ std::shared_ptr<ClientConnection> ClientConnection::New(IoLoop* loop, const Dial
   return connection;
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

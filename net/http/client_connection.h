@@ -23,7 +23,7 @@
 #include "net/http/url.h"
 #include "net/tls/context.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 class ProxySelector;
 
@@ -68,4 +68,4 @@ class ClientConnection : public Closable {
   virtual bool reusable() const = 0;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -13,7 +13,7 @@
 #include "base/strings.h"
 #include "net/http/websocket_exchange.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 namespace asio = boost::asio;
 namespace beast = boost::beast;
@@ -295,4 +295,4 @@ void ConnectionExchange::Finish() {
   }
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -12,7 +12,7 @@
 #include "net/http/exchange.h"
 #include "net/http/server_connection.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 class ConnectionExchange final : public Exchange,
                                  public std::enable_shared_from_this<ConnectionExchange> {
@@ -84,4 +84,4 @@ class ConnectionExchange final : public Exchange,
   bool finished_ = false;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -18,7 +18,7 @@
 #include "base/status.h"
 #include "net/http/message.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 struct BodyChunk {
   enum class State {
@@ -64,4 +64,4 @@ class Exchange {
   virtual std::shared_ptr<Exchange> OpenWebSocket(Request request, const Headers& headers) = 0;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -18,7 +18,7 @@
 #include "base/check.h"
 #include "base/strings.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 namespace asio = boost::asio;
 
@@ -225,4 +225,4 @@ void Timer::Cancel() {
   if (shot_ != nullptr) std::exchange(shot_, nullptr)->Close();
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

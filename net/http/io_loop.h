@@ -27,7 +27,7 @@ namespace boost::asio {
 class io_context;
 }
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 class Closable {
  public:
@@ -119,4 +119,4 @@ class Timer {
   std::shared_ptr<Shot> shot_;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

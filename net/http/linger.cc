@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // A Unix socket writes directly to the receiver's queue, which survives a close.
 PendingOutput PendingOutput::Of(int fd, size_t unwritten_bytes) {
@@ -42,4 +42,4 @@ Duration Linger::check_interval() const {
                               std::chrono::milliseconds(100));
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // Output that has not reached the client yet.
 struct PendingOutput {
@@ -54,4 +54,4 @@ class Linger {
   size_t discarded_bytes_ = 0;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

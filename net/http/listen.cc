@@ -20,7 +20,7 @@
 #include "base/net/socket_file.h"
 #include "base/strings.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 using boost::asio::ip::tcp;
@@ -103,4 +103,4 @@ Status CheckListenUrl(const std::string& url) {
   return parsed.is_unix() ? absl::OkStatus() : PortToBind(parsed).status();
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "net/http/url.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 struct BoundSocket {
   int fd = -1;          // non-blocking; the caller closes it
@@ -21,4 +21,4 @@ StatusOr<BoundSocket> Listen(const Url& url, bool reuse_port);
 // Returns the error that parsing `url` and calling Listen would return before any system call.
 Status CheckListenUrl(const std::string& url);
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -8,7 +8,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 const std::string* FindHeader(const Headers& headers, std::string_view name) {
   for (const auto& [key, value] : headers) {
@@ -66,4 +66,4 @@ std::string DateNow() {
   return absl::FormatTime("%a, %d %b %E4Y %H:%M:%S GMT", absl::Now(), absl::UTCTimeZone());
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

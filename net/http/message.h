@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // Names and values, in the order sent.
 using Headers = std::vector<std::pair<std::string, std::string>>;
@@ -76,4 +76,4 @@ std::string OneLine(std::string value);
 // Returns the current time in the format of the Date header.
 std::string DateNow();
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

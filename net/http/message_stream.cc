@@ -6,7 +6,7 @@
 #include <boost/beast/core/error.hpp>
 #include <boost/beast/http/error.hpp>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 namespace asio = boost::asio;
 namespace beast = boost::beast;
@@ -29,4 +29,4 @@ Status ConnectionStatus(boost::system::error_code error, const tls::Session* ses
   return absl::UnavailableError(text);
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -34,7 +34,7 @@
 #include "net/tls/session.h"
 #include "net/tls/stream.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 inline constexpr Duration kNoTimeout = Duration::max();
 
@@ -231,4 +231,4 @@ class MessageStream {
   std::string timeout_text_;  // Set only with TLS, whose callers log it.
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

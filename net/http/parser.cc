@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 namespace beast = boost::beast;
 using beast::http::error;
@@ -76,4 +76,4 @@ std::string RefusalOf(beast::error_code why, const RequestParser& parser, std::s
 
 std::string BadRequest() { return Refusal("400 Bad Request"); }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -21,7 +21,7 @@
 
 #include "net/http/message.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 template <bool is_request>
 class Parser final
@@ -70,4 +70,4 @@ std::string RefusalOf(boost::beast::error_code error, const RequestParser& parse
 // Returns a raw 400 response, for errors found outside the parser.
 std::string BadRequest();
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -2,7 +2,7 @@
 
 #include <cctype>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 int HexDigit(char c) {
   if (c >= '0' && c <= '9') return c - '0';
@@ -26,4 +26,4 @@ bool PercentDecode(std::string_view text, std::string* decoded) {
   return true;
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

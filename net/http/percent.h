@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // Returns the value of a hexadecimal digit, or -1 for any other character.
 int HexDigit(char c);
@@ -12,4 +12,4 @@ int HexDigit(char c);
 // Decodes a percent-encoded path. Returns false if an escape is invalid.
 bool PercentDecode(std::string_view text, std::string* decoded);
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -8,7 +8,7 @@
 #include "net/http/listen.h"
 #include "net/http/url.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 Status CheckHasKeyPair(const Url& url, const std::string& address, const PortOptions& options) {
@@ -49,4 +49,4 @@ Port::~Port() {
 
 std::vector<ListeningSocket> Port::Take() { return std::exchange(sockets_, {}); }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

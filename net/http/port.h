@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "net/tls/context.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 struct ListeningSocket {
   int fd;
@@ -43,4 +43,4 @@ class Port {
   std::vector<std::string> addresses_;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

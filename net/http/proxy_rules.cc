@@ -16,7 +16,7 @@
 #include "net/http/percent.h"
 #include "net/http/url.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 // Returns the 4 or 16 bytes of an IP address, or "" for a host name. A mapped address is IPv4.
@@ -125,4 +125,4 @@ const Proxy* ProxyRules::ProxyFor(const Url& url) const {
   return std::ranges::any_of(exclusions_, excludes) ? nullptr : &*proxy;
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

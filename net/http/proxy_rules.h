@@ -24,7 +24,7 @@
 #include "base/go/urls.h"
 #include "base/status.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 struct Proxy {
   std::string variable;  // The name of the variable that defines the proxy.
@@ -49,4 +49,4 @@ class ProxyRules {
   std::vector<std::string> exclusions_;  // The entries of NO_PROXY, in lower case.
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

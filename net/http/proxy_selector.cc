@@ -2,7 +2,7 @@
 
 #include "base/log/log.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 const Proxy* ProxySelector::Select(const Url& url) {
   const Proxy* const proxy = rules_.ProxyFor(url);
@@ -18,4 +18,4 @@ const Proxy* ProxySelector::Select(const Url& url) {
   return nullptr;
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

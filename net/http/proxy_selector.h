@@ -12,7 +12,7 @@
 #include "base/go/urls.h"
 #include "net/http/proxy_rules.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 class ProxySelector {
  public:
@@ -27,4 +27,4 @@ class ProxySelector {
   std::atomic<bool> logged_ = false;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

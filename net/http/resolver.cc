@@ -9,7 +9,7 @@
 #include "base/net/lookup_host.h"
 #include "base/threads/start_thread.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 Resolver::Found QuerySystemResolver(const std::string& host) {
@@ -60,4 +60,4 @@ void Resolver::Complete(const std::string& host, const Found& found) {
   for (const Done& done : waiting) done(found);
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

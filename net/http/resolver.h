@@ -18,7 +18,7 @@
 #include <boost/asio/ip/address.hpp>
 #include <boost/system/error_code.hpp>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 class Resolver : public std::enable_shared_from_this<Resolver> {
  public:
@@ -47,4 +47,4 @@ class Resolver : public std::enable_shared_from_this<Resolver> {
   std::map<std::string, std::vector<Done>> waiting_ ABSL_GUARDED_BY(mutex_);  // by host
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -12,7 +12,7 @@
 #include "base/status.h"
 #include "base/strings.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // Returns the HTTP status for a gRPC status code. Abseil's codes have the same values as gRPC's.
 inline int HttpStatusOfRpc(absl::StatusCode code) {
@@ -79,4 +79,4 @@ inline std::optional<Duration> GrpcTimeoutUnit(char unit) {
   }
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "net/http/exchange.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // Size limits and timeouts. The defaults are for clients and match Go's server.
 struct ServerOptions {
@@ -52,4 +52,4 @@ class ServedConnection {
   virtual void Close() = 0;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -5,7 +5,7 @@
 
 #include "net/http/server_connection.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 Server::Server(Handle handle, const ServerOptions& options)
     : state_(new ServerState{.options = options, .handle = std::move(handle)}) {}
@@ -48,4 +48,4 @@ void Server::CloseAll() {
   if (state_->on_closed) std::exchange(state_->on_closed, nullptr)();
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -19,7 +19,7 @@
 #include "net/http/served_connection.h"
 #include "net/tls/stream.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 class Server {
  public:
@@ -52,4 +52,4 @@ class Server {
   size_t sweep_at_ = kFirstSweep;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

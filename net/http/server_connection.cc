@@ -11,7 +11,7 @@
 #include "net/http/percent.h"
 #include "net/http/socket.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 namespace asio = boost::asio;
 using boost::system::error_code;
@@ -226,4 +226,4 @@ void ServerConnection::ScheduleLingerCheck() {
   });
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -27,7 +27,7 @@
 #include "net/http/served_connection.h"
 #include "net/tls/stream.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 inline constexpr size_t kDrainBytes = 256 << 10;  // Same as in Go.
 // The quiet period of a closing connection (linger.h). Go waits equally long.
@@ -94,4 +94,4 @@ class ServerConnection final : public ServedConnection,
   std::string discarded_;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

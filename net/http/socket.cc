@@ -9,7 +9,7 @@
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/io_context.hpp>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 constexpr int kKeepaliveSeconds = 30;
@@ -48,4 +48,4 @@ bool IsDisconnected(int fd) {
   return poll(&socket, 1, 0) == 1 && (socket.revents & (POLLERR | POLLHUP)) != 0;
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

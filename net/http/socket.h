@@ -8,7 +8,7 @@ namespace boost::asio {
 class io_context;
 }
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // Wraps `fd`, of any address family, in an Asio socket. Takes ownership of `fd` even on failure.
 StatusOr<tls::Stream::Socket> AdoptSocket(boost::asio::io_context& io, int fd);
@@ -22,4 +22,4 @@ void SetPeerSocketOptions(int fd);
 // half-closed connection does not count. If its peer is gone, a keepalive probe will reset it.
 bool IsDisconnected(int fd);
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -5,7 +5,7 @@
 
 #include "base/threads/start_thread.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 StatusOr<std::unique_ptr<TaskThread>> TaskThread::Start(const std::string& name) {
   std::unique_ptr<TaskThread> started(new TaskThread());
@@ -28,4 +28,4 @@ void TaskThread::Run() {
   }
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

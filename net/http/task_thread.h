@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "base/threads/bounded_queue.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 class TaskThread {
  public:
@@ -30,4 +30,4 @@ class TaskThread {
   std::thread thread_;
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "net/tls/rejection.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 TlsHandshaker::TlsHandshaker(Stream::Socket socket, const Options& options)
     : stream_(std::move(socket)),
@@ -133,4 +133,4 @@ void TlsHandshaker::End(bool good) {
   }
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -28,7 +28,7 @@
 #include "net/tls/stream.h"
 #include "net/tls/verify.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 inline constexpr Duration kTlsHandshakeTimeout = std::chrono::seconds(10);
 inline constexpr Duration kTlsRefusedLinger = std::chrono::milliseconds(500);
@@ -83,4 +83,4 @@ class TlsHandshaker : public std::enable_shared_from_this<TlsHandshaker> {
   Done done_;  // Empty once the handshake has finished.
 };
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -8,7 +8,7 @@
 #include "base/net/ip_address.h"
 #include "base/strings.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 StatusOr<Url> ParseEndpointUrl(std::string_view text) {
   ASSIGN_OR_RETURN(std::vector<Url> parsed, ParseUrlList({std::string(text)}));
@@ -51,4 +51,4 @@ std::string DialPort(const Url& url) {
   return url.is_secure() ? "443" : "80";
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -8,7 +8,7 @@
 #include "base/go/urls.h"
 #include "base/status.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // Parses "http://host:port", "unix://path", or their https and unixs variants. Returns
 // InvalidArgument for anything else, and for a path that a Unix socket cannot have. The result's
@@ -25,4 +25,4 @@ std::string TlsServerName(const Url& url);
 // Returns the port to connect to, which is the scheme's default if the URL has no TCP port.
 std::string DialPort(const Url& url);
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

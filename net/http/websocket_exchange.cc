@@ -12,7 +12,7 @@
 
 #include "base/check.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 namespace asio = boost::asio;
 namespace beast = boost::beast;
@@ -255,4 +255,4 @@ std::shared_ptr<Exchange> NewWebSocketExchange(std::shared_ptr<ServerConnection>
   return exchange;
 }
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

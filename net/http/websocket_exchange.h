@@ -16,7 +16,7 @@
 #include "net/http/exchange.h"
 #include "net/http/server_connection.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 
 // Accepts the handshake of a client that sent `key`, adds `headers` to the response, and takes over
 // the connection. Call it on the server's thread. REQUIRES: the handshake is valid, no bytes after
@@ -25,4 +25,4 @@ std::shared_ptr<Exchange> NewWebSocketExchange(std::shared_ptr<ServerConnection>
                                                const std::string& key, Request request,
                                                const Headers& headers);
 
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

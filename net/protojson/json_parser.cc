@@ -14,7 +14,7 @@
 #include "net/protojson/json_scanner.h"
 #include "net/protojson/json_values.h"
 
-namespace kvorum::server::protojson {
+namespace kvorum::protojson {
 namespace {
 
 using google::protobuf::EnumValueDescriptor;
@@ -227,4 +227,4 @@ Status ParseJsonText(std::string_view text, google::protobuf::Message* message) 
   return ParseJson(text, message);
 }
 
-}  // namespace kvorum::server::protojson
+}  // namespace kvorum::protojson

@@ -15,7 +15,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::protojson {
+namespace kvorum::protojson {
 
 // Responses nest as deeply as requests, and protobuf prints at most 64 levels.
 inline constexpr int kMaxMessageDepth = 60;
@@ -28,4 +28,4 @@ Status ParseJson(std::string_view value, google::protobuf::Message* message);
 // Like ParseJson, for any text. The text must have exactly one value.
 Status ParseJsonText(std::string_view text, google::protobuf::Message* message);
 
-}  // namespace kvorum::server::protojson
+}  // namespace kvorum::protojson

@@ -7,7 +7,7 @@
 #include "base/go/go_quote.h"
 #include "base/utf8.h"
 
-namespace kvorum::server::protojson {
+namespace kvorum::protojson {
 namespace {
 
 using Kind = JsonToken::Kind;
@@ -152,4 +152,4 @@ std::string JsonReader::Position(size_t at) const {
   return "(line " + std::to_string(line) + ":" + std::to_string(column) + ")";
 }
 
-}  // namespace kvorum::server::protojson
+}  // namespace kvorum::protojson

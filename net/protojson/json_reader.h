@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace kvorum::server::protojson {
+namespace kvorum::protojson {
 
 struct JsonToken {
   enum class Kind { kEnd, kNull, kBool, kNumber, kString, kName, kOpen, kClose, kList, kListEnd };
@@ -45,4 +45,4 @@ class JsonReader {
   std::string error_;
 };
 
-}  // namespace kvorum::server::protojson
+}  // namespace kvorum::protojson

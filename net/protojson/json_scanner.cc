@@ -4,7 +4,7 @@
 
 #include "base/go/go_quote.h"
 
-namespace kvorum::server::protojson {
+namespace kvorum::protojson {
 namespace {
 
 bool IsSpace(unsigned char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
@@ -195,4 +195,4 @@ JsonScanner::Verdict JsonScanner::ScanNumber(unsigned char c) {
   }
 }
 
-}  // namespace kvorum::server::protojson
+}  // namespace kvorum::protojson

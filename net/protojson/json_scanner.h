@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-namespace kvorum::server::protojson {
+namespace kvorum::protojson {
 
 inline constexpr size_t kJsonMaxNesting = 10000;
 
@@ -79,4 +79,4 @@ class JsonScanner {
   std::string error_;
 };
 
-}  // namespace kvorum::server::protojson
+}  // namespace kvorum::protojson

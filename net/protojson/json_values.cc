@@ -7,7 +7,7 @@
 
 #include "net/protojson/json_scanner.h"
 
-namespace kvorum::server::protojson {
+namespace kvorum::protojson {
 namespace {
 
 bool IsWordCharacter(char c) {
@@ -148,4 +148,4 @@ std::optional<std::string> BytesOf(std::string_view text) {
   return DecodeBase64(text, url, /*padded=*/text.size() % 4 == 0, &bad);
 }
 
-}  // namespace kvorum::server::protojson
+}  // namespace kvorum::protojson

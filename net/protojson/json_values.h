@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace kvorum::server::protojson {
+namespace kvorum::protojson {
 
 // Parse a JSON number whose value is an integer in range, in any notation ("1e3", "50.0"). Return
 // nullopt for empty input or any other number.
@@ -25,4 +25,4 @@ std::optional<std::string> DecodeBase64(std::string_view text, bool url, bool pa
 // Decodes the value of a bytes field, detecting its base64 alphabet and padding.
 std::optional<std::string> BytesOf(std::string_view text);
 
-}  // namespace kvorum::server::protojson
+}  // namespace kvorum::protojson

@@ -12,7 +12,7 @@
 #include "base/strings.h"
 #include "base/utf8.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 Status Unparsable(std::string_view why) {
@@ -383,4 +383,4 @@ std::string ValidityError(const Certificate& certificate, int64_t now) {
       Rfc3339(early ? certificate.not_before : certificate.not_after, absl::UTCTimeZone()));
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -12,7 +12,7 @@
 #include "net/tls/openssl_ptr.h"
 #include "net/tls/policies.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 struct Certificate {
   X509* x509 = nullptr;  // Not owned.
@@ -45,4 +45,4 @@ std::string_view StringBytes(const ASN1_STRING* string);  // `string` may be nul
 // Returns Go's error if the certificate is not valid at `now`, and "" otherwise.
 std::string ValidityError(const Certificate& certificate, int64_t now);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -6,7 +6,7 @@
 #include "net/tls/go_chain.h"
 #include "net/tls/openssl_chain.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 ChainResult VerifyChain(X509_STORE_CTX* chain, Usage usage, const std::string& host) {
   ChainResult result = VerifyByGoRules(chain, usage, host);
@@ -49,4 +49,4 @@ std::vector<X509Ptr> TrustedWithSubject(X509_STORE_CTX* chain, const X509_NAME* 
   return all;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -8,7 +8,7 @@
 
 #include "net/tls/openssl_ptr.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Matches Go: RSA keys need at least 1024 bits, and SHA-1 signatures are rejected.
 inline constexpr int kSecurityLevel = 1;
@@ -49,4 +49,4 @@ StorePtr NewStore(const std::vector<X509Ptr>& cas);
 // Returns the trusted certificates with this subject, as OpenSSL compares names.
 std::vector<X509Ptr> TrustedWithSubject(X509_STORE_CTX* chain, const X509_NAME* subject);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -5,7 +5,7 @@
 
 #include "base/go/go_quote.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 struct Suite {
@@ -94,4 +94,4 @@ std::string_view OpenSslTls13Ciphers() {
   return "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Returns OpenSSL's TLS 1.2 cipher list for `go_names`, or for Go's defaults if that is empty. As
 // in Go, the list is in Go's order of preference, regardless of the flag's order. TLS 1.3 suites
@@ -20,4 +20,4 @@ StatusOr<std::string> OpenSslCiphers(const std::vector<std::string>& go_names,
 // Returns OpenSSL's cipher list for TLS 1.3, which is not configurable.
 std::string_view OpenSslTls13Ciphers();
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -4,7 +4,7 @@
 
 #include "base/go/go_quote.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 std::vector<uint16_t> Numbers(const unsigned char* bytes, size_t size) {
@@ -80,4 +80,4 @@ StatusOr<std::string_view> PickAlpn(const std::vector<std::string>& ours,
                                     list + "])");
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -10,7 +10,7 @@
 #include "net/tls/openssl_ptr.h"
 #include "net/tls/tls.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Returns the TLS versions that the client offers, as Go interprets them.
 std::vector<uint16_t> OfferedVersions(SSL* ssl);
@@ -26,4 +26,4 @@ uint16_t PickVersion(const std::vector<uint16_t>& offered, Version min, Version 
 // no protocol in common.
 StatusOr<std::string_view> PickAlpn(const std::vector<std::string>& ours, std::string_view offered);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -5,11 +5,11 @@
 #include "net/tls/names.h"
 #include "net/tls/pem.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 StatusOr<std::string> ReadCommonName(const std::string& path) {
   ASSIGN_OR_RETURN(const std::vector<X509Ptr> certificates, LoadCertificates(path));
   return CommonName(certificates.front().get());
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -5,9 +5,9 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Returns the CommonName of the first certificate in a PEM file, or "" if it has none.
 StatusOr<std::string> ReadCommonName(const std::string& path);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

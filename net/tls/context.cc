@@ -8,7 +8,7 @@
 #include "net/tls/ciphers.h"
 #include "net/tls/reloader.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 // Formats the list as Go's %q does.
@@ -83,4 +83,4 @@ std::string Describe(const Options& options) {
          ", crl-file = " + options.crl_file;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

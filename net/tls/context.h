@@ -11,7 +11,7 @@
 #include "base/status.h"
 #include "net/tls/tls.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // The keys and certificates for a handshake. Defined in material.h.
 struct Material;
@@ -33,4 +33,4 @@ class Context {
 // Formats the options as etcd does in the "tls-info" field of its startup log.
 std::string Describe(const Options& options);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

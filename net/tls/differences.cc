@@ -13,7 +13,7 @@
 #include "net/tls/pem.h"
 #include "net/tls/signature.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 // Returns the reason why Go rejects the certificate in any chain, or "" if there is none.
@@ -105,4 +105,4 @@ std::vector<std::string> FindDifferences(const Options& options, std::string_vie
   return DifferenceFinder(options, prefix).Run();
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

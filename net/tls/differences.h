@@ -8,10 +8,10 @@
 
 #include "net/tls/tls.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Reads the files, and returns one sentence per finding. Files that cannot be loaded are skipped,
 // because Context::New reports those. `prefix` is the prefix of the flag names, "" or "peer-".
 std::vector<std::string> FindDifferences(const Options& options, std::string_view prefix);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

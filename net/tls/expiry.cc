@@ -14,7 +14,7 @@
 #include "net/tls/openssl_ptr.h"
 #include "net/tls/pem.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 constexpr int64_t kDaySeconds = int64_t{24} * 3600;
@@ -131,4 +131,4 @@ Status CheckValidity(const CertificateFile& file, WallTime now) {
   return absl::FailedPreconditionError(StrCat(where, ": ", problems.front()));
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

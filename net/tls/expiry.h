@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/status.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Warnings begin this many days before a certificate expires.
 inline constexpr int64_t kExpiryWarningDays = 30;
@@ -56,4 +56,4 @@ bool WarnOfExpiry(const CertificateFile& file, const std::vector<Validity>& cert
 // of a chain is outside its validity period, or if a CA bundle has no certificate within it.
 Status CheckValidity(const CertificateFile& file, WallTime now);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

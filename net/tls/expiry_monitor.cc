@@ -7,7 +7,7 @@
 #include "base/threads/start_thread.h"
 #include "net/tls/reload_status.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 ExpiryMonitor::ExpiryMonitor(const std::vector<CertificateFile>& files, const Clock* clock)
     : clock_(clock) {
@@ -88,4 +88,4 @@ std::vector<CertificateInUse> ExpiryMonitor::Certificates() const {
   return in_use_;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -24,7 +24,7 @@
 #include "net/tls/expiry.h"
 #include "net/tls/files.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 class ExpiryMonitor {
  public:
@@ -64,4 +64,4 @@ class ExpiryMonitor {
   std::thread thread_;
 };
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -7,7 +7,7 @@
 
 #include "net/tls/openssl_ptr.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using Pkcs12Ptr = std::unique_ptr<PKCS12, OpenSslFree<PKCS12_free>>;
@@ -46,4 +46,4 @@ std::string_view WhyNotPem(std::string_view contents) {
   return "";
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 inline constexpr std::string_view kEncryptedKeyHint =
     "the private key is encrypted with a passphrase; decrypt it with `openssl pkey -in FILE -out "
@@ -14,4 +14,4 @@ inline constexpr std::string_view kEncryptedKeyHint =
 // result never quotes the file, which may hold a key.
 std::string_view WhyNotPem(std::string_view contents);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

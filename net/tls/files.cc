@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "net/tls/go_errors.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 constexpr size_t kFileBytesMax = 64u << 20;
@@ -121,4 +121,4 @@ StatusOr<std::string> ReadWholeFile(const std::string& path) {
   return IsPipe(path) ? ReadPipeOnce(path) : ReadToEnd(path, std::nullopt);
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // The attributes that distinguish versions of a file. All are zero if stat() fails. A pipe has only
 // its device and inode.
@@ -34,4 +34,4 @@ bool IsPipe(const std::string& path);
 // up to a minute for the writer.
 StatusOr<std::string> ReadWholeFile(const std::string& path);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

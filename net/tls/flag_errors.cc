@@ -6,7 +6,7 @@
 #include "net/tls/context.h"
 #include "net/tls/pem.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 std::string FlagText(std::string_view prefix, std::string_view flag, const std::string& file) {
@@ -58,4 +58,4 @@ Status CheckClientFiles(const Options& options, std::string_view prefix) {
   return WithContext(status, FlagText(prefix, "cacert", options.trusted_ca_file));
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "net/tls/tls.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Prefixes `error` with the flags and files that caused it, as in "--trusted-ca-file=/ca.pem: x509:
 // malformed certificate". Returns it unchanged if no file caused it. `prefix` is the prefix of the
@@ -19,4 +19,4 @@ Status WithFlags(const Status& error, const Options& options, std::string_view p
 // `options.skip_server_verification` is set, because no server could be trusted.
 Status CheckClientFiles(const Options& options, std::string_view prefix);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

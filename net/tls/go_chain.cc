@@ -16,7 +16,7 @@
 #include "net/tls/names.h"
 #include "net/tls/signature.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 // Go's limits.
@@ -297,4 +297,4 @@ std::string HostError(X509* leaf, const std::string& host) {
   return HostnameError(names, X509_get_ext_by_NID(leaf, NID_subject_alt_name, -1) >= 0, host);
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -11,7 +11,7 @@
 
 #include "net/tls/chain.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // The arguments are those of VerifyChain.
 ChainResult VerifyByGoRules(X509_STORE_CTX* chain, Usage usage, const std::string& host);
@@ -19,4 +19,4 @@ ChainResult VerifyByGoRules(X509_STORE_CTX* chain, Usage usage, const std::strin
 // Returns Go's error if the leaf is not valid for `host`. Returns "" if it is, or if `host` is "".
 std::string HostError(X509* leaf, const std::string& host);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

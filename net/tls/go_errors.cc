@@ -12,7 +12,7 @@
 #include <cstring>
 #include <utility>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 struct NamedAlert {
@@ -172,4 +172,4 @@ std::string_view ReasonText(int reason, bool server) {
   return {};
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

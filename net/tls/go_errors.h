@@ -9,7 +9,7 @@
 
 #include "base/go/go_errno.h"  // for the errors of sockets and files
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Returns the name of an alert, such as "bad certificate" for 42, or "alert(7)" for an unnamed one.
 std::string AlertText(int alert);
@@ -29,4 +29,4 @@ std::string_view ReasonText(int reason, bool server);
 // Used for calls that rarely fail unless memory runs out.
 std::string TakeOpenSslError();
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 void AssumeDigitalSignature(X509* leaf) {
   constexpr int kDigitalSignatureBit = 0;
@@ -19,4 +19,4 @@ void AssumeDigitalSignature(X509* leaf) {
   OPENSSL_free(der);
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -8,10 +8,10 @@
 
 #include "net/tls/openssl_ptr.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Makes OpenSSL treat the leaf as if it had digitalSignature. REQUIRES: no other thread uses it,
 // and OpenSSL has not yet cached its extensions, as after d2i_X509 or X509_dup.
 void AssumeDigitalSignature(X509* leaf);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -11,7 +11,7 @@
 #include "net/tls/session_impl.h"
 #include "net/tls/system_cas.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 // Go's key exchange groups, except for the post-quantum ones, which OpenSSL 3.0 lacks.
@@ -128,4 +128,4 @@ StatusOr<std::shared_ptr<const Material>> BuildMaterial(Material material, const
   return std::make_shared<const Material>(std::move(material));
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -13,7 +13,7 @@
 #include "net/tls/pem.h"
 #include "net/tls/tls.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 struct Reload;
 
@@ -58,4 +58,4 @@ Status CheckUsable(const KeyPair& pair);
 StatusOr<std::shared_ptr<const Material>> BuildMaterial(Material material, const KeyPair& pair,
                                                         const std::vector<X509Ptr>& cas);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

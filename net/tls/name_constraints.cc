@@ -14,7 +14,7 @@
 #include "base/net/ip_address.h"
 #include "base/strings.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 constexpr std::string_view kIpv4MappedPrefix("\0\0\0\0\0\0\0\0\0\0\xff\xff", 12);
@@ -244,4 +244,4 @@ bool CoversExcludedHost(const GeneralNames& names, const GeneralNames& excluded)
   return false;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

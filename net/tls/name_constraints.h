@@ -9,7 +9,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // The SANs of a certificate, or the subtrees of a constraint.
 struct GeneralNames {
@@ -38,4 +38,4 @@ std::string ConstraintViolation(const GeneralNames& names, const NameConstraints
 // wildcard, a trailing dot and an IPv4-mapped address.
 bool CoversExcludedHost(const GeneralNames& names, const GeneralNames& excluded);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

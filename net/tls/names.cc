@@ -6,7 +6,7 @@
 #include <cctype>
 #include <cstring>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 // From this many names on, an error gives their count instead of listing them.
@@ -174,4 +174,4 @@ std::string HostnameError(const PeerIdentity& names, bool has_san, std::string_v
   return "x509: certificate is valid for " + list + ", not " + wanted;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -9,7 +9,7 @@
 #include "net/tls/openssl_ptr.h"
 #include "net/tls/session.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Returns the last common name of the subject, or an empty string if there is none.
 std::string CommonName(X509* certificate);
@@ -29,4 +29,4 @@ bool IsGoodFor(const PeerIdentity& names, std::string_view host);
 // 10.0.0.1". `has_san` is true if the certificate has a SAN extension.
 std::string HostnameError(const PeerIdentity& names, bool has_san, std::string_view host);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -6,7 +6,7 @@
 #include "net/tls/certificate.h"
 #include "net/tls/go_chain.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 // The maximum number of CAs with the leaf's own name whose signature is checked.
@@ -89,4 +89,4 @@ bool PassesOpenSslRules(X509_STORE_CTX* chain, Usage usage, const std::string& h
   return IsAllowedPath(path, usage);
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

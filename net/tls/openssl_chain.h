@@ -7,9 +7,9 @@
 
 #include "net/tls/chain.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // The arguments are those of VerifyChain. `chain` cannot be verified again afterwards.
 bool PassesOpenSslRules(X509_STORE_CTX* chain, Usage usage, const std::string& host);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -10,7 +10,7 @@
 
 #include <memory>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 template <auto kFree>
 struct OpenSslFree {
@@ -28,4 +28,4 @@ using SslCtxPtr = std::unique_ptr<SSL_CTX, OpenSslFree<SSL_CTX_free>>;
 using StorePtr = std::unique_ptr<X509_STORE, OpenSslFree<X509_STORE_free>>;
 using X509Ptr = std::unique_ptr<X509, OpenSslFree<X509_free>>;
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -14,7 +14,7 @@
 #include "net/tls/files.h"
 #include "net/tls/pem_blocks.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 struct PemFile {
@@ -231,4 +231,4 @@ StatusOr<std::set<std::string>> LoadRevokedSerials(const std::string& file) {
   return serials;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

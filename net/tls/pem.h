@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "net/tls/openssl_ptr.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 struct KeyPair {
   X509Ptr leaf;
@@ -41,4 +41,4 @@ StatusOr<std::set<std::string>> LoadRevokedSerials(const std::string& file);
 // Returns a certificate's serial number in the same form.
 std::string SerialBytes(const ASN1_INTEGER* serial);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 constexpr std::string_view kBegin = "-----BEGIN ";
@@ -104,4 +104,4 @@ PemBlocks ParsePem(std::string_view text) {
   return blocks;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 struct PemBlock {
   std::string type;  // For example "CERTIFICATE".
@@ -24,4 +24,4 @@ struct PemBlocks {
 
 PemBlocks ParsePem(std::string_view text);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 const std::string& AnyPolicy() {
@@ -73,4 +73,4 @@ bool HasValidPolicies(const std::vector<const PolicyInfo*>& path) {
   return !required || !ValidPolicies(expected, leaf, until_no_any > 0).empty();
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

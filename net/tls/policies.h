@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // The policy extensions of a certificate. A policy is the DER contents of its OID.
 struct PolicyInfo {
@@ -26,4 +26,4 @@ struct PolicyInfo {
 // `path` begins with the certificate that the trust anchor has issued, and ends with the leaf.
 bool HasValidPolicies(const std::vector<const PolicyInfo*>& path);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -3,7 +3,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 bool HasCertificate(const PeerIdentity& peer) {
@@ -32,4 +32,4 @@ void LogRejected(std::string_view port, const std::string& remote_address, const
               {"error", error}});
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -6,7 +6,7 @@
 
 #include "net/tls/session.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // `port` is "client" or "peer". `session` is null if it could not be created. A client that
 // disconnects without sending anything, as load balancers do, is logged only at debug level.
@@ -14,4 +14,4 @@ namespace kvorum::server::tls {
 void LogRejected(std::string_view port, const std::string& remote_address, const Session* session,
                  std::string_view error);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

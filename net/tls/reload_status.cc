@@ -9,7 +9,7 @@
 #include "base/utf8.h"
 #include "net/tls/reloader.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 std::vector<FileStatus> FileStatuses() {
   // Several ports can use one file.
@@ -45,4 +45,4 @@ void CollectFileStatuses(metrics::Samples* samples) {
   }
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

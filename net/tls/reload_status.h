@@ -11,7 +11,7 @@
 #include "base/metrics/metrics.h"
 #include "base/status.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // The result of the last attempt to load a file.
 struct FileStatus {
@@ -33,4 +33,4 @@ std::string_view EffectOfFailure(std::string_view kind);
 // Adds the metric kvorum_tls_reload_failing. Does no I/O.
 void CollectFileStatuses(metrics::Samples* samples);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

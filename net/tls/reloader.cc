@@ -7,7 +7,7 @@
 #include "base/threads/start_thread.h"
 #include "net/tls/ciphers.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 struct ReloaderRegistry {
@@ -204,4 +204,4 @@ void Reloader::Run() {
   }
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -23,7 +23,7 @@
 #include "net/tls/pem.h"
 #include "net/tls/reload_status.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 class Reloader {
  public:
@@ -90,4 +90,4 @@ class Reloader {
   std::thread thread_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -12,7 +12,7 @@
 #include "base/net/ip_address.h"
 #include "base/strings.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 // Returns the name under which DNS has the PTR records of an address of 4 or 16 bytes.
@@ -76,4 +76,4 @@ std::vector<std::string> LookUpPtrRecords(const std::string& ip, const sockaddr_
   return names;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Returns the names and aliases on all lines of the hosts file `text` that have this address. They
 // keep their case, because etcd compares them with the SANs case-sensitively.
@@ -17,4 +17,4 @@ std::vector<std::string> NamesInHostsFile(const std::string& text, const std::st
 std::vector<std::string> LookUpPtrRecords(const std::string& ip,
                                           const sockaddr_in* server = nullptr);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -16,7 +16,7 @@
 #include "net/tls/names.h"
 #include "net/tls/openssl_ptr.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 constexpr int64_t kYearSeconds = int64_t{365} * 24 * 3600;
@@ -195,4 +195,4 @@ StatusOr<Options> WithSelfSigned(Options options, const std::string& dir,
   return options;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

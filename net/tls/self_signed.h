@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "net/tls/tls.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // The action to take if the key pair does not exist yet.
 enum class IfMissing {
@@ -28,4 +28,4 @@ StatusOr<Options> WithSelfSigned(Options options, const std::string& dir,
                                  const std::vector<std::string>& hosts, unsigned years,
                                  IfMissing if_missing = IfMissing::kGenerate);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

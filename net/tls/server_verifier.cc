@@ -13,7 +13,7 @@
 #include "net/tls/pem.h"
 #include "net/tls/system_cas.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 // Applies the check of gRPC's own verifier, which also covers the Netscape certificate type.
@@ -78,4 +78,4 @@ StatusOr<std::shared_ptr<const ServerVerifier>> ServerVerifier::New(const std::s
   return std::make_shared<const ServerVerifierImpl>(std::move(trusted));
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

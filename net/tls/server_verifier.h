@@ -10,7 +10,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 class ServerVerifier {
  public:
@@ -28,4 +28,4 @@ class ServerVerifier {
   virtual std::string AnyCaPem() const = 0;
 };
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

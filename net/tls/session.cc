@@ -10,7 +10,7 @@
 #include "net/tls/names.h"
 #include "net/tls/session_impl.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 StatusOr<std::unique_ptr<Session>> Make(StatusOr<std::shared_ptr<const Material>> material, int fd,
@@ -243,4 +243,4 @@ std::string SessionImpl::ReasonsText() {
   return "tls: " + TakeOpenSslError();
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

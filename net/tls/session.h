@@ -18,7 +18,7 @@
 #include "base/status.h"
 #include "net/tls/context.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 enum class Progress { kDone, kWantRead, kWantWrite, kEnd, kFailed };
 
@@ -78,4 +78,4 @@ inline std::string VerifiedName(const Session* session) {
   return session != nullptr && session->peer().verified ? session->peer().common_name : "";
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

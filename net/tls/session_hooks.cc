@@ -16,7 +16,7 @@
 #include "net/tls/pem.h"
 #include "net/tls/session_impl.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 constexpr char kNotAllowed[] = "client certificate authentication failed";
@@ -207,4 +207,4 @@ bool SessionImpl::CheckRevoked(X509_STORE_CTX* chain) {
   return true;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -14,7 +14,7 @@
 #include "net/tls/session.h"
 #include "net/tls/socket_bio.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 class SessionImpl : public Session {
  public:
@@ -85,4 +85,4 @@ class SessionImpl : public Session {
   std::vector<uint16_t> ciphers_offered_;
 };
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -6,7 +6,7 @@
 
 #include "net/tls/pem.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 StatusOr<bool> SharesCa(const std::string& trusted_file, const std::string& other_file) {
   ASSIGN_OR_RETURN(const std::vector<X509Ptr> trusted, LoadCaBundle(trusted_file));
@@ -24,4 +24,4 @@ StatusOr<bool> SharesCa(const std::string& trusted_file, const std::string& othe
   return shared;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -5,10 +5,10 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Returns true if the bundle `trusted_file` accepts certificates of a CA in `other_file`, because
 // it holds that CA or its issuer.
 StatusOr<bool> SharesCa(const std::string& trusted_file, const std::string& other_file);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

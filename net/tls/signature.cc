@@ -7,7 +7,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 constexpr int kRsaBitsMin = 1024;
@@ -94,4 +94,4 @@ std::string SignatureError(X509* child, X509* issuer) {
   return X509_verify(child, key) == 1 ? "" : std::string(SignatureFailure(key_kind));
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

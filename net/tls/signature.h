@@ -6,7 +6,7 @@
 
 #include "net/tls/openssl_ptr.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Checks that the certificate's key is one with which Go verifies signatures.
 std::string KeyError(X509* certificate);
@@ -17,4 +17,4 @@ std::string SignatureAlgorithmError(X509* certificate);
 // Checks both of the above, and that the key of `issuer` has signed `child`.
 std::string SignatureError(X509* child, X509* issuer);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "net/tls/go_errors.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 constexpr uint8_t kAlertRecord = 21;
@@ -141,4 +141,4 @@ BIO* NewSocketBio(SocketState* state) {
   return bio;
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -10,7 +10,7 @@
 
 #include "net/tls/openssl_ptr.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Tracks the TLS record boundaries in a byte stream that arrives in arbitrary chunks.
 class RecordMeter {
@@ -55,4 +55,4 @@ struct SocketState {
 
 BIO* NewSocketBio(SocketState* state);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

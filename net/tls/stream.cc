@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using Error = Stream::Error;
@@ -120,4 +120,4 @@ Error Stream::ToError(Progress progress) {
   }
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -27,7 +27,7 @@
 
 #include "net/tls/session.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 class Stream {
  public:
@@ -206,4 +206,4 @@ auto Stream::Initiate(const Buffers& buffers, Token&& token) {
       token, this, buffers);
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -16,7 +16,7 @@
 #include "net/tls/files.h"
 #include "net/tls/pem_blocks.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 constexpr char kDefaultCaDirectories[] = "/etc/ssl/certs:/etc/pki/tls/certs";
@@ -82,4 +82,4 @@ void AddSystemCas(X509_STORE* store) {
   ERR_clear_error();
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -5,9 +5,9 @@
 
 #include "net/tls/openssl_ptr.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Adds the system's CAs to `store`. Skips the files and certificates that cannot be read.
 void AddSystemCas(X509_STORE* store);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

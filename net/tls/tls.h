@@ -23,7 +23,7 @@
 #include <string>
 #include <vector>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 enum class Version { kTls12 = 12, kTls13 = 13 };
 
@@ -61,4 +61,4 @@ struct Options {
   bool empty() const { return cert_file.empty() && key_file.empty(); }
 };
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -14,7 +14,7 @@
 #include "net/tls/names.h"
 #include "net/tls/reverse_lookup.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using AddressList = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
@@ -146,4 +146,4 @@ Status VerifyAddress(const PeerIdentity& peer, const std::string& remote_address
   return absl::PermissionDeniedError(NoDnsName(host, peer.dns_names, why));
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -17,7 +17,7 @@
 #include "base/status.h"
 #include "net/tls/session.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Returns true and sets *outcome if the check can be decided without DNS.
 bool VerifyAddressWithoutLookup(const PeerIdentity& peer, const std::string& remote_address,
@@ -36,4 +36,4 @@ struct Lookup {
 Status VerifyAddress(const PeerIdentity& peer, const std::string& remote_address,
                      const Lookup& lookup);
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

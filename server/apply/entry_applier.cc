@@ -23,7 +23,7 @@ etcdserverpb::InternalRaftRequest RequestOf(const LogEntry& entry, OlderEntries*
     return ConvertV2Request(*v2);
   }
   etcdserverpb::InternalRaftRequest request;
-  if (!ParseLogged(entry.data.view(), &request)) DieOfGarbage(entry);
+  if (!ParseLeniently(entry.data.view(), &request)) DieOfGarbage(entry);
   return request;
 }
 
@@ -99,7 +99,7 @@ ApplyResult EntryApplier::ApplyRequest(const LogEntry& entry,
 
 void EntryApplier::ApplyConfChange(const LogEntry& entry, mvcc::Batch& batch, AppliedBatch* out) {
   raftpb::ConfChange change;
-  if (!ParseLogged(entry.data.view(), &change)) DieOfGarbage(entry);
+  if (!ParseLeniently(entry.data.view(), &change)) DieOfGarbage(entry);
   const StatusOr<Error> error = membership_.ApplyConfChange(change, batch);
   if (!error.ok()) {
     Fatal("failed to apply a membership change",

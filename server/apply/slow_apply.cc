@@ -20,7 +20,7 @@ namespace {
 template <typename Message>
 Message Parse(const LogEntry& entry) {
   Message message;
-  ParseLogged(entry.data.view(), &message);
+  ParseLeniently(entry.data.view(), &message);
   return message;
 }
 

@@ -51,7 +51,7 @@ std::vector<std::string> StepsOf(const WaitList::Result& result, const WaitList:
 
 void WriteLine(const WaitList::Result& result, const WaitList::SlowCall& call, WallTime end) {
   etcdserverpb::InternalRaftRequest request;
-  if (!ParseLogged(result.request.view(), &request)) return;
+  if (!ParseLeniently(result.request.view(), &request)) return;
   const Described described = Describe(request, call);
   if (described.operation.empty()) return;
   const Duration took = call.until - call.since;

@@ -18,7 +18,7 @@ Status ReadRows(mvcc::Backend& backend, mvcc::Bucket bucket,
   const auto rows = backend.NewIterator(bucket);
   for (; rows->Valid(); rows->Next()) {
     Message message;
-    if (!ParseLogged(rows->value(), &message)) {
+    if (!ParseLeniently(rows->value(), &message)) {
       return absl::DataLossError(
           StrCat("cannot parse a record in bucket ", mvcc::BucketName(bucket)));
     }

@@ -29,7 +29,7 @@ std::optional<MemberInfo> PublishedBy(const LogEntry& entry) {
     return *std::move(member);
   }
   etcdserverpb::InternalRaftRequest request;
-  if (!ParseLogged(entry.data.view(), &request) || !request.has_cluster_member_attr_set()) {
+  if (!ParseLeniently(entry.data.view(), &request) || !request.has_cluster_member_attr_set()) {
     return std::nullopt;
   }
   const auto& attributes = request.cluster_member_attr_set().member_attributes();
@@ -60,7 +60,7 @@ StatusOr<MemberHistory::Outcome> MemberHistory::Apply(const LogEntry& entry) {
 
 StatusOr<MemberHistory::Outcome> MemberHistory::ApplyChange(const LogEntry& entry) {
   raftpb::ConfChange change;
-  const bool parsed = ParseLogged(entry.data.view(), &change);
+  const bool parsed = ParseLeniently(entry.data.view(), &change);
   const StatusOr<ConfChangeContext> context = ContextOf(change);
   if (!parsed || !context.ok()) {
     return absl::DataLossError(

@@ -145,7 +145,7 @@ class TakeoverPlanner {
   // Returns true if the entry has different results with etcd's learner limit and with kvorum's.
   bool DependsOnLearnerLimit(const LogEntry& entry, const MemberTable& etcd_table) const {
     raftpb::ConfChange change;
-    if (entry.type != EntryType::kConfChange || !ParseLogged(entry.data.view(), &change)) {
+    if (entry.type != EntryType::kConfChange || !ParseLeniently(entry.data.view(), &change)) {
       return false;
     }
     const StatusOr<ConfChangeContext> context = ContextOf(change);

@@ -30,7 +30,7 @@ constexpr std::string_view kMayBeAppliedAlready =
 std::optional<InternalRaftRequest> V3RequestOf(const LogEntry& entry) {
   InternalRaftRequest request;
   if (entry.type != EntryType::kNormal || ParseV2Request(entry.data.view()) ||
-      !ParseLogged(entry.data.view(), &request)) {
+      !ParseLeniently(entry.data.view(), &request)) {
     return std::nullopt;
   }
   return request;

@@ -243,7 +243,7 @@ bool PeerService::NormalizeForwarded(MemberId from, LogEntry* entry) const {
   const AuthStore& auth = deps_.server->auth();
   if (!NeedsScreening(KindOfSerialized(entry->data.view()), *deps_.state)) return true;
   etcdserverpb::InternalRaftRequest request;
-  if (!ParseLogged(entry->data.view(), &request) || HasInvalidName(request)) {
+  if (!ParseLeniently(entry->data.view(), &request) || HasInvalidName(request)) {
     LOG_WARN("dropped a forwarded proposal that not every release can parse",
              {"from", HexId(from)});
     return false;
@@ -263,7 +263,7 @@ bool PeerService::NormalizeForwarded(MemberId from, LogEntry* entry) const {
 
 void PeerService::NormalizeMemberChange(LogEntry* entry) const {
   raftpb::ConfChange change;
-  if (ParseLogged(entry->data.view(), &change) && KeepLearnerFlag(*deps_.membership, &change)) {
+  if (ParseLeniently(entry->data.view(), &change) && KeepLearnerFlag(*deps_.membership, &change)) {
     entry->data = SharedBytes(SerializeBounded(change));
   }
 }

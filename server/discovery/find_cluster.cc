@@ -94,7 +94,7 @@ bool IsConfigured(const Options& options) {
 Status CheckSettings(const Options& options, const Config& config) {
   if (options.service.endpoints.empty()) return absl::OkStatus();
   RETURN_IF_ERROR(CheckClusterIsNew(config));
-  return UsesTls(options.service) ? CheckTlsFiles(options.service) : absl::OkStatus();
+  return dial::UsesTls(options.service) ? dial::CheckTlsFiles(options.service) : absl::OkStatus();
 }
 
 }  // namespace kvorum::server::discovery

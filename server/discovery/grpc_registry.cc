@@ -31,7 +31,7 @@ RegistryRow RowOf(const mvccpb::KeyValue& kv) {
 
 class GrpcRegistry final : public Registry {
  public:
-  GrpcRegistry(const ServiceOptions& options, std::vector<ChannelPtr> channels)
+  GrpcRegistry(const dial::ClientOptions& options, std::vector<ChannelPtr> channels)
       : options_(options), channels_(std::move(channels)), auth_token_(options.auth_token) {}
 
   StatusOr<Listing> Get(const std::string& key) override { return Range(key, ""); }
@@ -108,7 +108,7 @@ class GrpcRegistry final : public Registry {
       const bool was_up = IsUp(*channel);
       RETURN_IF_ERROR(LogIn(channel));
       grpc::ClientContext context;
-      const RpcTimeout timeout(channel.get(), &context, options_.request_timeout);
+      const dial::RpcTimeout timeout(channel.get(), &context, options_.request_timeout);
       AddToken(&context);
       const grpc::Status status = call(channel, &context);
       if (status.ok()) return absl::OkStatus();
@@ -134,7 +134,7 @@ class GrpcRegistry final : public Registry {
         const ChannelPtr& channel = channels_[++turn_ % channels_.size()];
         if (IsUp(*channel)) return channel;
       }
-      PollConnections(kPause);
+      dial::PollConnections(kPause);
     } while (SystemClock().Now() < end);
     // gRPC's reconnect timers stall if the system clock is set back.
     for (const ChannelPtr& channel : channels_) {
@@ -153,7 +153,7 @@ class GrpcRegistry final : public Registry {
     request.set_password(options_.password);
     etcdserverpb::AuthenticateResponse response;
     grpc::ClientContext context;
-    const RpcTimeout timeout(channel.get(), &context, options_.request_timeout);
+    const dial::RpcTimeout timeout(channel.get(), &context, options_.request_timeout);
     const grpc::Status status =
         etcdserverpb::Auth::NewStub(channel)->Authenticate(&context, request, &response);
     switch (status.error_code()) {
@@ -175,7 +175,7 @@ class GrpcRegistry final : public Registry {
   // Called after a failure, because tokens expire. A token from the options is kept.
   void ForgetToken() { auth_token_ = options_.auth_token; }
 
-  const ServiceOptions options_;
+  const dial::ClientOptions options_;
   const std::vector<ChannelPtr> channels_;
   size_t turn_ = 0;  // The round-robin counter, used modulo the number of channels.
   std::string auth_token_;
@@ -183,10 +183,10 @@ class GrpcRegistry final : public Registry {
 
 }  // namespace
 
-StatusOr<std::unique_ptr<Registry>> OpenRegistry(const ServiceOptions& options) {
+StatusOr<std::unique_ptr<Registry>> OpenRegistry(const dial::ClientOptions& options) {
   // Silence gRPC, which writes unstructured lines to stderr. The RPCs report the same errors.
   gpr_set_log_function([](gpr_log_func_args*) {});
-  ASSIGN_OR_RETURN(auto channels, OpenChannels(options));
+  ASSIGN_OR_RETURN(auto channels, dial::OpenChannels(options));
   return std::make_unique<GrpcRegistry>(options, std::move(channels));
 }
 

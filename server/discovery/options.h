@@ -2,40 +2,15 @@
 // The values of the --discovery-* flags (find_cluster.h). cmd/kvorum/flags validates them.
 
 #include <string>
-#include <vector>
 
-#include "base/clock.h"
+#include "net/dial/client_options.h"
 
 namespace kvorum::server::discovery {
 
-// Client settings for the discovery service, which is another etcd or kvorum cluster.
-struct ServiceOptions {
-  std::vector<std::string> endpoints;  // URLs or "host:port". Empty if no service is used.
-  // All durations must be positive.
-  Duration dial_timeout = std::chrono::seconds(2);
-  Duration request_timeout = std::chrono::seconds(5);  // Excludes the time to connect.
-  Duration keepalive_time = std::chrono::seconds(2);
-  Duration keepalive_timeout = std::chrono::seconds(6);
-
-  // PEM files. If they are empty, no client certificate is sent and the system CAs are trusted.
-  std::string cert_file;
-  std::string key_file;
-  std::string trusted_ca_file;
-  // The name to verify in the server certificate. Defaults to the endpoint's host.
-  std::string server_name;
-  bool insecure_transport = true;  // Use plaintext unless the URL or a TLS option requires TLS.
-  bool skip_verification = false;
-
-  // Either a user name and password, or an existing token (JWT). Empty for no authentication.
-  std::string user;
-  std::string password;
-  std::string auth_token;
-};
-
 // At most one of the two methods, the discovery service or DNS, is configured.
 struct Options {
-  std::string token;  // Identifies the cluster at the discovery service.
-  ServiceOptions service;
+  std::string token;            // Identifies the cluster at the discovery service.
+  dial::ClientOptions service;  // It has no endpoints if no service is used.
 
   std::string domain;          // The domain whose SRV records list the members.
   std::string service_suffix;  // "x" selects the service "_etcd-server-x".

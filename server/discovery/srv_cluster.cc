@@ -99,13 +99,13 @@ class DomainReader {
   // none.
   Status AddAll(const std::string& scheme, const std::string& service) {
     const std::string name = StrCat("_", service, "._tcp.", query_.domain);
-    ASSIGN_OR_RETURN(const std::vector<SrvRecord> records, names_.records(name));
+    ASSIGN_OR_RETURN(const std::vector<dial::SrvRecord> records, names_.records(name));
     Status status = absl::NotFoundError(StrCat("lookup ", name, ": no such host"));
-    for (const SrvRecord& record : records) status = Add(record, scheme, service);
+    for (const dial::SrvRecord& record : records) status = Add(record, scheme, service);
     return status;
   }
 
-  Status Add(const SrvRecord& record, const std::string& scheme, const std::string& service) {
+  Status Add(const dial::SrvRecord& record, const std::string& scheme, const std::string& service) {
     const std::string place = JoinHostPort(record.target, std::to_string(record.port));
     if (query_.by_system_cas && scheme == "https" && !IsInDomain(record.target)) {
       stranger_ = place;

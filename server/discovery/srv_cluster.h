@@ -33,8 +33,8 @@ struct DomainQuery {
 };
 
 struct NameService {
-  std::function<StatusOr<std::vector<SrvRecord>>(const std::string& name)> records =
-      [](const std::string& name) { return LookUpSrv(name); };
+  std::function<StatusOr<std::vector<dial::SrvRecord>>(const std::string& name)> records =
+      [](const std::string& name) { return dial::LookUpSrv(name); };
   std::function<StatusOr<std::vector<std::string>>(const std::string& host)> addresses = LookUpHost;
 };
 

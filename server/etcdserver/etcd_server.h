@@ -108,7 +108,7 @@ class EtcdServer final : public Server {
               ProposalWaiter* waiter) override;
   bool Abandon(ProposalWaiter* waiter) override { return wait_list_.Abandon(waiter); }
   void WaitCompacted(Waiter* waiter) override { compactions_.Wait(waiter); }
-  PrefixQuotas* prefix_quotas() override {
+  prefix_quota::PrefixQuotas* prefix_quotas() override {
     return config_.prefix_quotas.empty() ? nullptr : &prefix_quotas_;
   }
 
@@ -288,7 +288,7 @@ class EtcdServer final : public Server {
   DiskSpaceGuard space_guard_;
   HealthMonitor health_{HealthMonitorDeps()};  // It runs only after Start().
   Job* flush_job_ = nullptr;                   // Runs FlushStore. Owned by maintenance_.
-  PrefixQuotas prefix_quotas_{config_.prefix_quotas, state_->store()};
+  prefix_quota::PrefixQuotas prefix_quotas_{config_.prefix_quotas, state_->store()};
   Proposer proposer_;
   Publisher publisher_;
   VersionMonitor versions_;

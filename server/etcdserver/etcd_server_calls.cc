@@ -162,7 +162,7 @@ Error EtcdServer::MeasureUsage(const kvorumpb::UsageRequest& request,
                                kvorumpb::UsageResponse* response) {
   const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
   if (store == nullptr) return Error::kRebuilding;
-  return MeasureStoreUsage(*store, config_.prefix_quotas, request, interrupted, response);
+  return usage::MeasureStoreUsage(*store, config_.prefix_quotas, request, interrupted, response);
 }
 
 std::unique_ptr<DatabaseExport> EtcdServer::NewDatabaseExport() {
@@ -224,7 +224,7 @@ ServerStatus EtcdServer::status() {
   status.disk_free_inodes = space_guard_.usage().free_inodes();
   status.storage_version = downgrade_files_.storage_version();
   status.downgrade_target = state_->membership().downgrade().target_version;
-  if (backup_) status.backup = std::make_shared<BackupStatus>(backup_->status());
+  if (backup_) status.backup = std::make_shared<backup::BackupStatus>(backup_->status());
   return status;
 }
 

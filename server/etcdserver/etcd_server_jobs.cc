@@ -136,7 +136,7 @@ AutoCompactor* EtcdServer::AddAutoCompaction() {
 }
 
 void EtcdServer::AddAutoMaintenance(const AutoCompactor* compactor) {
-  timers_.Add(std::make_unique<AutoMaintenance>(AutoMaintenance::Deps{
+  timers_.Add(std::make_unique<maintenance::AutoMaintenance>(maintenance::AutoMaintenance::Deps{
       .config = &config_,
       .store = &state_->store(),
       .membership = &state_->membership(),

@@ -75,7 +75,7 @@ void EtcdServer::CollectMetrics(metrics::Samples* samples) {
   }
   samples->AddGauge("kvorum_ineffective_settings",
                     "The number of settings that leave a protection without effect.",
-                    static_cast<double>(flags::IneffectiveSettings().size()));
+                    static_cast<double>(health::IneffectiveSettings().size()));
   CollectHealth(conditions_, identity_.member, Members(), samples);
   samples->AddGauge("etcd_server_has_leader",
                     "Whether or not a leader exists. 1 is existence, 0 is not.",

@@ -70,7 +70,7 @@ Status StoreExchange::ReleasePrevious(Index index) {
   }
   RETURN_IF_ERROR(deps_.state->UsePlaceholderStore());
   databases_.EndAll();
-  deps_.let_go();
+  deps_.on_store_released();
   return absl::OkStatus();
 }
 

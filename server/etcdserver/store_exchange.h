@@ -48,7 +48,7 @@ class StoreExchange final : public Job {
     uint64_t reserve_bytes = 0;  // Free space to leave for the WAL.
     ReplicatedState* state = nullptr;
     // Tells components that hold an idle reference to the store to release it.
-    std::function<void()> let_go;
+    std::function<void()> on_store_released;
     // See MemberDatabases.
     std::function<Error(const Status&)> on_read_fault;
   };

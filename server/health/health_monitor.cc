@@ -100,7 +100,7 @@ void HealthMonitor::AddAuditDisk() {
 
 void HealthMonitor::Start(JobStage& timers) {
   AddDataDisks();
-  if (deps_.audit != nullptr && !flags::AuditStreamOf(deps_.config->audit.path)) AddAuditDisk();
+  if (deps_.audit != nullptr && !audit::AuditStreamOf(deps_.config->audit.path)) AddAuditDisk();
   for (const std::unique_ptr<Disk>& disk : disks_) disk->Start();
   if (audit_disk_) audit_disk_->Start();
   timers.Add(*this);

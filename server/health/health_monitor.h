@@ -80,7 +80,7 @@ class HealthMonitor final : public Job {
   std::atomic<bool> audit_out_of_inodes_ = false;
   std::vector<std::unique_ptr<Disk>> disks_;
   std::unique_ptr<Disk> audit_disk_;  // May be null.
-  AuditCheck audit_check_;
+  audit::AuditCheck audit_check_;
   LinkCheck link_check_;
 };
 

@@ -390,12 +390,12 @@ void PeerClient::PromoteMember(const Urls& urls, MemberId id, const std::string&
 }
 
 void PeerClient::SendJoinRequest(const std::string& url, std::string body, Duration timeout,
-                                 JoinPort::Done done) {
+                                 join::JoinPort::Done done) {
   const Request request = {.method = "POST",
-                           .path = kJoinPath,
+                           .path = join::kJoinPath,
                            .headers = {{"Content-Type", "application/json"}},
                            .body = std::move(body),
-                           .max_reply_bytes = kMaxJoinMessageBytes};
+                           .max_reply_bytes = join::kMaxJoinMessageBytes};
   const auto take = [done = std::move(done)](StatusOr<http::Reply> reply) {
     if (!reply.ok()) return done(reply.status());
     if (reply->status == http::kNotFound) {

@@ -93,7 +93,7 @@ class PeerClient {
 
   // See JoinPort.
   void SendJoinRequest(const std::string& url, std::string body, Duration timeout,
-                       JoinPort::Done done);
+                       join::JoinPort::Done done);
 
   // Fails all pending and future requests immediately with Cancelled or kStopped. Returns after the
   // last `done` has returned. Must not be called on the client's own thread.

@@ -47,7 +47,7 @@ class Peers {
                                                          Duration timeout) = 0;
 
   // Returns the channel for --auto-join, or null if this network has none.
-  virtual peer::JoinPort* join_port() { return nullptr; }
+  virtual join::JoinPort* join_port() { return nullptr; }
 
   // -- Lifecycle ---------------------------------------------------------------------------------
   virtual Status Open(MemberId self, ClusterId cluster) = 0;

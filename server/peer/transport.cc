@@ -112,7 +112,7 @@ void Transport::CreateAcceptor() {
   if (accept_thread_ != nullptr) return;
   accept_thread_ = std::make_unique<http::IoThread>("peer-accept");
   context_.accept_loop = accept_thread_->shared_loop();
-  join_route_ = std::make_unique<JoinRoute>(context_.accept_loop);
+  join_route_ = std::make_unique<join::JoinRoute>(context_.accept_loop);
   const Duration io_timeout = context_.timing.io_timeout;
   server_ = std::make_unique<http::Server>(
       std::bind_front(&Transport::Dispatch, this),

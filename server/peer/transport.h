@@ -69,7 +69,7 @@
 
 namespace kvorum::server::peer {
 
-class Transport final : public Peers, public JoinPort, private PeerRegistry {
+class Transport final : public Peers, public join::JoinPort, private PeerRegistry {
  public:
   struct Options {
     // This member's advertised peer URLs, sent to members that do not know it yet.
@@ -105,7 +105,7 @@ class Transport final : public Peers, public JoinPort, private PeerRegistry {
   Response<HashKvResult> QueryHashKv(const Urls& urls, Revision revision,
                                      Duration timeout) override;
 
-  JoinPort* join_port() override { return this; }
+  join::JoinPort* join_port() override { return this; }
   void ServeJoins(Handlers handlers) override;
   void SendJoinRequest(const std::string& url, std::string request, Duration timeout,
                        Done done) override;
@@ -160,7 +160,7 @@ class Transport final : public Peers, public JoinPort, private PeerRegistry {
   PeerContext context_;
   DuplicateReports duplicates_{&context_};
   std::unique_ptr<Routes> routes_;  // Null until Start.
-  std::unique_ptr<JoinRoute> join_route_;
+  std::unique_ptr<join::JoinRoute> join_route_;
   std::map<std::string, http::Server::Handle> mounts_;  // By path prefix.
   std::unique_ptr<http::Server> server_;
   std::unique_ptr<http::Acceptor> acceptor_;

@@ -44,7 +44,7 @@ class BoltBucketIterator final : public mvcc::Iterator {
 template <typename Message>
 bool ParsesAs(std::string_view bytes) {
   Message message;
-  return ParseLogged(bytes, &message);
+  return ParseLeniently(bytes, &message);
 }
 
 // Mirrors what AlarmStore, AuthStore and Lessor require when they load a backend.

@@ -19,13 +19,13 @@ namespace kvorum::api {
 class TlsClient {
  public:
   // `options` configures the client. `client_alpn` lists the protocols that it offers.
-  TlsClient(const std::string& address, const server::tls::Options& options)
+  TlsClient(const std::string& address, const tls::Options& options)
       : fd_(RawClient::Connect(address).Release()) {
     fcntl(fd_, F_SETFL, fcntl(fd_, F_GETFL) | O_NONBLOCK);
-    auto context = server::tls::Context::New(options);
+    auto context = tls::Context::New(options);
     EXPECT_TRUE(context.ok()) << context.status();
     context_ = *context;
-    auto session = server::tls::Session::NewClient(context_.get(), fd_, "127.0.0.1");
+    auto session = tls::Session::NewClient(context_.get(), fd_, "127.0.0.1");
     EXPECT_TRUE(session.ok()) << session.status();
     session_ = *std::move(session);
     while (Wait(session_->Handshake())) {
@@ -40,7 +40,7 @@ class TlsClient {
       size_t n = 0;
       const auto progress = session_->Write(bytes.data() + sent, bytes.size() - sent, &n);
       sent += n;
-      if (progress != server::tls::Progress::kDone && !Wait(progress)) return;
+      if (progress != tls::Progress::kDone && !Wait(progress)) return;
     }
   }
   void End() {
@@ -53,7 +53,7 @@ class TlsClient {
     for (;;) {
       size_t n = 0;
       const auto progress = session_->Read(bytes.data(), bytes.size(), &n);
-      if (progress == server::tls::Progress::kDone) return bytes.substr(0, n);
+      if (progress == tls::Progress::kDone) return bytes.substr(0, n);
       if (!Wait(progress)) return "";
     }
   }
@@ -80,12 +80,12 @@ class TlsClient {
     }
   }
 
-  server::tls::Session& session() { return *session_; }
+  tls::Session& session() { return *session_; }
 
  private:
   // Waits for the socket if `progress` requires it. Returns true if the caller should retry.
-  bool Wait(server::tls::Progress progress) {
-    using server::tls::Progress;
+  bool Wait(tls::Progress progress) {
+    using tls::Progress;
     if (progress != Progress::kWantRead && progress != Progress::kWantWrite) return false;
     pollfd wait = {.fd = fd_,
                    .events = static_cast<short>(progress == Progress::kWantRead ? POLLIN : POLLOUT),
@@ -94,8 +94,8 @@ class TlsClient {
   }
 
   const int fd_;
-  std::shared_ptr<server::tls::Context> context_;
-  std::unique_ptr<server::tls::Session> session_;
+  std::shared_ptr<tls::Context> context_;
+  std::unique_ptr<tls::Session> session_;
 };
 
 }  // namespace kvorum::api

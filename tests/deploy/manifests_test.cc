@@ -33,7 +33,7 @@ std::vector<Json> ReadManifest(const std::string& name) {
   std::string text = all.str();
   while (!text.empty()) {
     const size_t end = text.find("\n---\n");
-    const auto yaml = server::flags::ParseYaml(text.substr(0, end));
+    const auto yaml = flags::ParseYaml(text.substr(0, end));
     if (!yaml.ok()) Die(name + ": " + std::string(yaml.status().message()));
     documents.push_back(yaml->json);
     text = end == std::string::npos ? "" : text.substr(end + 5);

@@ -33,7 +33,7 @@ std::string ReadMonitoring(const std::string& name) {
 
 // These functions return the PromQL queries of the rules and panels.
 std::vector<std::string> AlertQueries() {
-  const auto yaml = server::flags::ParseYaml(ReadMonitoring("alerts.yaml"));
+  const auto yaml = flags::ParseYaml(ReadMonitoring("alerts.yaml"));
   if (!yaml.ok()) Die(std::string(yaml.status().message()));
   std::vector<std::string> queries;
   for (const auto& rule : yaml->json.at("groups").at(0).at("rules")) {
@@ -114,7 +114,7 @@ TEST(MonitoringTest, TheDocsListEveryAlertWithItsThresholdAndDuration) {
     const std::string condition = it->str(2).starts_with('`') ? it->str(2) : "";
     documented.insert(it->str(1) + " " + condition + " " + it->str(3));
   }
-  const auto yaml = server::flags::ParseYaml(ReadMonitoring("alerts.yaml"));
+  const auto yaml = flags::ParseYaml(ReadMonitoring("alerts.yaml"));
   ASSERT_TRUE(yaml.ok());
   std::set<std::string> defined;
   for (const auto& rule : yaml->json.at("groups").at(0).at("rules")) {
@@ -157,7 +157,7 @@ std::vector<HealthRow> HealthRows() {
 }
 
 TEST(MonitoringTest, TheDefinitionOfHealthNamesAlertsThatUseItsMetrics) {
-  const auto yaml = server::flags::ParseYaml(ReadMonitoring("alerts.yaml"));
+  const auto yaml = flags::ParseYaml(ReadMonitoring("alerts.yaml"));
   ASSERT_TRUE(yaml.ok());
   std::map<std::string, std::string> queries;
   for (const auto& rule : yaml->json.at("groups").at(0).at("rules")) {

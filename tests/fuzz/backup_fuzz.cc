@@ -11,7 +11,7 @@
 #include "tests/features/backup/format/forged_object.h"
 #include "tests/fuzz/target.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 template <typename Name>
@@ -81,6 +81,6 @@ void Fuzz(std::string_view bytes) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup
 
-KVORUM_FUZZ(bytes) { kvorum::server::backup::Fuzz(bytes); }
+KVORUM_FUZZ(bytes) { kvorum::backup::Fuzz(bytes); }

@@ -12,8 +12,8 @@ KVORUM_FUZZ(bytes) {
   const int file = memfd_create("etcd.conf.yml", 0);  // Avoids disk I/O.
   CHECK(file >= 0 && write(file, bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()));
   const std::string path = "/proc/self/fd/" + std::to_string(file);
-  const kvorum::server::flags::Outcome outcome =
-      kvorum::server::flags::ParseFlags({"kvorum", "--config-file=" + path}, {});
+  const kvorum::flags::Outcome outcome =
+      kvorum::flags::ParseFlags({"kvorum", "--config-file=" + path}, {});
   CHECK(outcome.config.has_value() || outcome.exit_code != 0);
   close(file);
 }

@@ -25,7 +25,6 @@ KVORUM_FUZZ(bytes) {
       args.emplace_back(word);
     }
   }
-  const kvorum::server::flags::Outcome outcome =
-      kvorum::server::flags::ParseFlags(args, environment);
+  const kvorum::flags::Outcome outcome = kvorum::flags::ParseFlags(args, environment);
   CHECK(outcome.config.has_value() || outcome.exit_code != 0 || !outcome.out.empty());
 }

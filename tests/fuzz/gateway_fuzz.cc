@@ -17,11 +17,11 @@ constexpr size_t kMaxValueBytes = 1 << 20;
 template <typename Message>
 void Read(const std::string& value) {
   Message message;
-  if (!server::protojson::ParseJson(value, &message).ok()) return;
+  if (!protojson::ParseJson(value, &message).ok()) return;
   const StatusOr<std::string> json = PrintJson(message);
   CHECK_OK(json.status());
   Message again;
-  CHECK_OK(server::protojson::ParseJson(*json, &again));
+  CHECK_OK(protojson::ParseJson(*json, &again));
   CHECK_EQ(again.SerializeAsString(), message.SerializeAsString());
 }
 

@@ -4,12 +4,12 @@
 #include "features/join/decision.h"
 #include "tests/fuzz/target.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
-const MemberInfo& Local() {
+const server::MemberInfo& Local() {
   static const auto* const member =
-      new MemberInfo{.id = MemberId(2), .name = "b", .peer_urls = {"http://b:2380"}};
+      new server::MemberInfo{.id = MemberId(2), .name = "b", .peer_urls = {"http://b:2380"}};
   return *member;
 }
 
@@ -35,10 +35,10 @@ void TakeResponse(const Response& response) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join
 
 KVORUM_FUZZ(bytes) {
-  namespace join = kvorum::server::join;
+  namespace join = kvorum::join;
   if (const auto request = join::ParseRequest(bytes); request.ok()) join::TakeRequest(*request);
   if (const auto response = join::ParseResponse(bytes); response.ok()) {
     join::TakeResponse(*response);

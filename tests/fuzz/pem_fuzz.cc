@@ -8,8 +8,7 @@
 
 KVORUM_FUZZ(bytes) {
   size_t der_bytes = 0;
-  for (const auto& block : kvorum::server::tls::ParsePem(bytes).whole)
-    der_bytes += block.der.size();
+  for (const auto& block : kvorum::tls::ParsePem(bytes).whole) der_bytes += block.der.size();
   CHECK_LE(der_bytes, bytes.size());
   // Tries only one method per input, because OpenSSL is slow to reject an invalid key.
   constexpr const char* kMethods[] = {"RS256", "ES256", "EdDSA"};

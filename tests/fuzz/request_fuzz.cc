@@ -67,7 +67,7 @@ void ApplyAll(std::string_view bytes) {
   std::optional<RequestTarget> target;  // Created lazily, because opening a store is slow.
   while (!bytes.empty()) {
     etcdserverpb::InternalRaftRequest request;
-    if (!ParseLogged(TakeRequest(&bytes), &request)) continue;
+    if (!ParseLeniently(TakeRequest(&bytes), &request)) continue;
     if (request.has_range()) {  // A range read enters the Raft log only inside a txn.
       const etcdserverpb::RangeRequest range = request.range();
       request.Clear();
@@ -86,7 +86,7 @@ std::string ChangeSequence(std::string_view bytes, unsigned seed) {
   std::vector<etcdserverpb::InternalRaftRequest> requests;
   while (!bytes.empty()) {
     etcdserverpb::InternalRaftRequest request;
-    if (ParseLogged(TakeRequest(&bytes), &request)) requests.push_back(std::move(request));
+    if (ParseLeniently(TakeRequest(&bytes), &request)) requests.push_back(std::move(request));
   }
   MessageMutator mutator(seed);
   if (!requests.empty()) {

@@ -26,7 +26,7 @@ std::string NestedGroups(int depth) {
   return groups;
 }
 
-TEST(ParseLoggedTest, AcceptsUnknownFieldsThatOnlyGoDecodes) {
+TEST(ParseLenientlyTest, AcceptsUnknownFieldsThatOnlyGoDecodes) {
   const std::string padded_length = "\xfa\x07\x81\x80\x80\x80\x80\x00x"s;
   for (const std::string& fields : {
            padded_length,
@@ -36,17 +36,17 @@ TEST(ParseLoggedTest, AcceptsUnknownFieldsThatOnlyGoDecodes) {
            padded_length + "\x0d....\x09........\x08\x01",  // The key's number with other types.
        }) {
     etcdserverpb::InternalRaftRequest request;
-    ASSERT_TRUE(ParseLogged(PutEntryWith(fields), &request));
+    ASSERT_TRUE(ParseLeniently(PutEntryWith(fields), &request));
     EXPECT_EQ(request.ShortDebugString(), R"(put { key: "k" value: "v" } header { ID: 7 })");
   }
 }
 
-TEST(ParseLoggedTest, RejectsMalformedFields) {
+TEST(ParseLenientlyTest, RejectsMalformedFields) {
   for (const std::string& fields :
        {"\xfb\x07"s, "\xfc\x07"s, "\xfb\x07\x84\x08"s, "\xfa\x07\x7f"s, "\xff\x07"s, "\x00\x00"s,
         "\xfa\x07\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"s}) {
     etcdserverpb::InternalRaftRequest request;
-    EXPECT_FALSE(ParseLogged(PutEntryWith(fields), &request)) << testing::PrintToString(fields);
+    EXPECT_FALSE(ParseLeniently(PutEntryWith(fields), &request)) << testing::PrintToString(fields);
   }
 }
 

@@ -297,7 +297,7 @@ TEST(OlderEtcdEntryTest, ANameThatIsNotUtf8IsParsed) {
   user.add_roles("r");
   user.mutable_options()->set_no_password(true);
   authpb::User parsed;
-  ASSERT_TRUE(ParseLogged(user.SerializeAsString(), &parsed));
+  ASSERT_TRUE(ParseLeniently(user.SerializeAsString(), &parsed));
   EXPECT_EQ(parsed.SerializeAsString(), user.SerializeAsString());
 }
 

@@ -106,14 +106,14 @@ void Node::RunMember(server::Peers* peers) {
     Terminate();
   };
   Clock* const clock = &process_->clock();
-  auto opened = server::OpenMember(config,
-                                   {.env = &disk_,
-                                    .clock = backup_ ? backup_->ClockFor(*this, clock) : clock,
-                                    .new_random = [this] { return scheduler_.NewRandom(); },
-                                    .peers = peers,
-                                    .backup = backup_ ? backup_->OnStart(*this) : nullptr,
-                                    .on_end = on_removed},
-                                   {});
+  auto opened = join::OpenMember(config,
+                                 {.env = &disk_,
+                                  .clock = backup_ ? backup_->ClockFor(*this, clock) : clock,
+                                  .new_random = [this] { return scheduler_.NewRandom(); },
+                                  .peers = peers,
+                                  .backup = backup_ ? backup_->OnStart(*this) : nullptr,
+                                  .on_end = on_removed},
+                                 {});
   if (!opened.ok()) return OnRefusedToStart(opened.status());
   server_ = opened->release();
   OnOpened();
@@ -190,7 +190,7 @@ void Node::OnFatal(std::string_view msg) {
   // A member checks its files when it starts, so corruption does not explain a later exit.
   if (disk_.had_error()) {
     exit_on_io_error.Hit();
-  } else if (msg != server::join::kBootstrapStalled) {
+  } else if (msg != join::kBootstrapStalled) {
     scheduler_.Fail(StrCat("availability: no fault explains that ", name(), " exited: ", msg));
   }
   End(Ending::kExit, StrCat("exited: ", msg));

@@ -26,12 +26,13 @@
 #include "tests/sim/network.h"
 #include "tests/sim/settings.h"
 
-namespace kvorum::server {
+namespace kvorum::backup {
 struct BackupStatus;
-class EtcdServer;
-namespace backup {
 struct Target;
-}  // namespace backup
+class Service;
+}  // namespace kvorum::backup
+namespace kvorum::server {
+class EtcdServer;
 }  // namespace kvorum::server
 
 namespace kvorum::sim {
@@ -53,7 +54,7 @@ class Node {
    public:
     virtual ~Backup() = default;
     // Returns the target for one run of the member.
-    virtual const server::backup::Target* OnStart(Node& node) = 0;
+    virtual const backup::Target* OnStart(Node& node) = 0;
     // Returns the clock for that run, which is based on `clock`.
     virtual Clock* ClockFor(Node& node, Clock* clock) = 0;
     virtual void OnLogLine(Node& node, std::string_view msg) = 0;

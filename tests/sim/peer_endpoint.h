@@ -18,7 +18,7 @@
 
 namespace kvorum::sim {
 
-class Network::PeerEndpoint final : public server::Peers, private server::peer::JoinPort {
+class Network::PeerEndpoint final : public server::Peers, private join::JoinPort {
  public:
   template <typename T>
   using Completion = server::peer::Completion<T>;

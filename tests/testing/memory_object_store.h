@@ -15,7 +15,7 @@
 #include "base/check.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // The objects of one target, which several stores may share.
 struct MemoryBucket {
@@ -127,4 +127,4 @@ class MemoryObjectStore : public ObjectStore {
   std::atomic<bool> cancelled_ = false;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

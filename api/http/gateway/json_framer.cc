@@ -4,7 +4,7 @@
 
 namespace kvorum::api {
 
-using server::protojson::JsonScanner;
+using protojson::JsonScanner;
 
 JsonFramer::State JsonFramer::ToState(JsonScanner::State state) {
   switch (state) {

@@ -30,10 +30,10 @@ class JsonFramer {
   const std::string& error() const { return scanner_.error(); }
 
  private:
-  static State ToState(server::protojson::JsonScanner::State state);
+  static State ToState(protojson::JsonScanner::State state);
 
   const size_t max_value_bytes_;
-  server::protojson::JsonScanner scanner_;
+  protojson::JsonScanner scanner_;
   std::string value_;
   bool too_large_ = false;
 };

@@ -16,7 +16,7 @@ StatusOr<std::string> PrintJson(const google::protobuf::Message& message) {
 }
 
 std::string ErrorJson(int code, std::string_view message) {
-  return server::http::RpcErrorJson(code, message);
+  return http::RpcErrorJson(code, message);
 }
 
 }  // namespace kvorum::api

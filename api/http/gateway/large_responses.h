@@ -13,9 +13,9 @@
 
 #include "api/async/event_loop.h"
 #include "api/async/task.h"
-#include "api/http/types.h"
 #include "api/transport/local_call.h"
 #include "api/wire/response_budget.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

@@ -20,7 +20,7 @@ std::unique_ptr<Message> NewMessage(const Descriptor* type) {
 
 StatusOr<ByteBuffer> EncodeJsonRequest(std::string_view json, const Descriptor* type) {
   const std::unique_ptr<Message> request = NewMessage(type);
-  RETURN_IF_ERROR(server::protojson::ParseJson(json, request.get()));
+  RETURN_IF_ERROR(protojson::ParseJson(json, request.get()));
   return Encode(*request);
 }
 

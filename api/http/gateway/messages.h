@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 
-#include "api/http/types.h"
 #include "api/wire/byte_buffer.h"
 #include "base/status.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

@@ -57,8 +57,7 @@ grpc::Status AddPair(const std::string& name, const std::string& value, CallCont
   if (!IsSendableKey(key)) return grpc::Status::OK;
   if (absl::EndsWith(key, kBinary)) {
     size_t bad = 0;
-    const auto decoded =
-        server::protojson::DecodeBase64(value, /*url=*/false, value.size() % 4 == 0, &bad);
+    const auto decoded = protojson::DecodeBase64(value, /*url=*/false, value.size() % 4 == 0, &bad);
     if (!decoded) {
       return Invalid("invalid binary header " + Canonical(name) +
                      ": illegal base64 data at input byte " + std::to_string(bad));
@@ -74,7 +73,7 @@ grpc::Status AddPair(const std::string& name, const std::string& value, CallCont
 grpc::Status SetTimeout(const std::string& text, CallContext* context) {
   constexpr Duration kLongest = std::chrono::hours(24 * 365);
   const std::optional<Duration> unit =
-      text.size() < 2 ? std::nullopt : server::http::GrpcTimeoutUnit(text.back());
+      text.size() < 2 ? std::nullopt : http::GrpcTimeoutUnit(text.back());
   int64_t count = 0;
   if (!unit || !absl::SimpleAtoi(text.substr(0, text.size() - 1), &count)) {
     return Invalid("invalid grpc-timeout: " + text);

@@ -10,8 +10,8 @@
 
 #include <grpcpp/support/status.h>
 
-#include "api/http/types.h"
 #include "api/transport/call_context.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

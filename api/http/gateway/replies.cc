@@ -24,7 +24,7 @@ grpc::Status InGatewayWords(grpc::Status status) {
 }
 
 int HttpStatusOf(grpc::StatusCode code) {
-  return server::http::HttpStatusOfRpc(static_cast<absl::StatusCode>(code));
+  return http::HttpStatusOfRpc(static_cast<absl::StatusCode>(code));
 }
 
 http::Reply ErrorReply(const grpc::Status& status) {

@@ -4,7 +4,7 @@
 
 #include <grpcpp/support/status.h>
 
-#include "api/http/types.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

@@ -34,9 +34,9 @@ bool Lists(const http::Request& request, absl::string_view name, absl::string_vi
 bool HasKey(const http::Request& request) {
   const std::string* const key = request.Header("sec-websocket-key");
   size_t bad = 0;
-  const auto decoded =
-      key == nullptr ? std::nullopt
-                     : server::protojson::DecodeBase64(*key, /*url=*/false, /*padded=*/true, &bad);
+  const auto decoded = key == nullptr
+                           ? std::nullopt
+                           : protojson::DecodeBase64(*key, /*url=*/false, /*padded=*/true, &bad);
   return decoded && decoded->size() == kKeyBytes;
 }
 

@@ -12,7 +12,7 @@
 
 #include <memory>
 
-#include "api/http/types.h"
+#include "net/http/exchange.h"
 
 namespace kvorum::api {
 

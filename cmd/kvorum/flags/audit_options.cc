@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "features/audit/destination.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 // A smaller value was probably meant as megabytes, and would rotate the records away at once.
@@ -53,7 +53,7 @@ bool BeginsWithUrlScheme(std::string_view path) {
 Status ValidateAudit(const FlagValues& values) {
   const std::string& path = values.Text("audit-log");
   if (path.empty()) return RequireDefaults(values, "audit-log-", "--audit-log");
-  const std::optional<int> stream = AuditStreamOf(path);
+  const std::optional<int> stream = audit::AuditStreamOf(path);
   RETURN_IF_ERROR(stream ? ValidateAuditStream(values, *stream) : ValidateAuditFile(values, path));
   if (values.Uint("audit-log-max-bytes") < kMinAuditFileBytes) {
     return Invalid(StrCat("--audit-log-max-bytes must be >=", kMinAuditFileBytes, " (set to ",
@@ -74,7 +74,7 @@ Status ValidateAudit(const FlagValues& values) {
   return absl::OkStatus();
 }
 
-AuditOptions MakeAuditOptions(const FlagValues& values) {
+server::AuditOptions MakeAuditOptions(const FlagValues& values) {
   return {.path = values.Text("audit-log"),
           .strict = values.Bool("audit-log-strict"),
           .exclude_prefixes = values.List("audit-log-exclude-prefixes"),
@@ -83,4 +83,4 @@ AuditOptions MakeAuditOptions(const FlagValues& values) {
           .max_files = values.Uint("audit-log-max-files")};
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

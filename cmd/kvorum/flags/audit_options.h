@@ -7,7 +7,7 @@
 #include "cmd/kvorum/flags/flag_values.h"
 #include "server/config.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Returns true for a value such as "syslog://host".
 bool BeginsWithUrlScheme(std::string_view path);
@@ -15,6 +15,6 @@ bool BeginsWithUrlScheme(std::string_view path);
 Status ValidateAudit(const FlagValues& values);
 
 // REQUIRES: `values` is validated.
-AuditOptions MakeAuditOptions(const FlagValues& values);
+server::AuditOptions MakeAuditOptions(const FlagValues& values);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

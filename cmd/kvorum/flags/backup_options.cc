@@ -10,7 +10,7 @@
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 // A shorter duration is probably a number without its unit in a configuration file.
@@ -91,4 +91,4 @@ backup::Options BackupOptions(const FlagValues& values) {
                     .bump_revision = values.Int("backup-restore-bump-revision")}};
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -6,11 +6,11 @@
 #include "cmd/kvorum/flags/flag_values.h"
 #include "features/backup/options.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 Status ValidateBackup(const FlagValues& values);
 
 // REQUIRES: `values` is validated.
 backup::Options BackupOptions(const FlagValues& values);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -9,7 +9,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 Status MalformedSize() {
@@ -56,4 +56,4 @@ StatusOr<int64_t> ParseByteSize(std::string_view text) {
   return static_cast<int64_t>(std::llround(bytes));
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -17,7 +17,7 @@
 #include "cmd/kvorum/flags/flag_values.h"
 #include "cmd/kvorum/flags/yaml.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr size_t kConfigBytesMax = 1 << 20;
@@ -134,4 +134,4 @@ ConfigFileResult ReadConfigFile(const std::string& path, FlagValues* values) {
   return result;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

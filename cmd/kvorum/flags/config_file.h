@@ -9,7 +9,7 @@
 #include "cmd/kvorum/flags/flag_values.h"
 #include "cmd/kvorum/flags/flags.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 struct ConfigFileResult {
   Status status;  // The error to log if the file is invalid.
@@ -21,4 +21,4 @@ struct ConfigFileResult {
 // Sets the values that the file specifies and leaves the others. The file may have at most 1 MiB.
 ConfigFileResult ReadConfigFile(const std::string& path, FlagValues* values);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -2,7 +2,7 @@
 
 #include "cmd/kvorum/flags/flag_values.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr std::string_view kTop = "";
@@ -174,4 +174,4 @@ constexpr ConfigKey kKeys[] = {
 
 std::span<const ConfigKey> AllConfigKeys() { return kKeys; }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

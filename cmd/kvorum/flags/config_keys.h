@@ -6,7 +6,7 @@
 #include <span>
 #include <string_view>
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 enum class KeyType {
   kSection,
@@ -38,4 +38,4 @@ inline constexpr std::string_view kNoFlag = "-";
 
 std::span<const ConfigKey> AllConfigKeys();
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "cmd/kvorum/flags/config_keys.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using Json = nlohmann::json;
@@ -120,4 +120,4 @@ StatusOr<ConfigSettings> DecodeConfig(const Yaml& file) {
   return settings;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -13,7 +13,7 @@
 #include "cmd/kvorum/flags/removed_flags.h"
 #include "cmd/kvorum/flags/yaml.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 struct ConfigSettings {
   // The values by flag name. Missing and null keys are omitted.
@@ -29,4 +29,4 @@ struct ConfigSettings {
 // first value in key order that has the wrong form.
 StatusOr<ConfigSettings> DecodeConfig(const Yaml& file);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -14,7 +14,7 @@
 #include "base/strings.h"
 #include "cmd/kvorum/flags/byte_size.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using Json = nlohmann::json;
@@ -202,4 +202,4 @@ Status ConfigTypeError(KeyType type, const Json& value, const Json& as_written) 
       StrCat("expected ", ExpectedForm(type), ", got ", FoundForm(type, value, as_written)));
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

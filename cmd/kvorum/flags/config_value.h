@@ -14,7 +14,7 @@
 #include "base/status.h"
 #include "cmd/kvorum/flags/config_keys.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Numbers, booleans and durations are canonical; strings are as written in the file.
 using ConfigValue = std::variant<std::string, std::vector<std::string>>;
@@ -27,4 +27,4 @@ StatusOr<ConfigValue> ConvertConfigValue(KeyType type, const nlohmann::json& val
 // Returns the error for a value that does not fit `type`.
 Status ConfigTypeError(KeyType type, const nlohmann::json& value, const nlohmann::json& as_written);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -10,7 +10,7 @@
 #include "base/go/urls.h"
 #include "base/net/ip_address.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Connecting a UDP socket only looks up the route. The address is reserved for documentation.
 std::string DefaultRouteHost() {
@@ -43,4 +43,4 @@ std::string FirstRoutableHost(const std::vector<std::string>& urls) {
   return "";
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

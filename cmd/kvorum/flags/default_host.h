@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Returns the source IPv4 address of the default route, or an empty string if there is none. Sends
 // no packet. etcd advertises this address if it listens on 0.0.0.0 and no advertised URL is set.
@@ -13,4 +13,4 @@ std::string DefaultRouteHost();
 // address, or an empty string if there is none. Host names are skipped.
 std::string FirstRoutableHost(const std::vector<std::string>& urls);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -6,7 +6,7 @@
 
 #include "base/go/go_duration.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 // A zero or negative duration keeps the default.
@@ -23,12 +23,12 @@ bool IsFound(const FlagValues& values) {
           !values.Text("discovery-srv-name").empty());
 }
 
-discovery::Options DiscoveryOptions(const FlagValues& values, std::vector<LogLine>* lines) {
-  discovery::Options options;
+server::discovery::Options DiscoveryOptions(const FlagValues& values, std::vector<LogLine>* lines) {
+  server::discovery::Options options;
   options.domain = values.Text("discovery-srv");
   options.service_suffix = values.Text("discovery-srv-name");
   options.token = values.Text("discovery-token");
-  discovery::ServiceOptions& service = options.service;
+  dial::ClientOptions& service = options.service;
   service.endpoints = values.List("discovery-endpoints");
   SetTime(values, "discovery-dial-timeout", &service.dial_timeout);
   SetTime(values, "discovery-request-timeout", &service.request_timeout);
@@ -57,4 +57,4 @@ discovery::Options DiscoveryOptions(const FlagValues& values, std::vector<LogLin
   return options;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

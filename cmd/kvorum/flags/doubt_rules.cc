@@ -18,7 +18,7 @@
 #include "cmd/kvorum/flags/prefix_quota_flag.h"
 #include "features/audit/destination.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr std::string_view kWrongSeparators = " \t\r\n;|";
@@ -28,7 +28,8 @@ constexpr std::string_view kProtections[] = {
 
 bool IsProtection(std::string_view flag) { return absl::c_linear_search(kProtections, flag); }
 
-void AddDoubt(std::string_view flag, std::string_view text, bool ineffective, Doubts* doubts) {
+void AddDoubt(std::string_view flag, std::string_view text, bool ineffective,
+              health::Doubts* doubts) {
   doubts->push_back(
       {.flag = std::string(flag), .text = StrCat("--", flag, text), .ineffective = ineffective});
 }
@@ -63,7 +64,8 @@ bool BeginsWithListSyntax(std::string_view prefix) {
 }
 
 // `is_list` says whether the prefix appears to contain several entries.
-void DoubtPrefix(std::string_view flag, const std::string& prefix, bool is_list, Doubts* doubts) {
+void DoubtPrefix(std::string_view flag, const std::string& prefix, bool is_list,
+                 health::Doubts* doubts) {
   std::string_view cause;
   if (is_list) {
     cause = "Separate the entries with commas.";
@@ -82,9 +84,10 @@ void DoubtPrefix(std::string_view flag, const std::string& prefix, bool is_list,
            IsProtection(flag), doubts);
 }
 
-void DoubtPrefixLists(const FlagValues& values, Doubts* doubts) {
-  const StatusOr<std::vector<PrefixQuota>> quotas = ParsePrefixQuotas(values.Text("prefix-quota"));
-  for (const PrefixQuota& quota : *quotas) {
+void DoubtPrefixLists(const FlagValues& values, health::Doubts* doubts) {
+  const StatusOr<std::vector<server::PrefixQuota>> quotas =
+      ParsePrefixQuotas(values.Text("prefix-quota"));
+  for (const server::PrefixQuota& quota : *quotas) {
     DoubtPrefix("prefix-quota", quota.prefix, ContainsQuotaEntry(quota.prefix), doubts);
   }
   for (const char* flag : {"audit-log-exclude-prefixes", "audit-log-read-prefixes"}) {
@@ -111,7 +114,7 @@ bool LeadsToDevNull(int fd) {
          stream.st_rdev == null.st_rdev;
 }
 
-void DoubtAuditStream(const FlagValues& values, int fd, Doubts* doubts) {
+void DoubtAuditStream(const FlagValues& values, int fd, health::Doubts* doubts) {
   if (LeadsToDevNull(fd)) {
     AddDoubt("audit-log", " names a stream that leads to /dev/null, so all records are discarded.",
              /*ineffective=*/true, doubts);
@@ -143,9 +146,9 @@ std::string_view DoubtAboutFileName(const std::string& path) {
   return "";
 }
 
-void DoubtDestinations(const FlagValues& values, Doubts* doubts) {
+void DoubtDestinations(const FlagValues& values, health::Doubts* doubts) {
   const std::string& path = values.Text("audit-log");
-  if (const std::optional<int> fd = AuditStreamOf(path)) {
+  if (const std::optional<int> fd = audit::AuditStreamOf(path)) {
     DoubtAuditStream(values, *fd, doubts);
   } else if (const std::string_view cause = path.empty() ? "" : DoubtAboutFileName(path);
              !cause.empty()) {
@@ -171,8 +174,8 @@ bool DropsPrefix(const FlagValues& values, std::string_view flag, const std::str
   const auto prefixes_of = [flag](const FlagValues& source) {
     if (flag != "prefix-quota") return source.List(flag);
     std::vector<std::string> prefixes;
-    for (const PrefixQuota& quota :
-         ParsePrefixQuotas(source.Text(flag)).value_or(std::vector<PrefixQuota>())) {
+    for (const server::PrefixQuota& quota :
+         ParsePrefixQuotas(source.Text(flag)).value_or(std::vector<server::PrefixQuota>())) {
       prefixes.push_back(quota.prefix);
     }
     return prefixes;
@@ -186,7 +189,7 @@ bool DropsPrefix(const FlagValues& values, std::string_view flag, const std::str
          });
 }
 
-void DoubtRepetitions(const FlagValues& values, Doubts* doubts) {
+void DoubtRepetitions(const FlagValues& values, health::Doubts* doubts) {
   for (const FlagDefinition& flag : AllFlags()) {
     if (!IsOwnFlag(flag)) continue;
     const bool protects = flag.name == "prefix-quota" || flag.name == "audit-log-read-prefixes";
@@ -208,7 +211,7 @@ void DoubtRepetitions(const FlagValues& values, Doubts* doubts) {
 
 }  // namespace
 
-void DoubtValues(const FlagValues& values, Doubts* doubts) {
+void DoubtValues(const FlagValues& values, health::Doubts* doubts) {
   DoubtPrefixLists(values, doubts);
   DoubtDestinations(values, doubts);
   DoubtRepetitions(values, doubts);
@@ -222,7 +225,7 @@ void DoubtValues(const FlagValues& values, Doubts* doubts) {
 }
 
 void DoubtSettingsBesideFile(FlagValues flags, const std::vector<std::string>& environment,
-                             const FlagValues& file, Doubts* doubts) {
+                             const FlagValues& file, health::Doubts* doubts) {
   ReadEnvironment(environment, &flags);
   const FlagValues defaults;
   for (const FlagDefinition& flag : AllFlags()) {
@@ -239,7 +242,7 @@ void DoubtSettingsBesideFile(FlagValues flags, const std::vector<std::string>& e
 }
 
 void DoubtVariableNames(const std::vector<std::string>& environment, const FlagValues& values,
-                        Doubts* doubts) {
+                        health::Doubts* doubts) {
   for (const FlagDefinition& flag : AllFlags()) {
     if (!IsOwnFlag(flag) || values.IsSet(flag.name)) continue;
     const std::string name = EnvironmentName(flag.name);
@@ -253,4 +256,4 @@ void DoubtVariableNames(const std::vector<std::string>& environment, const FlagV
   }
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -7,18 +7,18 @@
 #include "cmd/kvorum/flags/flag_values.h"
 #include "features/health/doubts.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Examines the values in effect, and the repetitions that they have replaced.
 // REQUIRES: `values` is validated.
-void DoubtValues(const FlagValues& values, Doubts* doubts);
+void DoubtValues(const FlagValues& values, health::Doubts* doubts);
 
 // Reports own flags and variables that the configuration file with the values `file` displaces.
 void DoubtSettingsBesideFile(FlagValues flags, const std::vector<std::string>& environment,
-                             const FlagValues& file, Doubts* doubts);
+                             const FlagValues& file, health::Doubts* doubts);
 
 // Reports variables such as KVORUM_AUDIT_LOG, which kvorum does not read.
 void DoubtVariableNames(const std::vector<std::string>& environment, const FlagValues& values,
-                        Doubts* doubts);
+                        health::Doubts* doubts);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -8,7 +8,7 @@
 
 #include "base/go/go_value.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 enum class Stage { kAll, kAlpha, kBeta };
@@ -122,9 +122,9 @@ bool FeatureEnabled(std::string_view gates, std::string_view name) {
   return gate != nullptr && Enabled(ParseCanonical(gates), *gate);
 }
 
-std::vector<Feature> AllFeatures(std::string_view gates) {
+std::vector<server::Feature> AllFeatures(std::string_view gates) {
   const Settings settings = ParseCanonical(gates);
-  std::vector<Feature> features;
+  std::vector<server::Feature> features;
   for (const Gate& gate : kGates) {
     const bool beta = gate.stage == Stage::kBeta || gate.name == kAllBeta;
     features.push_back({.name = std::string(gate.name),
@@ -134,4 +134,4 @@ std::vector<Feature> AllFeatures(std::string_view gates) {
   return features;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

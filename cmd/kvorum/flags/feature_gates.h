@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "server/config.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Merges `text` into the canonical value `before`, so that repeated flags accumulate. AllAlpha and
 // AllBeta affect only the gates that are not set yet. Returns InvalidArgument with etcd's message
@@ -21,6 +21,6 @@ StatusOr<std::string> MergeFeatureGates(std::string_view before, std::string_vie
 bool FeatureEnabled(std::string_view gates, std::string_view name);
 
 // Returns every gate with its state in `gates`.
-std::vector<Feature> AllFeatures(std::string_view gates);
+std::vector<server::Feature> AllFeatures(std::string_view gates);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr std::string_view kMember = "Member";
@@ -369,4 +369,4 @@ std::string EnvironmentName(std::string_view flag) {
   return name;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

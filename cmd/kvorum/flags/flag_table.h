@@ -11,7 +11,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 enum class Kind {
   kString,
@@ -71,4 +71,4 @@ StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view bef
 // Returns the flag's variable, such as "ETCD_LISTEN_CLIENT_URLS" for "listen-client-urls".
 std::string EnvironmentName(std::string_view flag);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -16,7 +16,7 @@
 #include "cmd/kvorum/flags/feature_gates.h"
 #include "cmd/kvorum/flags/flag_table.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 std::vector<std::string> Split(std::string_view text, char separator) {
@@ -129,4 +129,4 @@ StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view bef
   return absl::InvalidArgumentError(StrCat(value.status().message(), ": expected ", expected));
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -12,7 +12,7 @@
 #include "cmd/kvorum/flags/passwords.h"
 #include "cmd/kvorum/flags/removed_flags.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr std::string_view kPrefix = "ETCD_";
@@ -184,4 +184,4 @@ EnvironmentResult ReadEnvironment(const std::vector<std::string>& all, FlagValue
   return result;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -13,7 +13,7 @@
 #include "cmd/kvorum/flags/flag_table.h"
 #include "cmd/kvorum/flags/flags.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Settings that exist only in the configuration file: the allowed common names of clients, the name
 // in the discovery service's certificate, and an auth token for that service.
@@ -81,4 +81,4 @@ Status Validate(const FlagValues& values);
 inline constexpr char kAdvertiseClientUrlsMissing[] =
     "--advertise-client-urls is required when --listen-client-urls is set explicitly";
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

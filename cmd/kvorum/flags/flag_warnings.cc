@@ -8,7 +8,7 @@
 #include "cmd/kvorum/flags/feature_gates.h"
 #include "cmd/kvorum/flags/flag_table.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 void WarnOfFlags(const FlagValues& values, std::vector<LogLine>* lines) {
   constexpr std::pair<std::string_view, std::string_view> kDeprecated[] = {
@@ -45,4 +45,4 @@ void WarnOfFlags(const FlagValues& values, std::vector<LogLine>* lines) {
   }
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -6,8 +6,8 @@
 #include "cmd/kvorum/flags/flag_values.h"
 #include "cmd/kvorum/flags/flags.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 void WarnOfFlags(const FlagValues& values, std::vector<LogLine>* lines);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -17,7 +17,7 @@
 #include "cmd/kvorum/flags/passwords.h"
 #include "cmd/kvorum/flags/removed_flags.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr int kExitFailure = 1;
@@ -243,12 +243,12 @@ Outcome Parse(const std::vector<std::string>& args) {
     }
   }
   write(outcome.lines);
-  SetProcessDoubts(outcome.doubts);
-  for (const Doubt& doubt : outcome.doubts) {
+  health::SetProcessDoubts(outcome.doubts);
+  for (const health::Doubt& doubt : outcome.doubts) {
     if (!outcome.preflight) LOG_WARN("a setting is doubtful", {"reason", doubt.text});
   }
   if (!outcome.config) log::Flush();  // The log must precede the caller's output.
   return outcome;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

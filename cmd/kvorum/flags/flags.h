@@ -30,7 +30,7 @@
 #include "server/config.h"
 #include "server/discovery/options.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // A log line that is held until the logger is configured.
 struct LogLine {
@@ -42,9 +42,9 @@ struct LogLine {
 
 struct Outcome {
   // If this is set, the server starts with it. Otherwise the process exits with `exit_code`.
-  std::optional<Config> config;
+  std::optional<server::Config> config;
   // How to discover config->initial_cluster. Valid if `config` is set.
-  discovery::Options discovery;
+  server::discovery::Options discovery;
   backup::Options backup;  // Valid if `config` is set.
   int exit_code = 0;
   std::string out;  // Text for stdout.
@@ -59,7 +59,7 @@ struct Outcome {
   bool preflight = false;  // --preflight, which is such a flag too and also sets `check_config`.
 
   // Valid if `config` is set. Parse logs them, except with --preflight, whose report has them.
-  Doubts doubts;
+  health::Doubts doubts;
 
   // Parse logs `early_lines` with the default logger, as etcd does, and `lines` with the configured
   // one.
@@ -82,4 +82,4 @@ Outcome ParseFlags(const std::vector<std::string>& args,
 // opened, and only warnings and errors are logged, to stderr.
 Outcome Parse(const std::vector<std::string>& args);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -5,7 +5,7 @@
 
 #include "base/go/go_value.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 void GoFlagSet::Add(std::string_view name, bool is_bool, Setter set) {
   flags_[std::string(name)] = {.is_bool = is_bool, .set = std::move(set)};
@@ -54,4 +54,4 @@ GoFlagSet::Result GoFlagSet::Parse(const std::vector<std::string>& args) const {
   return result;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

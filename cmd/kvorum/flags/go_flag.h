@@ -13,7 +13,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 class GoFlagSet {
  public:
@@ -40,4 +40,4 @@ class GoFlagSet {
   std::map<std::string, Flag, std::less<>> flags_;
 };
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -4,7 +4,7 @@
 #include "cmd/kvorum/flags/flag_table.h"
 #include "server/version.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 // Returns Go's name for the CPU architecture.
@@ -65,9 +65,9 @@ std::string FlagListText() {
 }
 
 std::string VersionText() {
-  return std::string("etcd Version: ") + kServerVersion + "\nGit SHA: " + kKvorumCommit +
+  return std::string("etcd Version: ") + server::kServerVersion + "\nGit SHA: " + kKvorumCommit +
          " (this is kvorum)" + "\nGo Version: none (C++20)\nGo OS/Arch: linux/" + GoArch() +
          "\nkvorum Version: " + kKvorumVersion + "\n";
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -3,7 +3,7 @@
 
 #include <string>
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Returns the usage summary, which is printed for --help and after an invalid flag.
 std::string UsageText();
@@ -12,4 +12,4 @@ std::string FlagListText();
 // Returns four lines in etcd's format, of which tools parse the first, and then kvorum's version.
 std::string VersionText();
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

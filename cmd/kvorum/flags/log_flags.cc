@@ -12,7 +12,7 @@
 #include "base/strings.h"
 #include "cmd/kvorum/flags/flag_values.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using OrderedJson = nlohmann::ordered_json;
@@ -162,4 +162,4 @@ StatusOr<log::Rotation> ParseRotation(const std::string& json) {
   return rotation;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "cmd/kvorum/flags/flag_values.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Runs before all other validation. It does not check --log-level: etcd panics on an invalid level,
 // so the caller reports that separately.
@@ -28,4 +28,4 @@ log::Setup LogSetup(const FlagValues& values);
 // Parses the value of --log-rotation-config-json.
 StatusOr<log::Rotation> ParseRotation(const std::string& json);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

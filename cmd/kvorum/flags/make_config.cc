@@ -15,7 +15,7 @@
 #include "cmd/kvorum/flags/tls_config.h"
 #include "server/auth/password.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr char kExtensiveMetrics[] = "extensive";
@@ -24,8 +24,8 @@ constexpr Duration kGrpcMinTime = std::chrono::minutes(5);
 constexpr Duration kGrpcMinInterval = std::chrono::seconds(1);
 constexpr uint64_t kUnlimitedStreams = std::numeric_limits<uint32_t>::max();
 
-const Config& Defaults() {
-  static const Config* const defaults = new Config();
+const server::Config& Defaults() {
+  static const server::Config* const defaults = new server::Config();
   return *defaults;
 }
 
@@ -79,7 +79,8 @@ Duration TokenTtl(const FlagValues& values) {
 
 int BcryptCost(const FlagValues& values, std::vector<LogLine>* log_lines) {
   const uint64_t given = values.Uint("bcrypt-cost");
-  if (given >= kBcryptCostMin && given <= kBcryptCostMax) return static_cast<int>(given);
+  if (given >= server::kBcryptCostMin && given <= server::kBcryptCostMax)
+    return static_cast<int>(given);
   const int cost = Defaults().bcrypt_cost;
   log_lines->push_back(
       {log::Level::kWarn,
@@ -88,7 +89,8 @@ int BcryptCost(const FlagValues& values, std::vector<LogLine>* log_lines) {
   return cost;
 }
 
-void SetFeatures(const std::string& gates, Config* config, std::vector<LogLine>* log_lines) {
+void SetFeatures(const std::string& gates, server::Config* config,
+                 std::vector<LogLine>* log_lines) {
   config->features = AllFeatures(gates);
   config->compact_hash_check = FeatureEnabled(gates, "CompactHashCheck");
   config->fast_lease_keep_alive = FeatureEnabled(gates, "FastLeaseKeepAlive");
@@ -106,7 +108,7 @@ void SetFeatures(const std::string& gates, Config* config, std::vector<LogLine>*
   }
 }
 
-Tracing TracingOf(const FlagValues& values) {
+server::Tracing TracingOf(const FlagValues& values) {
   return {.enabled = values.Bool("enable-distributed-tracing"),
           .address = values.Text("distributed-tracing-address"),
           .service_name = values.Text("distributed-tracing-service-name"),
@@ -122,7 +124,7 @@ Duration UnaryWarningDuration(const FlagValues& values) {
 
 // Mirrors the adjustments of etcd's gRPC library: its own defaults apply unless both the interval
 // and the timeout are positive, and it pings at most once a second.
-void KeepaliveTimes(const FlagValues& values, Config* config) {
+void KeepaliveTimes(const FlagValues& values, server::Config* config) {
   const Duration min_time = DurationOf(values, "grpc-keepalive-min-time");
   config->grpc_keepalive_min_time = min_time > Duration::zero() ? min_time : kGrpcMinTime;
   const Duration interval = DurationOf(values, "grpc-keepalive-interval");
@@ -147,7 +149,7 @@ void UseHost(const std::string& host, const std::string& listening, std::string*
 }
 
 // Chooses the source address for connections to peers.
-void FindMemberLocalAddress(Config* config, std::vector<LogLine>* lines) {
+void FindMemberLocalAddress(server::Config* config, std::vector<LogLine>* lines) {
   const auto& urls = config->initial_advertise_peer_urls;
   lines->push_back({log::Level::kInfo,
                     "searching for a suitable member local address in AdvertisePeerURLs",
@@ -167,8 +169,8 @@ void FindMemberLocalAddress(Config* config, std::vector<LogLine>* lines) {
 
 }  // namespace
 
-Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
-  Config config;
+server::Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
+  server::Config config;
   WarnOfFlags(values, lines);
   config.name = values.Text("name");
   config.data_dir = values.Text("data-dir");
@@ -228,7 +230,7 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
   config.downgrade_check_time = DurationOf(values, "downgrade-check-time");
   config.memory_mlock = values.Bool("memory-mlock");
   config.memory_limit_bytes = values.Int("memory-limit-bytes");
-  LogBounds& log = config.log_bounds;
+  server::LogBounds& log = config.log_bounds;
   log.memory_bytes = config.MemoryFor(log.memory_bytes, 8);
   log.uncommitted_bytes = config.MemoryFor(log.uncommitted_bytes, 8);
   log.inflight_bytes = config.MemoryFor(log.inflight_bytes, 16);
@@ -265,7 +267,8 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
 }
 
 // The order matters, because the initial cluster is built from the advertised peer URLs.
-void DeriveDefaults(const std::string& default_host, Config* config, std::vector<LogLine>* lines) {
+void DeriveDefaults(const std::string& default_host, server::Config* config,
+                    std::vector<LogLine>* lines) {
   bool used = false;
   auto& peers = config->initial_advertise_peer_urls;
   auto& clients = config->advertise_client_urls;
@@ -299,4 +302,4 @@ void DeriveDefaults(const std::string& default_host, Config* config, std::vector
   }
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -3,7 +3,7 @@
 
 #include "cmd/kvorum/flags/flag_table.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr FlagDefinition Renamed(std::string_view name, std::string_view flag) {
@@ -45,4 +45,4 @@ constexpr FlagDefinition kOldFlags[] = {
 
 std::span<const FlagDefinition> OldFlags() { return kOldFlags; }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr std::string_view kMask = "***";
@@ -58,4 +58,4 @@ std::vector<std::string> WithoutPasswords(std::vector<std::string> args) {
   return args;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Returns the flag's `value` with any password replaced by "***".
 std::string WithoutPassword(std::string_view flag, std::string_view value);
@@ -16,4 +16,4 @@ std::vector<std::string> WithoutPasswords(std::vector<std::string> args);
 // Bitnami's images.
 std::string VariableWithoutPassword(const std::string& entry);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

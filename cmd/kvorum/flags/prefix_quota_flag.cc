@@ -13,14 +13,14 @@
 #include "base/utf8.h"
 #include "cmd/kvorum/flags/byte_size.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 // These bound the size of /metrics and of a UsageResponse.
 constexpr size_t kMaxPrefixQuotas = 1024;
 constexpr size_t kMaxQuotaPrefixBytes = 256;
 
-StatusOr<PrefixQuota> ParseQuotaEntry(std::string_view entry) {
+StatusOr<server::PrefixQuota> ParseQuotaEntry(std::string_view entry) {
   const auto invalid = [entry](std::string_view reason) {
     return absl::InvalidArgumentError(
         StrCat("invalid --prefix-quota entry ", GoQuote(entry), ": ", reason));
@@ -39,24 +39,25 @@ StatusOr<PrefixQuota> ParseQuotaEntry(std::string_view entry) {
     return invalid(is_list ? "separate the entries with commas" : ToStd(bytes.status().message()));
   }
   if (*bytes == 0) return invalid("the size must be positive");
-  return PrefixQuota{.prefix = std::string(prefix), .bytes = *bytes};
+  return server::PrefixQuota{.prefix = std::string(prefix), .bytes = *bytes};
 }
 
 }  // namespace
 
-StatusOr<std::vector<PrefixQuota>> ParsePrefixQuotas(std::string_view text) {
-  std::vector<PrefixQuota> quotas;
+StatusOr<std::vector<server::PrefixQuota>> ParsePrefixQuotas(std::string_view text) {
+  std::vector<server::PrefixQuota> quotas;
   for (const absl::string_view entry :
        absl::StrSplit(ToAbsl(text), absl::ByAnyChar(",\n"), absl::SkipWhitespace())) {
     if (quotas.size() == kMaxPrefixQuotas) {
       return absl::InvalidArgumentError(
           StrCat("--prefix-quota has more than ", kMaxPrefixQuotas, " entries"));
     }
-    ASSIGN_OR_RETURN(PrefixQuota quota, ParseQuotaEntry(ToStd(absl::StripAsciiWhitespace(entry))));
+    ASSIGN_OR_RETURN(server::PrefixQuota quota,
+                     ParseQuotaEntry(ToStd(absl::StripAsciiWhitespace(entry))));
     quotas.push_back(std::move(quota));
   }
-  std::ranges::sort(quotas, {}, &PrefixQuota::prefix);
-  const auto repeated = std::ranges::adjacent_find(quotas, {}, &PrefixQuota::prefix);
+  std::ranges::sort(quotas, {}, &server::PrefixQuota::prefix);
+  const auto repeated = std::ranges::adjacent_find(quotas, {}, &server::PrefixQuota::prefix);
   if (repeated != quotas.end()) {
     return absl::InvalidArgumentError(
         StrCat("--prefix-quota lists ", GoQuote(repeated->prefix), " more than once"));
@@ -64,4 +65,4 @@ StatusOr<std::vector<PrefixQuota>> ParsePrefixQuotas(std::string_view text) {
   return quotas;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

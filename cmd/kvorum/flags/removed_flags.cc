@@ -3,7 +3,7 @@
 #include "base/go/go_value.h"
 #include "base/strings.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr std::string_view kNoV2Api = "the v2 API was removed in etcd 3.6; clients must use v3";
@@ -50,4 +50,4 @@ LogLine IgnoredSettingWarning(const RemovedFlag& flag, std::string_view setting)
   return {log::Level::kWarn, StrCat(setting, " is ignored: ", flag.reason), {}};
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

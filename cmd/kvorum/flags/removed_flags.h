@@ -12,7 +12,7 @@
 #include "base/status.h"
 #include "cmd/kvorum/flags/flags.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 struct RemovedFlag {
   std::string_view name;
@@ -31,4 +31,4 @@ Status CheckRemovedFlag(const RemovedFlag& flag, std::string_view value);
 // Returns the warning that `setting` (the flag, its variable or its key) is ignored.
 LogLine IgnoredSettingWarning(const RemovedFlag& flag, std::string_view setting);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

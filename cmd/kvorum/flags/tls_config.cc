@@ -5,7 +5,7 @@
 
 #include "base/go/go_quote.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 // Reads the TLS flags of one kind of port. `prefix` is "peer-" for the peer port.
@@ -33,7 +33,7 @@ StatusOr<std::optional<tls::Version>> TlsVersion(const std::string& text) {
                                     " (must be one of: TLS1.2, TLS1.3)");
 }
 
-void SetTls(const FlagValues& values, Config* config) {
+void SetTls(const FlagValues& values, server::Config* config) {
   config->client_tls = PortTls(values, "");
   config->client_tls.crl_file = values.Text("client-crl-file");
   config->client_tls.allowed_cns = values.List(kClientCertAllowedCn);
@@ -50,4 +50,4 @@ void SetTls(const FlagValues& values, Config* config) {
       values.Uint("self-signed-cert-validity"), std::numeric_limits<uint32_t>::max()));
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -5,7 +5,7 @@
 #include "base/go/urls.h"
 #include "cmd/kvorum/flags/flag_values.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 bool IsIpWithoutZone(const std::string& host) {
@@ -39,4 +39,4 @@ Status CheckHostUrls(const std::vector<std::string>& urls) {
   return absl::OkStatus();
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

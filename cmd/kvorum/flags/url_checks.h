@@ -6,7 +6,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // Checks listen URLs, whose hosts must be IP addresses or "localhost". Returns InvalidArgument with
 // etcd's message.
@@ -14,4 +14,4 @@ Status CheckBindUrls(const std::vector<std::string>& urls);
 // Checks advertised URLs, whose hosts must not be empty.
 Status CheckHostUrls(const std::vector<std::string>& urls);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -16,7 +16,7 @@
 #include "cmd/kvorum/flags/tls_config.h"
 #include "cmd/kvorum/flags/url_checks.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 constexpr uint64_t kMaxElectionTimeoutMs = 50000;
@@ -184,4 +184,4 @@ Status Validate(const FlagValues& values) {
   return ValidateTexts(values);
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -13,7 +13,7 @@
 #include "base/strings.h"
 #include "cmd/kvorum/flags/yaml_scalar.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using Json = nlohmann::json;
@@ -244,4 +244,4 @@ StatusOr<Yaml> ParseYaml(std::string_view text) {
   return yaml;
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

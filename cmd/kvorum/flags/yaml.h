@@ -15,7 +15,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 struct Yaml {
   nlohmann::json json;  // Null if the text has only comments.
@@ -29,4 +29,4 @@ struct Yaml {
 // allowed in this context". As in etcd, some errors name the line before the faulty one.
 StatusOr<Yaml> ParseYaml(std::string_view text);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

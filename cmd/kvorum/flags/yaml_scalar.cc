@@ -12,7 +12,7 @@
 #include "base/go/go_value.h"
 #include "base/strings.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using Json = nlohmann::json;
@@ -111,4 +111,4 @@ StatusOr<Json> ResolveScalar(std::string_view text, std::string_view tag) {
   return *std::move(value);
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

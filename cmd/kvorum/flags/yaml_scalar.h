@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 // `tag` is "?" for an untagged plain scalar, "!" for a quoted one, or else the full tag
 // ("tag:yaml.org,2002:int"). A number that Go's JSON prints without a decimal point or an exponent
@@ -15,4 +15,4 @@ namespace kvorum::server::flags {
 // represent the number.
 StatusOr<nlohmann::json> ResolveScalar(std::string_view text, std::string_view tag);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -14,7 +14,7 @@ class BackgroundPoller {
  public:
   BackgroundPoller()
       : thread_([this] {
-          while (!stopping_) server::discovery::PollConnections(kStopCheckInterval);
+          while (!stopping_) dial::PollConnections(kStopCheckInterval);
         }) {}
   ~BackgroundPoller() {
     stopping_ = true;

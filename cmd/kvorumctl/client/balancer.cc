@@ -60,7 +60,7 @@ std::unique_ptr<Connection> ConnectToBestBackend(const std::string& endpoint,
         dialing.push_back(std::make_unique<Connection>(endpoint, options));
       }
     }
-    server::discovery::PollConnections(kBackendPollInterval);
+    dial::PollConnections(kBackendPollInterval);
   }
   if (fallback != nullptr) return fallback;
   dialing.front()->FinishDialing(timeout);

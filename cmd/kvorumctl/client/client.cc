@@ -29,7 +29,7 @@ void AwaitDialing(const Connections& connections, TimePoint deadline, bool retry
     }
     const bool all_failed = states == std::set{Connection::State::kFailed};
     if (!states.contains(Connection::State::kConnecting) && !(retry && all_failed)) break;
-    server::discovery::PollConnections(kDialPollInterval);
+    dial::PollConnections(kDialPollInterval);
   }
 }
 
@@ -134,12 +134,12 @@ CallOptions Client::NewCallOptions() const {
 }
 
 std::string Client::Canonical(const std::string& endpoint) const {
-  const server::discovery::Target target = server::discovery::TargetOf(endpoint, options_.service);
+  const dial::Target target = dial::TargetOf(endpoint, options_.service);
   return StrCat(target.tls ? "tls " : "plain ", target.address);
 }
 
 std::string Client::UrlOf(const std::string& endpoint) const {
-  const server::discovery::Target target = server::discovery::TargetOf(endpoint, options_.service);
+  const dial::Target target = dial::TargetOf(endpoint, options_.service);
   // The address is "unix:PATH" or "dns:///HOST:PORT".
   const std::string& address = target.address;
   const char* const separator = target.tls ? "s://" : "://";
@@ -150,7 +150,7 @@ std::string Client::UrlOf(const std::string& endpoint) const {
 }
 
 bool Client::IsLocal(const std::string& endpoint) const {
-  const std::string address = server::discovery::TargetOf(endpoint, options_.service).address;
+  const std::string address = dial::TargetOf(endpoint, options_.service).address;
   if (address.starts_with("unix:")) return true;
   const StatusOr<HostPort> parts = SplitHostPort(address.substr(address.find("///") + 3));
   if (!parts.ok()) return false;
@@ -159,7 +159,7 @@ bool Client::IsLocal(const std::string& endpoint) const {
 }
 
 bool Client::UsesTls(const std::string& endpoint) const {
-  return server::discovery::TargetOf(endpoint, options_.service).tls;
+  return dial::TargetOf(endpoint, options_.service).tls;
 }
 
 }  // namespace kvorum::ctl

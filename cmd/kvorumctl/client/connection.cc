@@ -43,8 +43,8 @@ Status CheckTcpAddress(const std::string& address) {
 StatusOr<std::shared_ptr<grpc::Channel>> OpenEndpoint(const std::string& endpoint,
                                                       const ClientOptions& options) {
   constexpr std::string_view kUnix = "unix:";
-  server::discovery::ServiceOptions service = options.service;
-  const server::discovery::Target target = server::discovery::TargetOf(endpoint, service);
+  dial::ClientOptions service = options.service;
+  const dial::Target target = dial::TargetOf(endpoint, service);
   if (!target.address.starts_with(kUnix)) {
     RETURN_IF_ERROR(CheckTcpAddress(target.address));
   } else if (target.tls && service.server_name.empty()) {
@@ -58,7 +58,7 @@ StatusOr<std::shared_ptr<grpc::Channel>> OpenEndpoint(const std::string& endpoin
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kResolveIntervalMs);
   // Otherwise channels to one endpoint share a socket, which a load balancer sends to one member.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  return server::discovery::OpenChannel(endpoint, service, arguments);
+  return dial::OpenChannel(endpoint, service, arguments);
 }
 
 std::string PeerCertificatePem(const grpc::ClientContext& context) {
@@ -83,8 +83,7 @@ bool NeedsLogin(const Status& status) {
 }
 
 Connection::Connection(std::string endpoint, const ClientOptions& options)
-    : endpoint_(std::move(endpoint)),
-      tls_(server::discovery::TargetOf(endpoint_, options.service).tls) {
+    : endpoint_(std::move(endpoint)), tls_(dial::TargetOf(endpoint_, options.service).tls) {
   StatusOr<std::shared_ptr<grpc::Channel>> channel = OpenEndpoint(endpoint_, options);
   error_ = channel.status();
   if (channel.ok()) channel_ = *std::move(channel);
@@ -129,8 +128,8 @@ Status Connection::Call(const std::string& method, const MessageLite& request,
   RETURN_IF_ERROR(error_);
   grpc::ClientContext context;
   AddMetadata(options, &context);
-  const server::RpcTimeout timeout(channel_.get(), &context,
-                                   std::max(options.deadline - SystemClock().Now(), Duration(0)));
+  const dial::RpcTimeout timeout(channel_.get(), &context,
+                                 std::max(options.deadline - SystemClock().Now(), Duration(0)));
   const Cancellation::Hook hook(options.cancellation, [&context] { context.TryCancel(); });
   grpc::CompletionQueue queue;
   grpc::TemplatedGenericStub<MessageLite, MessageLite> stub(channel_);
@@ -170,14 +169,14 @@ StatusOr<std::unique_ptr<Stream>> Connection::OpenStream(const std::string& meth
   return Stream::Start(channel_, std::move(context), method);
 }
 
-std::optional<server::tls::Validity> Connection::server_certificate() const {
+std::optional<tls::Validity> Connection::server_certificate() const {
   std::string pem;
   {
     absl::MutexLock lock(&mutex_);
     pem = certificate_pem_;
   }
   if (pem.empty()) return std::nullopt;
-  const auto certificates = server::tls::ParseValidities(pem);
+  const auto certificates = tls::ParseValidities(pem);
   if (!certificates.ok()) return std::nullopt;
   return certificates->front();
 }

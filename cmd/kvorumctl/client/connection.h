@@ -66,7 +66,7 @@ class Connection {
                                                const CallOptions& options);
 
   // Returns the certificate that the server presented for the latest successful Call over TLS.
-  std::optional<server::tls::Validity> server_certificate() const;
+  std::optional<tls::Validity> server_certificate() const;
 
  private:
   const std::string endpoint_;

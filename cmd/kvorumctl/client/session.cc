@@ -25,7 +25,7 @@ bool IsAmbiguous(const Status& status) {
 // Polls while it waits, because gRPC reconnects only then.
 void Pause() {
   const TimePoint end = SystemClock().Now() + kRetryPause;
-  while (SystemClock().Now() < end) server::discovery::PollConnections(kRetryPause);
+  while (SystemClock().Now() < end) dial::PollConnections(kRetryPause);
 }
 
 }  // namespace

@@ -76,7 +76,7 @@ class GrpcStream final : public Stream {
       }
       void* tag = nullptr;
       bool ok = false;
-      const gpr_timespec end = server::GrpcDeadlineAfter(deadline - SystemClock().Now());
+      const gpr_timespec end = dial::GrpcDeadlineAfter(deadline - SystemClock().Now());
       if (queue_.AsyncNext(&tag, &ok, end) != grpc::CompletionQueue::GOT_EVENT) return false;
       *static_cast<Operation*>(tag) = {.pending = false, .ok = ok};
     }

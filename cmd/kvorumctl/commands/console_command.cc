@@ -35,7 +35,7 @@ cli::Ending RunConsole(const OnlineInvocation& online) {
   if (const Status available = kvorum::console::CheckAvailable(); !available.ok()) {
     return cli::ErrorEnding(available);
   }
-  const auto port = server::http::Port::Bind({*url});
+  const auto port = http::Port::Bind({*url});
   if (!port.ok()) return cli::ErrorEnding(port.status());
   const StatusOr<console::FirstContact> contact = console::ContactCluster(online.client);
   if (!contact.ok()) return cli::ErrorEnding(contact.status(), kExitBadConnection);

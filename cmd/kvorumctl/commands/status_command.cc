@@ -10,16 +10,16 @@
 namespace kvorum::ctl {
 
 cli::Ending RunStatus(const OnlineInvocation& online) {
-  StatusOr<diagnosis::ClusterView> view = SurveyCluster(online.client);
+  StatusOr<health::ClusterView> view = SurveyCluster(online.client);
   if (!view.ok()) return cli::ErrorEnding(view.status(), kExitBadConnection);
   const WallTime now = online.context.clock->WallNow();
   view->now = std::chrono::floor<std::chrono::seconds>(now.time_since_epoch()).count();
-  const diagnosis::Findings findings = Diagnose(*view);
+  const health::Findings findings = Diagnose(*view);
   *online.context.out << (online.format == OutputFormat::kJson ? StatusJson(*view, findings)
                                                                : StatusText(*view, findings));
-  const diagnosis::Severity worst = WorstOf(findings);
-  if (worst == diagnosis::Severity::kNotice) return {};
-  return {.code = worst == diagnosis::Severity::kWarning ? kExitWarning : kExitCritical};
+  const health::Severity worst = WorstOf(findings);
+  if (worst == health::Severity::kNotice) return {};
+  return {.code = worst == health::Severity::kWarning ? kExitWarning : kExitCritical};
 }
 
 }  // namespace kvorum::ctl

@@ -14,9 +14,9 @@
 namespace kvorum::ctl::console {
 namespace {
 
-server::http::Reply RelayedReply(StatusOr<server::http::Reply> received, const char* content_type) {
+http::Reply RelayedReply(StatusOr<http::Reply> received, const char* content_type) {
   if (!received.ok()) return ErrorReply(absl::UnavailableError(received.status().message()));
-  server::http::Reply reply = JsonReply(received->status, std::move(received->body));
+  http::Reply reply = JsonReply(received->status, std::move(received->body));
   for (auto& [name, value] : reply.headers) {
     if (name == "Content-Type") value = content_type;
   }
@@ -25,20 +25,20 @@ server::http::Reply RelayedReply(StatusOr<server::http::Reply> received, const c
 
 }  // namespace
 
-StatusOr<std::shared_ptr<server::tls::Context>> NewClientTlsContext(const ClientOptions& options) {
-  const server::discovery::ServiceOptions& service = options.service;
-  server::tls::Options tls = {.cert_file = service.cert_file,
-                              .key_file = service.key_file,
-                              .trusted_ca_file = service.trusted_ca_file,
-                              .skip_server_verification = service.skip_verification};
+StatusOr<std::shared_ptr<tls::Context>> NewClientTlsContext(const ClientOptions& options) {
+  const dial::ClientOptions& service = options.service;
+  tls::Options tls = {.cert_file = service.cert_file,
+                      .key_file = service.key_file,
+                      .trusted_ca_file = service.trusted_ca_file,
+                      .skip_server_verification = service.skip_verification};
   if (!service.server_name.empty() && !service.skip_verification) {
     tls.allowed_hostnames = {service.server_name};
   }
-  return server::tls::Context::New(std::move(tls));
+  return tls::Context::New(std::move(tls));
 }
 
-HttpRelay::HttpRelay(const std::shared_ptr<server::http::IoLoop>& loop,
-                     const ClientOptions& options, std::shared_ptr<server::tls::Context> tls)
+HttpRelay::HttpRelay(const std::shared_ptr<http::IoLoop>& loop, const ClientOptions& options,
+                     std::shared_ptr<tls::Context> tls)
     : loop_(loop),
       timeout_(options.service.request_timeout),
       max_response_bytes_(MaxResponseBytes(options)),
@@ -47,17 +47,17 @@ HttpRelay::HttpRelay(const std::shared_ptr<server::http::IoLoop>& loop,
                      .dial = {.tls = std::move(tls),
                               .handshake_timeout = options.service.dial_timeout}}) {}
 
-void HttpRelay::Get(const std::string& endpoint, const server::http::Request& request,
+void HttpRelay::Get(const std::string& endpoint, const http::Request& request,
                     Cancellation* cancellation, const Done& done) {
-  const StatusOr<Url> url = server::http::ParseEndpointUrl(endpoint);
+  const StatusOr<Url> url = http::ParseEndpointUrl(endpoint);
   if (!url.ok()) return done(ErrorReply(absl::UnavailableError(url.status().message())));
-  StatusOr<server::http::Client::Call> call = CallOf(*url, request);
+  StatusOr<http::Client::Call> call = CallOf(*url, request);
   if (!call.ok()) return done(ErrorReply(call.status()));
 
   const auto hook = std::make_shared<std::optional<Cancellation::Hook>>();
   const auto pending = client_.Send(
       *url, *std::move(call),
-      [hook, done, type = PlainRouteContentType(request.path)](StatusOr<server::http::Reply> got) {
+      [hook, done, type = PlainRouteContentType(request.path)](StatusOr<http::Reply> got) {
         hook->reset();
         done(RelayedReply(std::move(got), type));
       });
@@ -69,18 +69,16 @@ void HttpRelay::Get(const std::string& endpoint, const server::http::Request& re
   });
 }
 
-StatusOr<server::http::Client::Call> HttpRelay::CallOf(const Url& url,
-                                                       const server::http::Request& request) const {
+StatusOr<http::Client::Call> HttpRelay::CallOf(const Url& url, const http::Request& request) const {
   ASSIGN_OR_RETURN(const CallHeaders headers, ReadCallHeaders(request));
   if (!std::ranges::all_of(request.query, [](char c) { return absl::ascii_isgraph(c); })) {
     return absl::InvalidArgumentError("the query has an invalid character");
   }
   const std::string target = StrCat(request.path, request.query.empty() ? "" : "?", request.query);
-  return server::http::Client::Call{
-      .request = std::make_shared<const std::string>(
-          server::http::RequestHead("GET", target, server::http::HostHeader(url), {}, {})),
-      .response_timeout = headers.timeout.value_or(timeout_),
-      .max_body_bytes = max_response_bytes_};
+  return http::Client::Call{.request = std::make_shared<const std::string>(
+                                http::RequestHead("GET", target, http::HostHeader(url), {}, {})),
+                            .response_timeout = headers.timeout.value_or(timeout_),
+                            .max_body_bytes = max_response_bytes_};
 }
 
 }  // namespace kvorum::ctl::console

@@ -18,28 +18,27 @@
 namespace kvorum::ctl::console {
 
 // Loads the TLS files of `options`.
-StatusOr<std::shared_ptr<server::tls::Context>> NewClientTlsContext(const ClientOptions& options);
+StatusOr<std::shared_ptr<tls::Context>> NewClientTlsContext(const ClientOptions& options);
 
 class HttpRelay {
  public:
-  using Done = std::function<void(server::http::Reply)>;
+  using Done = std::function<void(http::Reply)>;
 
-  HttpRelay(const std::shared_ptr<server::http::IoLoop>& loop, const ClientOptions& options,
-            std::shared_ptr<server::tls::Context> tls);
+  HttpRelay(const std::shared_ptr<http::IoLoop>& loop, const ClientOptions& options,
+            std::shared_ptr<tls::Context> tls);
 
   // Sends the path and query of `request` to `endpoint`, and calls `done` once with the response
   // for the page. `cancellation` must live until then. REQUIRES: the path is a plain route.
-  void Get(const std::string& endpoint, const server::http::Request& request,
-           Cancellation* cancellation, const Done& done);
+  void Get(const std::string& endpoint, const http::Request& request, Cancellation* cancellation,
+           const Done& done);
 
  private:
-  StatusOr<server::http::Client::Call> CallOf(const Url& url,
-                                              const server::http::Request& request) const;
+  StatusOr<http::Client::Call> CallOf(const Url& url, const http::Request& request) const;
 
-  const std::shared_ptr<server::http::IoLoop> loop_;
+  const std::shared_ptr<http::IoLoop> loop_;
   const Duration timeout_;
   const size_t max_response_bytes_;
-  server::http::Client client_;
+  http::Client client_;
 };
 
 }  // namespace kvorum::ctl::console

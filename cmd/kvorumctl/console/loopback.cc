@@ -42,7 +42,7 @@ StatusOr<std::string> LoopbackListenUrl(const std::string& address) {
              GoQuote(address), "; use ssh -L to reach the console from another host"));
 }
 
-Status CheckHostAndOrigin(const server::http::Request& request) {
+Status CheckHostAndOrigin(const http::Request& request) {
   const std::string host = request.HeaderText("host");
   if (!LoopbackAddress(host) && !LoopbackAddress(host + ":80")) {
     return absl::PermissionDeniedError("the Host header must be localhost or a loopback address");
@@ -54,7 +54,7 @@ Status CheckHostAndOrigin(const server::http::Request& request) {
   return absl::OkStatus();
 }
 
-Status CheckFetchSite(const server::http::Request& request) {
+Status CheckFetchSite(const http::Request& request) {
   const std::string* const site = request.Header("sec-fetch-site");
   if (site == nullptr || *site == "same-origin" || *site == "none") return absl::OkStatus();
   return absl::PermissionDeniedError("only the console's own pages may call its API");

@@ -15,10 +15,10 @@ StatusOr<std::string> LoopbackListenUrl(const std::string& address);
 
 // Returns PermissionDenied unless Host names a loopback host, which defeats DNS rebinding, and
 // Origin, if present, is that host's. The port may be any, because `ssh -L` can change it.
-Status CheckHostAndOrigin(const server::http::Request& request);
+Status CheckHostAndOrigin(const http::Request& request);
 
 // Returns PermissionDenied if the browser reports that a page of another origin has caused the
 // request. Links to the console's pages are exempt, so only API requests are checked.
-Status CheckFetchSite(const server::http::Request& request);
+Status CheckFetchSite(const http::Request& request);
 
 }  // namespace kvorum::ctl::console

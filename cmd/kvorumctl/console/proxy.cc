@@ -17,8 +17,8 @@ namespace kvorum::ctl::console {
 namespace {
 
 // Browsers send the cookies of all applications on localhost, so the headers can be large.
-constexpr server::http::ServerOptions kServerOptions = {.head_bytes = 256 << 10,
-                                                        .io_timeout = std::chrono::seconds(30)};
+constexpr http::ServerOptions kServerOptions = {.head_bytes = 256 << 10,
+                                                .io_timeout = std::chrono::seconds(30)};
 
 Status KeepConnected(Connections* connections) {
   std::vector<std::string> causes;
@@ -33,16 +33,16 @@ Status KeepConnected(Connections* connections) {
 
 // Returns the name under which the members know the user, or "" if it is unknown.
 StatusOr<std::string> UserOf(const Client& client) {
-  const server::discovery::ServiceOptions& service = client.options().service;
+  const dial::ClientOptions& service = client.options().service;
   if (client.HasPassword()) return service.user;
   if (!service.auth_token.empty() || service.cert_file.empty()) return std::string();
-  return server::tls::ReadCommonName(service.cert_file);
+  return tls::ReadCommonName(service.cert_file);
 }
 
 class RunningProxy final : public Proxy {
  public:
-  RunningProxy(const Client& client, const FirstContact& contact,
-               std::shared_ptr<server::tls::Context> tls, Router::Options options)
+  RunningProxy(const Client& client, const FirstContact& contact, std::shared_ptr<tls::Context> tls,
+               Router::Options options)
       : endpoints_(client),
         rpcs_(client, endpoints_, contact.token),
         gets_(io_.shared_loop(), client.options(), std::move(tls)),
@@ -62,7 +62,7 @@ class RunningProxy final : public Proxy {
     io_.Stop();
   }
 
-  void Serve(server::http::Port& port, const std::function<void(const std::string&)>& on_token) {
+  void Serve(http::Port& port, const std::function<void(const std::string&)>& on_token) {
     io_.loop().PostAndWait([&] {
       acceptor_.Start(port.Take());
       on_token(router_.token());
@@ -70,13 +70,13 @@ class RunningProxy final : public Proxy {
   }
 
  private:
-  server::http::IoThread io_{"console"};
+  http::IoThread io_{"console"};
   Endpoints endpoints_;
   RpcRelay rpcs_;
   HttpRelay gets_;
   Router router_;
-  server::http::Server server_;
-  server::http::Acceptor acceptor_;
+  http::Server server_;
+  http::Acceptor acceptor_;
   BackgroundPoller poller_;
 };
 
@@ -102,7 +102,7 @@ StatusOr<FirstContact> ContactCluster(Client& client) {
 }
 
 StatusOr<std::unique_ptr<Proxy>> Proxy::Start(const Client& client, const FirstContact& contact,
-                                              server::http::Port& port, const OnLink& on_link) {
+                                              http::Port& port, const OnLink& on_link) {
   ASSIGN_OR_RETURN(auto tls, NewClientTlsContext(client.options()));
   ASSIGN_OR_RETURN(std::string user, UserOf(client));
   const auto on_token = [on_link, address = port.addresses().front()](const std::string& token) {

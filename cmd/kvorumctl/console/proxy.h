@@ -45,7 +45,7 @@ class Proxy {
 
   // Serves on the only socket of `port`. `client` must outlive the proxy.
   static StatusOr<std::unique_ptr<Proxy>> Start(const Client& client, const FirstContact& contact,
-                                                server::http::Port& port, const OnLink& on_link);
+                                                http::Port& port, const OnLink& on_link);
   // Cancels all requests and closes all connections.
   virtual ~Proxy() = default;
 };

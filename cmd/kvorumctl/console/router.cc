@@ -41,10 +41,10 @@ void Router::Handle(const ExchangePtr& exchange) {
 }
 
 Status Router::Dispatch(const ExchangePtr& exchange) {
-  const server::http::Request& request = exchange->request();
+  const http::Request& request = exchange->request();
   RETURN_IF_ERROR(CheckHostAndOrigin(request));
   if (request.path == "/") {
-    server::http::Reply redirect = JsonReply(kFound, "");
+    http::Reply redirect = JsonReply(kFound, "");
     redirect.headers.emplace_back("Location", kvorum::console::kPathPrefix);
     exchange->Respond(std::move(redirect));
     return absl::OkStatus();
@@ -69,7 +69,7 @@ Status Router::ServeSite(const ExchangePtr& exchange) {
 }
 
 Status Router::ServeSession(const ExchangePtr& exchange) {
-  const server::http::Request& request = exchange->request();
+  const http::Request& request = exchange->request();
   RETURN_IF_ERROR(CheckFetchSite(request));
   if (request.method == "POST") {
     bodies_.Read(exchange, kMaxSessionBodyBytes, [this, exchange](StatusOr<std::string> body) {
@@ -83,7 +83,7 @@ Status Router::ServeSession(const ExchangePtr& exchange) {
   } else if (request.method == "DELETE") {
     sessions_.End(secret);
     requests_.CancelSession(secret);
-    exchange->Respond(JsonReply(server::http::kOk, "{}"));
+    exchange->Respond(JsonReply(http::kOk, "{}"));
   } else {
     return MethodNotAllowed();
   }
@@ -91,7 +91,7 @@ Status Router::ServeSession(const ExchangePtr& exchange) {
 }
 
 Status Router::ServeApi(const ExchangePtr& exchange) {
-  const server::http::Request& request = exchange->request();
+  const http::Request& request = exchange->request();
   RETURN_IF_ERROR(CheckFetchSite(request));
   const RpcRoute* const route = FindRpcRoute(request.path);
   if (route == nullptr && PlainRouteContentType(request.path) == nullptr) {
@@ -121,7 +121,7 @@ Status Router::ServeRpc(const ExchangePtr& exchange, const RpcRoute& route,
                                       .connection = *connection,
                                       .cancellation = entry->cancellation};
                 if (is_watch) return rpcs_.Watch(call, *exchange);
-                server::http::Reply reply = rpcs_.Call(call);
+                http::Reply reply = rpcs_.Call(call);
                 reply.charge = entry;  // The request counts until its response is sent.
                 exchange->Respond(std::move(reply));
               });
@@ -131,21 +131,20 @@ Status Router::ServeRpc(const ExchangePtr& exchange, const RpcRoute& route,
 Status Router::ServeGet(const ExchangePtr& exchange, const std::string& url,
                         const std::string& session) {
   ASSIGN_OR_RETURN(const EntryPtr entry, Admit(exchange, "fast " + url, session));
-  gets_.Get(url, exchange->request(), &entry->cancellation,
-            [exchange, entry](server::http::Reply reply) {
-              reply.charge = entry;
-              exchange->Respond(std::move(reply));
-            });
+  gets_.Get(url, exchange->request(), &entry->cancellation, [exchange, entry](http::Reply reply) {
+    reply.charge = entry;
+    exchange->Respond(std::move(reply));
+  });
   return absl::OkStatus();
 }
 
-StatusOr<std::string> Router::SessionOf(const server::http::Request& request) {
+StatusOr<std::string> Router::SessionOf(const http::Request& request) {
   std::string secret = request.HeaderText("x-console-session");
   if (sessions_.Use(secret)) return secret;
   return absl::PermissionDeniedError("the console session is not valid");
 }
 
-server::http::Reply Router::OpenSession(const std::string& json) {
+http::Reply Router::OpenSession(const std::string& json) {
   const std::optional<std::string> secret = sessions_.Open(TokenInBody(json));
   if (!secret) {
     return ErrorReply(absl::PermissionDeniedError("the link is not valid, or has been used"));
@@ -154,11 +153,11 @@ server::http::Reply Router::OpenSession(const std::string& json) {
   return SessionReply(*secret);
 }
 
-server::http::Reply Router::SessionReply(const std::string& secret) const {
+http::Reply Router::SessionReply(const std::string& secret) const {
   const nlohmann::json session = {
       {"session", secret}, {"user", options_.user}, {"endpoints", endpoints_.given()}};
-  return JsonReply(server::http::kOk, session.dump(-1, ' ', /*ensure_ascii=*/true,
-                                                   nlohmann::json::error_handler_t::replace));
+  return JsonReply(http::kOk, session.dump(-1, ' ', /*ensure_ascii=*/true,
+                                           nlohmann::json::error_handler_t::replace));
 }
 
 StatusOr<Router::EntryPtr> Router::Admit(const ExchangePtr& exchange, const std::string& lane,

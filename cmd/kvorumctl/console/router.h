@@ -34,7 +34,7 @@ class Router {
 
   const std::string& token() const { return sessions_.token(); }
 
-  void Handle(const std::shared_ptr<server::http::Exchange>& exchange);
+  void Handle(const std::shared_ptr<http::Exchange>& exchange);
 
   void CancelAll() { requests_.CancelAll(); }
   // Waits for the cancelled requests, and rejects new work. They need the event loop to finish, so
@@ -42,7 +42,7 @@ class Router {
   void JoinWorkers() { workers_.Stop(); }
 
  private:
-  using ExchangePtr = std::shared_ptr<server::http::Exchange>;
+  using ExchangePtr = std::shared_ptr<http::Exchange>;
   using EntryPtr = std::shared_ptr<RequestTable::Entry>;
 
   // These finish the exchange, now or later, unless they return an error.
@@ -55,9 +55,9 @@ class Router {
   Status ServeGet(const ExchangePtr& exchange, const std::string& url, const std::string& session);
 
   // Returns the secret of the request's session, or PermissionDenied.
-  StatusOr<std::string> SessionOf(const server::http::Request& request);
-  server::http::Reply OpenSession(const std::string& json);
-  server::http::Reply SessionReply(const std::string& secret) const;
+  StatusOr<std::string> SessionOf(const http::Request& request);
+  http::Reply OpenSession(const std::string& json);
+  http::Reply SessionReply(const std::string& secret) const;
   // Admits the request, and arranges its cancellation when the browser disconnects.
   StatusOr<EntryPtr> Admit(const ExchangePtr& exchange, const std::string& lane,
                            const std::string& session);
@@ -72,7 +72,7 @@ class Router {
   const kvorum::console::Site site_;
   Sessions sessions_;
   RequestTable requests_;
-  server::http::BodyReader bodies_;
+  http::BodyReader bodies_;
   WorkerPool workers_;
 };
 

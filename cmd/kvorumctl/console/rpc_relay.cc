@@ -34,7 +34,7 @@ Status ReadWatchResponse(const RpcCall& call, Stream& stream, TimePoint deadline
 }
 
 // Blocks until the socket has accepted `line`, which applies backpressure to the member.
-Status WriteWatchLine(server::http::Exchange& exchange, std::string line) {
+Status WriteWatchLine(http::Exchange& exchange, std::string line) {
   Notification written;
   Status result;
   exchange.Write(std::move(line), [&](const Status& status) {
@@ -47,7 +47,7 @@ Status WriteWatchLine(server::http::Exchange& exchange, std::string line) {
 
 // Writes `response` and all later ones, and returns the error that closes the stream.
 Status ForwardWatch(const RpcCall& call, Stream& stream, WatchResponse response, TimePoint deadline,
-                    server::http::Exchange& exchange) {
+                    http::Exchange& exchange) {
   while (true) {
     ASSIGN_OR_RETURN(const std::string json, PrintMessage(response));
     RETURN_IF_ERROR(WriteWatchLine(exchange, "{\"result\":" + json + "}\n"));
@@ -57,19 +57,19 @@ Status ForwardWatch(const RpcCall& call, Stream& stream, WatchResponse response,
 
 }  // namespace
 
-server::http::Reply RpcRelay::Call(const RpcCall& call) {
-  StatusOr<server::http::Reply> reply = TryCall(call);
+http::Reply RpcRelay::Call(const RpcCall& call) {
+  StatusOr<http::Reply> reply = TryCall(call);
   return reply.ok() ? *std::move(reply) : ErrorReply(reply.status());
 }
 
-StatusOr<server::http::Reply> RpcRelay::TryCall(const RpcCall& call) {
+StatusOr<http::Reply> RpcRelay::TryCall(const RpcCall& call) {
   ASSIGN_OR_RETURN(const auto request, ParseRpcRequest(call.route, call.json));
   const std::unique_ptr<google::protobuf::Message> response(call.route.response->New());
   RETURN_IF_ERROR(Run(call, [&](const CallOptions& options) {
     return call.connection.Call(call.route.method, *request, response.get(), options);
   }));
   ASSIGN_OR_RETURN(std::string json, PrintMessage(*response));
-  server::http::Reply reply = JsonReply(server::http::kOk, std::move(json));
+  http::Reply reply = JsonReply(http::kOk, std::move(json));
   if (call.route.response == &etcdserverpb::MemberListResponse::default_instance()) {
     const auto& list = static_cast<const etcdserverpb::MemberListResponse&>(*response);
     if (endpoints_.Verify(call.connection, list.header())) endpoints_.Learn(list);
@@ -84,16 +84,16 @@ StatusOr<server::http::Reply> RpcRelay::TryCall(const RpcCall& call) {
   return reply;
 }
 
-void RpcRelay::Watch(const RpcCall& call, server::http::Exchange& exchange) {
+void RpcRelay::Watch(const RpcCall& call, http::Exchange& exchange) {
   const TimePoint deadline = SystemClock().Now() + call.headers.timeout.value_or(kLongestWait);
   WatchResponse first;
   const StatusOr<std::unique_ptr<Stream>> stream = OpenWatch(call, &first);
   if (!stream.ok()) {
-    server::http::Reply reply = ErrorReply(stream.status());
+    http::Reply reply = ErrorReply(stream.status());
     if (!IsUnreachable(stream.status())) reply.body = ErrorLine(stream.status());
     return exchange.Respond(std::move(reply));
   }
-  exchange.StartResponse(server::http::kOk, JsonReply(server::http::kOk, "").headers);
+  exchange.StartResponse(http::kOk, JsonReply(http::kOk, "").headers);
   const Status end = ForwardWatch(call, **stream, std::move(first), deadline, exchange);
   WriteWatchLine(exchange, ErrorLine(end)).IgnoreError();  // The browser may have disconnected.
   exchange.End();

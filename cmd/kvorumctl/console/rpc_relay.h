@@ -43,14 +43,14 @@ class RpcRelay {
       : client_(client), endpoints_(endpoints), login_(std::move(token)) {}
 
   // Returns the response to a unary RPC. A member list or a status also updates the endpoints.
-  server::http::Reply Call(const RpcCall& call);
+  http::Reply Call(const RpcCall& call);
   // Writes a watch's responses to `exchange`, as fast as the browser reads them, and finishes it.
-  void Watch(const RpcCall& call, server::http::Exchange& exchange);
+  void Watch(const RpcCall& call, http::Exchange& exchange);
 
  private:
   using Attempt = std::function<Status(const CallOptions&)>;
 
-  StatusOr<server::http::Reply> TryCall(const RpcCall& call);
+  StatusOr<http::Reply> TryCall(const RpcCall& call);
   // Starts the watch, and waits for its first response.
   StatusOr<std::unique_ptr<Stream>> OpenWatch(const RpcCall& call,
                                               etcdserverpb::WatchResponse* first);

@@ -24,7 +24,7 @@ constexpr int kBadGateway = 502;
 constexpr Duration kLongestTimeout = std::chrono::hours(24);
 
 StatusOr<Duration> ParseTimeoutHeader(const std::string& text) {
-  const std::optional<Duration> unit = server::http::GrpcTimeoutUnit(text.back());
+  const std::optional<Duration> unit = http::GrpcTimeoutUnit(text.back());
   int64_t count = 0;
   if (!unit || !absl::SimpleAtoi(text.substr(0, text.size() - 1), &count) || count < 0) {
     return absl::InvalidArgumentError("invalid grpc-timeout: " + text);
@@ -35,12 +35,12 @@ StatusOr<Duration> ParseTimeoutHeader(const std::string& text) {
 std::string ErrorObject(const Status& error) {
   const std::string_view message =
       absl::IsDeadlineExceeded(error) ? "context deadline exceeded" : ToStd(error.message());
-  return server::http::RpcErrorJson(error.raw_code(), message);
+  return http::RpcErrorJson(error.raw_code(), message);
 }
 
 }  // namespace
 
-StatusOr<CallHeaders> ReadCallHeaders(const server::http::Request& request) {
+StatusOr<CallHeaders> ReadCallHeaders(const http::Request& request) {
   CallHeaders headers = {.token = request.HeaderText("authorization"),
                          .require_leader = request.HeaderText("grpc-metadata-hasleader") == "true"};
   if (!IsValidToken(headers.token)) {
@@ -56,7 +56,7 @@ StatusOr<CallHeaders> ReadCallHeaders(const server::http::Request& request) {
 StatusOr<std::unique_ptr<google::protobuf::Message>> ParseRpcRequest(const RpcRoute& route,
                                                                      const std::string& json) {
   std::unique_ptr<google::protobuf::Message> request(route.request->New());
-  if (!json.empty()) RETURN_IF_ERROR(server::protojson::ParseJsonText(json, request.get()));
+  if (!json.empty()) RETURN_IF_ERROR(protojson::ParseJsonText(json, request.get()));
   if (route.kind == RpcRoute::Kind::kWatch &&
       !static_cast<const etcdserverpb::WatchRequest&>(*request).has_create_request()) {
     return absl::InvalidArgumentError("the body of a watch must be one create_request");
@@ -77,22 +77,22 @@ bool IsUnreachable(const Status& error) {
   return absl::IsUnavailable(error) && !ToStd(error.message()).starts_with("etcdserver: ");
 }
 
-server::http::Reply JsonReply(int status, std::string json) {
-  server::http::Reply reply = {
+http::Reply JsonReply(int status, std::string json) {
+  http::Reply reply = {
       .status = status, .headers = kvorum::console::SecurityHeaders(), .body = std::move(json)};
   reply.headers.emplace_back("Content-Type", "application/json");
   reply.headers.emplace_back("Cache-Control", "no-store");
   return reply;
 }
 
-server::http::Reply ErrorReply(const Status& error) {
-  return JsonReply(IsUnreachable(error) ? kBadGateway : server::http::HttpStatusOfRpc(error.code()),
+http::Reply ErrorReply(const Status& error) {
+  return JsonReply(IsUnreachable(error) ? kBadGateway : http::HttpStatusOfRpc(error.code()),
                    ErrorObject(error));
 }
 
 std::string ErrorLine(const Status& error) { return "{\"error\":" + ErrorObject(error) + "}\n"; }
 
-StatusOr<std::string> CertificateHeader(const server::tls::Validity& served) {
+StatusOr<std::string> CertificateHeader(const tls::Validity& served) {
   kvorumpb::Certificate certificate;
   certificate.set_flag("cert-file");
   certificate.set_subject(served.subject);

@@ -23,7 +23,7 @@ struct CallHeaders {
 };
 
 // Returns InvalidArgument for a malformed token or timeout.
-StatusOr<CallHeaders> ReadCallHeaders(const server::http::Request& request);
+StatusOr<CallHeaders> ReadCallHeaders(const http::Request& request);
 
 // Returns the request that `json` describes. An empty body means {}, and unknown fields are
 // ignored. Returns InvalidArgument for malformed JSON, and for a watch without a create_request.
@@ -36,13 +36,13 @@ StatusOr<std::string> PrintMessage(const google::protobuf::Message& message);
 bool IsUnreachable(const Status& error);
 
 // Returns a response of the proxy itself, with the console's security headers.
-server::http::Reply JsonReply(int status, std::string json);
+http::Reply JsonReply(int status, std::string json);
 // Returns {"code":...,"message":...} with the gateway's HTTP status, or 502 if IsUnreachable.
-server::http::Reply ErrorReply(const Status& error);
+http::Reply ErrorReply(const Status& error);
 // Returns the last line of a stream that has failed: {"error":{...}}.
 std::string ErrorLine(const Status& error);
 
 // Returns the value of X-Console-Certificate: base64 of a kvorumpb.Certificate in JSON.
-StatusOr<std::string> CertificateHeader(const server::tls::Validity& served);
+StatusOr<std::string> CertificateHeader(const tls::Validity& served);
 
 }  // namespace kvorum::ctl::console

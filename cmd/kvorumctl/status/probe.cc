@@ -7,9 +7,9 @@
 namespace kvorum::ctl {
 namespace {
 
-using diagnosis::Member;
-using diagnosis::MemberState;
-using diagnosis::Program;
+using health::Member;
+using health::MemberState;
+using health::Program;
 
 constexpr char kStatusMethod[] = "/etcdserverpb.Maintenance/Status";
 constexpr char kMemberListMethod[] = "/etcdserverpb.Cluster/MemberList";
@@ -49,9 +49,9 @@ StatusOr<MemberState> ReadMemberState(MemberRoute& route, const CallOptions& cal
   CallOptions with_leader = call;
   with_leader.require_leader = true;
   const Status status = route.Call(kStatusMethod, request, &response, with_leader);
-  if (status.ok()) return diagnosis::StateOf(response);
+  if (status.ok()) return health::StateOf(response);
   if (IsNoLeader(status) && route.Call(kStatusMethod, request, &response, call).ok()) {
-    return diagnosis::StateOf(response);
+    return health::StateOf(response);
   }
   return status;
 }
@@ -82,7 +82,7 @@ StatusOr<std::vector<Member>> ReadMemberList(MemberRoute& route, const CallOptio
       route.Call(kMemberListMethod, etcdserverpb::MemberListRequest(), &response, call));
   std::vector<Member> members;
   for (const etcdserverpb::Member& member : response.members()) {
-    members.push_back(diagnosis::MemberOf(member));
+    members.push_back(health::MemberOf(member));
   }
   return members;
 }

@@ -11,14 +11,12 @@ namespace kvorum::ctl {
 
 // Returns the fields of MemberState that Maintenance.Status has. IsNoLeader holds for the error if
 // the member has no leader and does not report its status, as when it cannot verify the token.
-StatusOr<diagnosis::MemberState> ReadMemberState(MemberRoute& route, const CallOptions& call);
+StatusOr<health::MemberState> ReadMemberState(MemberRoute& route, const CallOptions& call);
 
 // Adds the remaining fields to `state`, and tests a linearizable read. Errors become part of it.
-void CompleteMemberState(MemberRoute& route, const CallOptions& call,
-                         diagnosis::MemberState* state);
+void CompleteMemberState(MemberRoute& route, const CallOptions& call, health::MemberState* state);
 
 // Returns the member list as this member knows it, which needs no quorum. Learners reject the RPC.
-StatusOr<std::vector<diagnosis::Member>> ReadMemberList(MemberRoute& route,
-                                                        const CallOptions& call);
+StatusOr<std::vector<health::Member>> ReadMemberList(MemberRoute& route, const CallOptions& call);
 
 }  // namespace kvorum::ctl

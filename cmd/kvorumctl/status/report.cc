@@ -18,10 +18,10 @@
 namespace kvorum::ctl {
 namespace {
 
-using diagnosis::BackupState;
-using diagnosis::ClusterView;
-using diagnosis::Member;
-using diagnosis::MemberState;
+using health::BackupState;
+using health::ClusterView;
+using health::Member;
+using health::MemberState;
 
 constexpr char kUnknownCell[] = "-";
 
@@ -43,7 +43,7 @@ std::string FreeDiskCell(const MemberState& state) {
 std::string ExpiryCell(const MemberState& state, int64_t now) {
   const std::optional<int64_t> expiry = FirstExpiryOf(state, now);
   if (!expiry) return kUnknownCell;
-  return *expiry <= now ? "expired" : diagnosis::TimeLeftText(*expiry - now);
+  return *expiry <= now ? "expired" : health::TimeLeftText(*expiry - now);
 }
 
 cli::TableRow RowOf(const Member& member, const ClusterView& view) {
@@ -63,9 +63,9 @@ cli::TableRow RowOf(const Member& member, const ClusterView& view) {
 }
 
 std::string VerifiedRestoreLine(const BackupState& backup) {
-  const std::optional<diagnosis::DrillState>& drill = backup.last_verified_drill;
+  const std::optional<health::DrillState>& drill = backup.last_verified_drill;
   if (!drill) return "Last verified restore: none is known; see docs/restore-drill.md.\n";
-  return StrCat("Last verified restore: ", diagnosis::AgeText(drill->age_milliseconds),
+  return StrCat("Last verified restore: ", health::AgeText(drill->age_milliseconds),
                 " ago, to revision ", drill->revision.value(), ".\n");
 }
 
@@ -74,7 +74,7 @@ std::string BackupParagraph(const ClusterView& view) {
   const Member* const reporter = BackupReporterOf(view);
   if (reporter == nullptr) return "";
   const BackupState& backup = *reporter->state->backup;
-  std::string line = StrCat("Backup: ", diagnosis::AgeText(backup.age_milliseconds), " behind");
+  std::string line = StrCat("Backup: ", health::AgeText(backup.age_milliseconds), " behind");
   if (backup.revision == Revision(0)) {
     line = "Backup: nothing is known to be restorable";
   } else if (!backup.timeline.empty()) {
@@ -100,11 +100,10 @@ std::string RelayParagraph(const ClusterView& view) {
 }
 
 // Returns the rest of the sentence that begins with the cluster's name.
-std::string VerdictOf(const ClusterView& view, const diagnosis::Findings& findings) {
-  if (WorstOf(findings) != diagnosis::Severity::kNotice) return " needs attention.\n";
-  const auto unexamined = std::ranges::count_if(view.members, [](const Member& member) {
-    return RoleOf(member) == diagnosis::Role::kRunning;
-  });
+std::string VerdictOf(const ClusterView& view, const health::Findings& findings) {
+  if (WorstOf(findings) != health::Severity::kNotice) return " needs attention.\n";
+  const auto unexamined = std::ranges::count_if(
+      view.members, [](const Member& member) { return RoleOf(member) == health::Role::kRunning; });
   if (unexamined == 0) return " is healthy.\n";
   return StrCat(" has no known problem, but ", unexamined, " of its ", view.members.size(),
                 " members ", unexamined == 1 ? "was" : "were", " not examined.\n");
@@ -112,7 +111,7 @@ std::string VerdictOf(const ClusterView& view, const diagnosis::Findings& findin
 
 }  // namespace
 
-std::string StatusText(const ClusterView& view, const diagnosis::Findings& findings) {
+std::string StatusText(const ClusterView& view, const health::Findings& findings) {
   std::string text;
   if (!view.members.empty()) {
     std::vector<cli::TableRow> rows;
@@ -123,7 +122,7 @@ std::string StatusText(const ClusterView& view, const diagnosis::Findings& findi
                           rows);
     StrAppend(&text, "\n", RelayParagraph(view), BackupParagraph(view));
   }
-  for (const diagnosis::Finding& finding : findings) {
+  for (const health::Finding& finding : findings) {
     StrAppend(&text, absl::AsciiStrToUpper(SeverityName(finding.severity)), ": ",
               cli::Printable(finding.summary), "\n  Remedy: ", cli::Printable(finding.remedy),
               "\n  See ", finding.page, "\n\n");

@@ -9,6 +9,6 @@
 namespace kvorum::ctl {
 
 // Returns the table of members, the findings with their remedies, and a verdict.
-std::string StatusText(const diagnosis::ClusterView& view, const diagnosis::Findings& findings);
+std::string StatusText(const health::ClusterView& view, const health::Findings& findings);
 
 }  // namespace kvorum::ctl

@@ -18,10 +18,10 @@
 namespace kvorum::ctl {
 namespace {
 
-using diagnosis::ClusterView;
-using diagnosis::Failure;
-using diagnosis::Member;
-using diagnosis::MemberState;
+using health::ClusterView;
+using health::Failure;
+using health::Member;
+using health::MemberState;
 
 constexpr int kAdvertisedRounds = 2;
 // Bounds the threads and sockets that a member list can cause in one round.
@@ -319,7 +319,7 @@ std::vector<Member> Survey::Members(std::string* list_error) const {
 std::vector<Member> Survey::MembersWithoutContact() const {
   std::vector<Member> members = Members();
   std::erase_if(members, [this](const Member& member) {
-    return ContactOf(member.id) != nullptr || RoleOf(member) == diagnosis::Role::kUnstarted;
+    return ContactOf(member.id) != nullptr || RoleOf(member) == health::Role::kUnstarted;
   });
   return members;
 }

@@ -30,6 +30,6 @@ using MemberRoutes = std::map<MemberId, MemberRoute>;
 // Returns an error if the login is rejected, or if no endpoint reveals anything about a cluster.
 // Leaves ClusterView::now unset. If `routes` is not null, it receives the route to each member that
 // has a state.
-StatusOr<diagnosis::ClusterView> SurveyCluster(Client& client, MemberRoutes* routes = nullptr);
+StatusOr<health::ClusterView> SurveyCluster(Client& client, MemberRoutes* routes = nullptr);
 
 }  // namespace kvorum::ctl

@@ -22,7 +22,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 std::string TimeText(WallTime time) {
-  return diagnosis::UtcTimeText(time.time_since_epoch() / std::chrono::seconds(1));
+  return health::UtcTimeText(time.time_since_epoch() / std::chrono::seconds(1));
 }
 
 std::string RateText(double rate) {

@@ -28,8 +28,6 @@
 namespace kvorum::utl {
 namespace {
 
-namespace backup = server::backup;
-
 // The result of a command, as a sentence for the simple format and as a report for the others.
 class BackupResult {
  public:

@@ -12,9 +12,9 @@
 namespace kvorum::utl {
 namespace {
 
-using server::backup::DrillName;
+using backup::DrillName;
 
-server::backup::Timestamp DrillTime(const cli::CommandContext& context) {
+backup::Timestamp DrillTime(const cli::CommandContext& context) {
   return std::chrono::floor<std::chrono::milliseconds>(context.clock->WallNow());
 }
 
@@ -23,9 +23,9 @@ Status RecordDrill(BackupSession& session, const std::string& timeline, DrillNam
                    const Status& outcome, const cli::CommandContext& context) {
   name.time = DrillTime(context);
   name.random = NewSystemRandom()->Next();
-  RETURN_IF_ERROR(server::backup::AppendDrillRecord(session.store(), session.keys(), timeline, name,
-                                                    ToStd(outcome.message())));
-  const Status pruned = server::backup::PruneDrillRecords(session.store(), timeline);
+  RETURN_IF_ERROR(backup::AppendDrillRecord(session.store(), session.keys(), timeline, name,
+                                            ToStd(outcome.message())));
+  const Status pruned = backup::PruneDrillRecords(session.store(), timeline);
   if (!pruned.ok()) {
     *context.err << "Warning: cannot delete old records of drills: " << pruned.message() << "\n";
   }
@@ -40,7 +40,7 @@ cli::Ending RunDrill(BackupSession& session, const DrillSteps& steps,
   if (const Status opened = session.OpenStore(); !opened.ok()) return session.Failure(opened);
   const std::string& wanted = invocation.flags.Text("timeline");
   const StatusOr<std::vector<std::string>> timelines =
-      wanted.empty() ? server::backup::TimelinesToDrill(session.store(), DrillTime(context))
+      wanted.empty() ? backup::TimelinesToDrill(session.store(), DrillTime(context))
                      : SelectTimelines(session.store(), wanted);
   if (!timelines.ok()) return session.Failure(timelines.status());
   if (timelines->empty()) {
@@ -56,8 +56,7 @@ cli::Ending RunDrill(BackupSession& session, const DrillSteps& steps,
       *context.err << "Warning: cannot record the start of the drill: " << started.message()
                    << "\n";
     }
-    const StatusOr<server::backup::Verified> verified =
-        prepared.ok() ? steps.verify(timeline) : prepared;
+    const StatusOr<backup::Verified> verified = prepared.ok() ? steps.verify(timeline) : prepared;
     if (InterruptWatcher::received() != 0) return session.Failure(absl::CancelledError(""));
     DrillName result{.state = DrillName::State::kFailed};
     if (verified.ok()) {

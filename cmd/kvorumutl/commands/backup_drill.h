@@ -17,8 +17,8 @@ namespace kvorum::utl {
 
 struct DrillSteps {
   // Verifies one timeline with the opened session.
-  std::function<StatusOr<server::backup::Verified>(const std::string& timeline)> verify;
-  std::function<cli::Ending(const std::string& timeline, const server::backup::Verified&)> print;
+  std::function<StatusOr<backup::Verified>(const std::string& timeline)> verify;
+  std::function<cli::Ending(const std::string& timeline, const backup::Verified&)> print;
 };
 
 // REQUIRES: `session` has not been opened.

@@ -16,9 +16,9 @@
 namespace kvorum::utl {
 namespace {
 
-using server::backup::Chain;
-using server::backup::MissingEntries;
-using server::backup::TimestampText;
+using backup::Chain;
+using backup::MissingEntries;
+using backup::TimestampText;
 
 struct ListedChain {
   Chain chain;
@@ -37,10 +37,9 @@ StatusOr<std::vector<ListedTimeline>> ListBackup(const cli::Invocation& invocati
   std::vector<ListedTimeline> timelines;
   for (const std::string& name : names) {
     timelines.push_back({.name = name});
-    ASSIGN_OR_RETURN(const std::vector<Chain> chains, server::backup::ListChains(*store, name));
+    ASSIGN_OR_RETURN(const std::vector<Chain> chains, backup::ListChains(*store, name));
     for (const Chain& chain : chains) {
-      ASSIGN_OR_RETURN(const auto missing,
-                       server::backup::FindMissingEntries(*store, name, chain.last));
+      ASSIGN_OR_RETURN(const auto missing, backup::FindMissingEntries(*store, name, chain.last));
       timelines.back().chains.push_back({.chain = chain, .missing = missing});
     }
   }
@@ -59,7 +58,7 @@ std::string ListAsText(const std::vector<ListedTimeline>& timelines) {
     StrAppend(&text, "timeline ", timeline.name, "\n");
     if (timeline.chains.empty()) text += "  not restorable: there is no base snapshot\n";
     for (const auto& [chain, missing] : timeline.chains) {
-      const server::backup::BaseName& first = chain.bases.front();
+      const backup::BaseName& first = chain.bases.front();
       StrAppend(&text, "  restorable: revisions ", first.revision.value(), " to ",
                 chain.revision.value(), ", ", TimestampText(first.time), " to ",
                 TimestampText(chain.time), ", base snapshots: ", chain.bases.size(), "\n");
@@ -77,7 +76,7 @@ std::string ListAsTable(const std::vector<ListedTimeline>& timelines) {
   for (const ListedTimeline& timeline : timelines) {
     if (timeline.chains.empty()) rows.push_back({timeline.name, "no base", "", "", "", "", "0"});
     for (const auto& [chain, missing] : timeline.chains) {
-      const server::backup::BaseName& first = chain.bases.front();
+      const backup::BaseName& first = chain.bases.front();
       rows.push_back({timeline.name, "restorable", range(first.revision, chain.revision),
                       TimestampText(first.time), TimestampText(chain.time),
                       range(first.index, chain.last), StrCat(chain.bases.size())});
@@ -96,7 +95,7 @@ std::string ListAsJson(const std::vector<ListedTimeline>& timelines) {
     Json ranges = Json::array();
     Json gaps = Json::array();
     for (const auto& [chain, missing] : timeline.chains) {
-      const server::backup::BaseName& first = chain.bases.front();
+      const backup::BaseName& first = chain.bases.front();
       ranges.push_back({{"firstRevision", first.revision.value()},
                         {"lastRevision", chain.revision.value()},
                         {"firstTime", TimestampText(first.time)},

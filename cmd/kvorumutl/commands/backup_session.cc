@@ -18,7 +18,7 @@
 namespace kvorum::utl {
 namespace {
 
-using server::backup::RestoreProgress;
+using backup::RestoreProgress;
 
 constexpr int kExitSignalBase = 128;
 
@@ -37,9 +37,9 @@ const char* PhaseText(RestoreProgress::Phase phase) {
 }
 
 // Also accepts a pipe, so that a key from a secret manager need not be written to a disk.
-StatusOr<server::backup::KeyRing> LoadKeysOrPipe(Env& env, const std::string& path) {
+StatusOr<backup::KeyRing> LoadKeysOrPipe(Env& env, const std::string& path) {
   if (std::error_code error; !std::filesystem::is_fifo(path, error)) {
-    return server::backup::KeyRing::Load(env, path);
+    return backup::KeyRing::Load(env, path);
   }
   constexpr std::streamsize kMaxBytes = 1 << 20;
   std::string text(kMaxBytes, '\0');
@@ -49,16 +49,16 @@ StatusOr<server::backup::KeyRing> LoadKeysOrPipe(Env& env, const std::string& pa
         StrCat("backup key file ", path, " is unreadable or too large"));
   }
   text.resize(in.gcount());
-  return server::backup::KeyRing::Parse(text);
+  return backup::KeyRing::Parse(text);
 }
 
 }  // namespace
 
-StatusOr<std::unique_ptr<server::backup::ObjectStore>> OpenBackupStore(
-    const cli::Invocation& invocation, const cli::CommandContext& context) {
-  using server::backup::kRestoreRetryTimeout;
+StatusOr<std::unique_ptr<backup::ObjectStore>> OpenBackupStore(const cli::Invocation& invocation,
+                                                               const cli::CommandContext& context) {
+  using backup::kRestoreRetryTimeout;
   ASSIGN_OR_RETURN(auto store,
-                   server::backup::OpenObjectStore(
+                   backup::OpenObjectStore(
                        invocation.args[0],
                        {.use_proxy_environment = invocation.flags.Bool("use-proxy-environment")}));
   const auto warn = [&context](const Status& error) {
@@ -69,12 +69,12 @@ StatusOr<std::unique_ptr<server::backup::ObjectStore>> OpenBackupStore(
   return store;
 }
 
-StatusOr<std::vector<std::string>> SelectTimelines(server::backup::ObjectStore& store,
+StatusOr<std::vector<std::string>> SelectTimelines(backup::ObjectStore& store,
                                                    const std::string& wanted) {
-  ASSIGN_OR_RETURN(std::vector<std::string> timelines, server::backup::ListTimelines(store));
+  ASSIGN_OR_RETURN(std::vector<std::string> timelines, backup::ListTimelines(store));
   if (wanted.empty()) return timelines;
-  if (wanted == server::backup::Options::Bootstrap::kLatestTimeline && !timelines.empty()) {
-    RETURN_IF_ERROR(server::backup::CheckLatestEndsLast(store, timelines), "--timeline");
+  if (wanted == backup::Options::Bootstrap::kLatestTimeline && !timelines.empty()) {
+    RETURN_IF_ERROR(backup::CheckLatestEndsLast(store, timelines), "--timeline");
     return std::vector{timelines.back()};
   }
   if (std::ranges::find(timelines, wanted) != timelines.end()) return std::vector{wanted};
@@ -142,7 +142,7 @@ Status BackupSession::ShowProgress(const RestoreProgress& progress) {
   return absl::OkStatus();
 }
 
-server::backup::RestoreRequest BackupSession::NewRequest() {
+backup::RestoreRequest BackupSession::NewRequest() {
   return {.env = context_.env,
           .clock = context_.clock,
           .store = store_.get(),
@@ -155,7 +155,7 @@ server::backup::RestoreRequest BackupSession::NewRequest() {
                 if (progress_) progress_->Hide();
                 *context_.err << "Warning: " << warning << "\n";
               },
-          .parallel_reads = server::backup::kParallelSegmentReads};
+          .parallel_reads = backup::kParallelSegmentReads};
 }
 
 cli::Ending BackupSession::Failure(const Status& error) const {

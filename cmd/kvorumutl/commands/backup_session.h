@@ -17,12 +17,12 @@ namespace kvorum::utl {
 
 // Opens the backup at the command's URL, with the retries of an offline tool. `context` must
 // outlive the store.
-StatusOr<std::unique_ptr<server::backup::ObjectStore>> OpenBackupStore(
-    const cli::Invocation& invocation, const cli::CommandContext& context);
+StatusOr<std::unique_ptr<backup::ObjectStore>> OpenBackupStore(const cli::Invocation& invocation,
+                                                               const cli::CommandContext& context);
 
 // Returns the timelines of a backup, oldest first, or only `wanted` unless that is empty. Returns
 // NotFound, with the names of the others, if `wanted` does not exist.
-StatusOr<std::vector<std::string>> SelectTimelines(server::backup::ObjectStore& store,
+StatusOr<std::vector<std::string>> SelectTimelines(backup::ObjectStore& store,
                                                    const std::string& wanted);
 
 class BackupSession {
@@ -39,10 +39,10 @@ class BackupSession {
   Status CreateTemporaryDir(const std::string& default_parent);
 
   // Returns a request without a point or an output. REQUIRES: Open has succeeded.
-  server::backup::RestoreRequest NewRequest();
+  backup::RestoreRequest NewRequest();
   const std::string& timeline() const { return timeline_; }
-  server::backup::ObjectStore& store() { return *store_; }
-  const server::backup::KeyRing& keys() const { return keys_; }
+  backup::ObjectStore& store() { return *store_; }
+  const backup::KeyRing& keys() const { return keys_; }
   const std::string& temporary_name() const { return temporary_name_; }
   const std::string& temporary_dir() const { return temporary_dir_; }
   // Erases the progress line.
@@ -52,19 +52,19 @@ class BackupSession {
 
  private:
   Status ChooseTimeline();
-  Status ShowProgress(const server::backup::RestoreProgress& progress);
+  Status ShowProgress(const backup::RestoreProgress& progress);
 
   const cli::Invocation& invocation_;
   const cli::CommandContext& context_;
-  std::unique_ptr<server::backup::ObjectStore> store_;
+  std::unique_ptr<backup::ObjectStore> store_;
   std::optional<InterruptWatcher> interrupts_;  // Cancels `store_`, and outlives the cleanup.
   CreatedPaths created_;
-  server::backup::KeyRing keys_;
+  backup::KeyRing keys_;
   std::string timeline_;
   std::string temporary_name_;
   std::string temporary_dir_;
   std::optional<cli::Progress> progress_;
-  server::backup::RestoreProgress shown_;
+  backup::RestoreProgress shown_;
 };
 
 }  // namespace kvorum::utl

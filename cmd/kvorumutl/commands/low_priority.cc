@@ -36,8 +36,8 @@ void LowerProcessPriority() {
   std::ofstream("/proc/self/oom_score_adj") << 1000;
 }
 
-void KeepDiskSpaceFree(const std::string& dir, server::backup::RestoreRequest* request) {
-  using server::backup::RestoreProgress;
+void KeepDiskSpaceFree(const std::string& dir, backup::RestoreRequest* request) {
+  using backup::RestoreProgress;
   request->on_progress =
       [dir, env = request->env, reserve = ScratchReserveBytes(dir),
        next = std::move(request->on_progress)](const RestoreProgress& progress) -> Status {

@@ -14,6 +14,6 @@ void LowerProcessPriority();
 
 // Makes `request` fail before it leaves less than a tenth of the capacity, or 2 GiB if that is
 // less, free on the file system of `dir`.
-void KeepDiskSpaceFree(const std::string& dir, server::backup::RestoreRequest* request);
+void KeepDiskSpaceFree(const std::string& dir, backup::RestoreRequest* request);
 
 }  // namespace kvorum::utl

@@ -158,7 +158,7 @@ Status Restorer::PlanClearingAlarms(const bolt::Reader& reader, DatabaseChange* 
   if (progress_) progress_->Hide();
   bolt::Cursor row = reader.NewCursor(*info);
   for (row.SeekToFirst(); row.Valid(); row.Next()) {
-    *context_.err << "Warning: " << server::backup::ClearedAlarmWarning(row.key()) << "\n";
+    *context_.err << "Warning: " << backup::ClearedAlarmWarning(row.key()) << "\n";
   }
   return row.status();
 }

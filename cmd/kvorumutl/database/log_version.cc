@@ -63,7 +63,7 @@ void Highest::VisitEnum(const EnumValueDescriptor& value) {
 
 Status VisitRequest(const LogEntry& entry, Highest* highest) {
   etcdserverpb::InternalRaftRequest request;
-  if (!server::ParseLogged(entry.data.view(), &request)) {
+  if (!server::ParseLeniently(entry.data.view(), &request)) {
     // This is a request of etcd 3.5 or earlier, which every version can read.
     if (server::ParseLegacyRequest(entry.data.view())) return absl::OkStatus();
     return absl::DataLossError(

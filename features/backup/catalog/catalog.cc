@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "features/backup/format/layout.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 template <typename Name>
@@ -204,4 +204,4 @@ StatusOr<Chain> FollowChain(ObjectStore& store, const std::string& timeline, con
   return std::move(chains.front());
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -14,7 +14,7 @@
 #include "features/backup/format/names.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // These return the oldest first. A listed timeline may hold no object. ListTimelines returns
 // Unimplemented if the target holds only a backup in a newer layout.
@@ -67,4 +67,4 @@ StatusOr<std::vector<Chain>> ListChains(ObjectStore& store, const std::string& t
 // segments after `base`.
 StatusOr<Chain> FollowChain(ObjectStore& store, const std::string& timeline, const BaseName& base);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

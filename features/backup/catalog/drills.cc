@@ -6,7 +6,7 @@
 #include "features/backup/catalog/catalog.h"
 #include "features/backup/format/envelope.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 StatusOr<DrillHistory> ListDrills(ObjectStore& store, const std::string& timeline) {
   ASSIGN_OR_RETURN(const auto children, store.List(DrillDirectory(timeline), ""));
@@ -80,4 +80,4 @@ StatusOr<std::vector<std::string>> TimelinesToDrill(ObjectStore& store, Timestam
   return chosen;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -13,7 +13,7 @@
 #include "features/backup/format/keys.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 inline constexpr size_t kKeptDrillRecords = 32;
 inline constexpr size_t kMaxDrillErrorBytes = 4096;
@@ -47,4 +47,4 @@ StatusOr<std::string> ReadDrillError(ObjectStore& store, const KeyRing& keys,
 // after a fork may mix two histories, so it counts only if a notice shows that it is still in use.
 StatusOr<std::vector<std::string>> TimelinesToDrill(ObjectStore& store, Timestamp now);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -7,7 +7,7 @@
 
 #include "features/backup/catalog/catalog.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // One run chooses the oldest base snapshot to keep, and deletes only what precedes it. All members
@@ -144,4 +144,4 @@ StatusOr<uint64_t> ApplyRetention(ObjectStore& store, const std::string& timelin
   return RetentionRun(store, timeline, cutoff, max_deletions).Run();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

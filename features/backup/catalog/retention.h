@@ -17,10 +17,10 @@
 #include "features/backup/format/names.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Returns the number of deleted objects. It stops after `max_deletions`, and a later call resumes.
 StatusOr<uint64_t> ApplyRetention(ObjectStore& store, const std::string& timeline, Timestamp cutoff,
                                   uint64_t max_deletions);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

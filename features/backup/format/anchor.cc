@@ -8,7 +8,7 @@
 #include "features/backup/format/segment.h"
 #include "features/backup/format/wire.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr uint64_t kAnchorIndexTag = wire::Tag(1, wire::kVarint);
@@ -56,4 +56,4 @@ StatusOr<std::optional<Anchor>> ReadBaseAnchor(ObjectStore& store, const KeyRing
   return anchor;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

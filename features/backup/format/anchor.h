@@ -13,7 +13,7 @@
 #include "features/backup/format/names.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct Anchor {
   Index index;
@@ -31,4 +31,4 @@ struct Anchor {
 StatusOr<std::optional<Anchor>> ReadBaseAnchor(ObjectStore& store, const KeyRing& keys,
                                                std::string_view timeline, const BaseName& base);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/strings.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using CipherContext = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
@@ -104,4 +104,4 @@ StatusOr<std::unique_ptr<FrameCipher>> FrameCipher::New(std::string_view key) {
   return std::make_unique<GcmCipher>(std::move(context));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -10,7 +10,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 inline constexpr size_t kKeyBytes = 32;
 
@@ -34,4 +34,4 @@ class FrameCipher {
   [[nodiscard]] virtual bool Decrypt(std::string_view associated, std::span<char> frame) = 0;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

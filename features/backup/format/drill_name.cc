@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "features/backup/format/layout.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr int kDrillFormat = 1;
@@ -58,4 +58,4 @@ std::optional<DrillName> DrillName::Parse(std::string_view name) {
   return parsed;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -12,7 +12,7 @@
 #include "base/types.h"
 #include "features/backup/format/names.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 std::string DrillDirectory(std::string_view timeline);
 
@@ -32,4 +32,4 @@ struct DrillName {
   friend bool operator==(const DrillName&, const DrillName&) = default;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -15,7 +15,7 @@
 #include "features/backup/format/cipher.h"
 #include "features/backup/format/layout.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr std::string_view kEnvelopeMagic = "KVBACKUP";
@@ -419,4 +419,4 @@ StatusOr<bool> UsesCurrentKey(ObjectStore& store, const KeyRing& keys, const std
   return keys.keys.empty() ? id.empty() : id == keys.keys.front().id;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -18,7 +18,7 @@
 #include "features/backup/format/keys.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class EnvelopeWriter {
  public:
@@ -55,4 +55,4 @@ StatusOr<std::string> ReadKeyId(ObjectStore& store, const std::string& path);
 // reads only the header.
 StatusOr<bool> UsesCurrentKey(ObjectStore& store, const KeyRing& keys, const std::string& path);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -12,7 +12,7 @@
 #include "features/backup/format/envelope.h"
 #include "features/backup/format/wire.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class FieldStream {
  public:
@@ -87,4 +87,4 @@ class FieldStream {
   uint64_t total_bytes_ = 0;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -12,7 +12,7 @@
 #include "base/strings.h"
 #include "features/backup/format/cipher.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr size_t kKeyIdBytes = 8;
@@ -74,4 +74,4 @@ StatusOr<KeyRing> KeyRing::Load(Env& env, const std::string& path) {
   return ring;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

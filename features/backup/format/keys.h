@@ -9,7 +9,7 @@
 #include "base/files/env.h"
 #include "base/status.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct Key {
   std::string id;  // Derived from the secret, and safe to store and print.
@@ -26,4 +26,4 @@ struct KeyRing {
   static StatusOr<KeyRing> Load(Env& env, const std::string& path);
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

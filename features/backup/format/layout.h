@@ -9,7 +9,7 @@
 #include "base/types.h"
 #include "features/backup/format/names.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 inline constexpr uint16_t kLayout = 1;
 // The directory that holds the timelines.
@@ -37,4 +37,4 @@ std::optional<Index> ParseBlock(std::string_view name);
 // block, whose names start with a number less than `index`.
 std::string ListingStart(Index index);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

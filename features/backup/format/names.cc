@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "features/backup/format/layout.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr size_t kNumberDigits = 16;
@@ -250,4 +250,4 @@ std::optional<NoticeName> NoticeName::Parse(std::string_view name) {
                     {MemberId(member), random}};
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -23,7 +23,7 @@
 #include "base/clock.h"
 #include "base/types.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // The precision of all recorded times.
 using Timestamp = std::chrono::time_point<WallTime::clock, std::chrono::milliseconds>;
@@ -149,4 +149,4 @@ struct NoticeName {
   friend bool operator==(const NoticeName&, const NoticeName&) = default;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

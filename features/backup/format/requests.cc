@@ -6,7 +6,7 @@
 #include "features/backup/format/segment.h"
 #include "features/backup/format/wire.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // The ID in InternalRaftRequest, RequestHeader, raftpb.ConfChange and a v2 request.
@@ -75,4 +75,4 @@ uint64_t RequestIdOf(const LogEntry& entry) {
   return id != 0 ? id : header_id;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -11,7 +11,7 @@
 #include "features/backup/format/field_stream.h"
 #include "features/backup/format/wire.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // Fields of backuppb::Segment, backuppb::Entry and backuppb::ApplySettings.
@@ -293,4 +293,4 @@ StatusOr<std::vector<TimedEntry>> ReadSegmentIfSmall(ObjectStore& store, const K
   return entries;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

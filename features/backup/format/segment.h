@@ -15,7 +15,7 @@
 #include "features/backup/format/names.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // The settings of a member on which the result of an entry depends. The default values are part of
 // the layout.
@@ -63,4 +63,4 @@ StatusOr<std::vector<TimedEntry>> ReadSegmentIfSmall(ObjectStore& store, const K
                                                      std::string_view timeline,
                                                      const SegmentName& name);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -8,7 +8,7 @@
 
 #include "base/varint.h"
 
-namespace kvorum::server::backup::wire {
+namespace kvorum::backup::wire {
 
 enum Type : uint8_t { kVarint, kFixed64, kBytes, kStartGroup, kEndGroup, kFixed32 };
 
@@ -77,4 +77,4 @@ inline void AppendNonZero(std::string* out, uint64_t tag, uint64_t number) {
   AppendVarint(out, number);
 }
 
-}  // namespace kvorum::server::backup::wire
+}  // namespace kvorum::backup::wire

@@ -8,7 +8,7 @@
 #include "features/backup/restore/reporting.h"
 #include "proto/backup.pb.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr uint64_t kMaxCheckpointBytes = 64 << 10;
@@ -113,4 +113,4 @@ void WarnOfLaterRevision(const RestoreRequest& request, const std::optional<Chec
                                 hash->Path(request.timeline), " records"));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -16,7 +16,7 @@
 #include "features/backup/restore/restore.h"
 #include "mvcc/store/store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class HashChecker {
  public:
@@ -68,4 +68,4 @@ std::optional<CheckpointName> NewestHash(std::span<const CheckpointName> names,
 void WarnOfLaterRevision(const RestoreRequest& request, const std::optional<CheckpointName>& hash,
                          Revision restored);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

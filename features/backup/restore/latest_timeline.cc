@@ -6,7 +6,7 @@
 #include "features/backup/catalog/catalog.h"
 #include "features/backup/restore/reporting.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 StatusOr<std::optional<SegmentName>> TipOf(ObjectStore& store, const std::string& timeline) {
@@ -66,4 +66,4 @@ Status WarnIfForked(const RestoreRequest& request) {
   return absl::OkStatus();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

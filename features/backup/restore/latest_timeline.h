@@ -8,7 +8,7 @@
 #include "features/backup/restore/restore.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Fails if another timeline was still written after the end of the one that began last. That one
 // may then belong to a clone, a test of the restore, or a member that was started empty by mistake.
@@ -19,4 +19,4 @@ Status CheckLatestEndsLast(ObjectStore& store, const std::vector<std::string>& t
 // Warns if a cluster has left the request's timeline because another history had continued it.
 Status WarnIfForked(const RestoreRequest& request);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

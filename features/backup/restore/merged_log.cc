@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "features/backup/restore/reporting.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 void MergedLog::AdvanceTo(Index index) {
   std::optional<Entry> last_request;
@@ -119,4 +119,4 @@ void MergedLog::ReportSkipped() {
   ReportSkippedBefore(Index(std::numeric_limits<uint64_t>::max()));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

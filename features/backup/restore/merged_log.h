@@ -16,7 +16,7 @@
 #include "features/backup/restore/restore.h"
 #include "features/backup/restore/segment_reader.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class MergedLog {
  public:
@@ -79,4 +79,4 @@ class MergedLog {
   uint64_t segments_read_ = 0;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

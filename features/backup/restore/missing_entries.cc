@@ -9,7 +9,7 @@
 #include "features/backup/restore/reporting.h"
 #include "proto/backup.pb.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr uint64_t kMaxGapRecordBytes = 64 << 10;
@@ -97,4 +97,4 @@ Status CheckChainIsLast(const RestoreRequest& request, const Chain& chain) {
                                       " restores the state before them"));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -8,7 +8,7 @@
 #include "features/backup/catalog/catalog.h"
 #include "features/backup/restore/restore.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct MissingEntries {
   Index first;
@@ -36,4 +36,4 @@ StatusOr<std::string> ReadGapReason(const RestoreRequest& request, const GapName
 // Warns if only a gap record follows it.
 Status CheckChainIsLast(const RestoreRequest& request, const Chain& chain);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

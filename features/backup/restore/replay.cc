@@ -6,7 +6,7 @@
 #include "base/strings.h"
 #include "features/backup/restore/reporting.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr uint64_t kEntriesPerProgressReport = 256;
@@ -93,4 +93,4 @@ Status InWorkDirectory(const RestoreRequest& request, const std::function<Status
   return result;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

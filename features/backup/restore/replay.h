@@ -9,7 +9,7 @@
 #include "features/backup/restore/replica.h"
 #include "features/backup/restore/restore.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct ReplayPlan {
   BaseName base;
@@ -26,4 +26,4 @@ StatusOr<Restored> Replay(const RestoreRequest& request, const ReplayPlan& plan,
 // Creates the request's work directory, calls `work`, and removes the directory.
 Status InWorkDirectory(const RestoreRequest& request, const std::function<Status()>& work);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

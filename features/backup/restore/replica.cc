@@ -14,7 +14,7 @@
 #include "server/apply/legacy_request.h"
 #include "server/version.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr uint64_t kReplicaBatchBytes = 1 << 20;
@@ -48,39 +48,40 @@ StatusOr<std::unique_ptr<mvcc::Backend>> ImportBase(Env& env, const std::string&
   return mvcc::OpenStoreDir(options);
 }
 
-StatusOr<std::unique_ptr<ReplicatedState>> OpenBaseState(const RestoreRequest& request,
-                                                         const std::string& database,
-                                                         const std::string& dir) {
-  Config config;
+StatusOr<std::unique_ptr<server::ReplicatedState>> OpenBaseState(const RestoreRequest& request,
+                                                                 const std::string& database,
+                                                                 const std::string& dir) {
+  server::Config config;
   config.memory_limit_bytes = request.memory_limit_bytes;
   config.auth_token_ttl = Duration(1);  // Nobody uses the tokens of replayed logins.
   // Replica::Apply enforces the recorded settings, so the state gets the loosest possible ones.
   config.election_timeout_ms = config.heartbeat_interval_ms;
   config.max_learners = std::numeric_limits<int64_t>::max();
-  Recovered recovered;
+  server::Recovered recovered;
   ASSIGN_OR_RETURN(recovered.backend, ImportBase(*request.env, database, dir));
-  recovered.membership = std::make_unique<Membership>(MemberId(), config.max_learners);
+  recovered.membership = std::make_unique<server::Membership>(MemberId(), config.max_learners);
   RETURN_IF_ERROR(recovered.membership->Load(*recovered.backend));
-  return ReplicatedState::Open(recovered, config, *request.clock, NewSeededRandom(0));
+  return server::ReplicatedState::Open(recovered, config, *request.clock, NewSeededRandom(0));
 }
 
 Status CheckRequestApplies(std::string_view data) {
   etcdserverpb::InternalRaftRequest request;
-  if (std::optional<etcdserverpb::InternalRaftRequest> legacy = ParseLegacyRequest(data)) {
+  if (std::optional<etcdserverpb::InternalRaftRequest> legacy = server::ParseLegacyRequest(data)) {
     request = *std::move(legacy);
-  } else if (!ParseLogged(data, &request)) {
+  } else if (!server::ParseLeniently(data, &request)) {
     return absl::FailedPreconditionError("its request cannot be parsed");
   }
   if (request.id() == 0 && !request.has_header()) {
     return absl::FailedPreconditionError("its request has no header");
   }
-  if (KindOf(request) == RequestKind::kNone) {
+  if (server::KindOf(request) == server::RequestKind::kNone) {
     return absl::FailedPreconditionError("its request type is unknown; use a newer release");
   }
   if (request.has_cluster_version_set() &&
-      ParseMinorVersion(request.cluster_version_set().ver()) > ParseMinorVersion(kServerVersion)) {
-    return absl::FailedPreconditionError(
-        StrCat("it raises the cluster version above ", kServerVersion, "; use a newer release"));
+      server::ParseMinorVersion(request.cluster_version_set().ver()) >
+          server::ParseMinorVersion(server::kServerVersion)) {
+    return absl::FailedPreconditionError(StrCat("it raises the cluster version above ",
+                                                server::kServerVersion, "; use a newer release"));
   }
   return absl::OkStatus();
 }
@@ -94,27 +95,28 @@ Status CheckEntryApplies(const LogEntry& entry) {
     return absl::FailedPreconditionError("its entry type is not supported");
   }
   raftpb::ConfChange change;
-  if (!ParseLogged(entry.data.view(), &change) || !ContextOf(change).ok()) {
+  if (!server::ParseLeniently(entry.data.view(), &change) || !server::ContextOf(change).ok()) {
     return absl::FailedPreconditionError("its membership change cannot be parsed");
   }
   return absl::OkStatus();
 }
 
 // REQUIRES: CheckEntryApplies has accepted `entry`.
-bool ExceedsLearnerLimit(const LogEntry& entry, const Membership& membership, int64_t limit) {
+bool ExceedsLearnerLimit(const LogEntry& entry, const server::Membership& membership,
+                         int64_t limit) {
   if (entry.type != EntryType::kConfChange) return false;
   raftpb::ConfChange change;
-  CHECK(ParseLogged(entry.data.view(), &change));
-  MemberTable table = membership.Table();
+  CHECK(server::ParseLeniently(entry.data.view(), &change));
+  server::MemberTable table = membership.Table();
   table.max_learners = limit;
-  return table.Refusal(change, *ContextOf(change)) == Error::kTooManyLearners;
+  return table.Refusal(change, *server::ContextOf(change)) == server::Error::kTooManyLearners;
 }
 
 }  // namespace
 
-ApplyResult Replica::MinimumTtlApplier::Apply(const etcdserverpb::InternalRaftRequest& request,
-                                              const ApplyContext& context) {
-  if (context.kind != RequestKind::kLeaseGrant || request.lease_grant().ttl() >= seconds_) {
+server::ApplyResult Replica::MinimumTtlApplier::Apply(
+    const etcdserverpb::InternalRaftRequest& request, const server::ApplyContext& context) {
+  if (context.kind != server::RequestKind::kLeaseGrant || request.lease_grant().ttl() >= seconds_) {
     return next_.Apply(request, context);
   }
   etcdserverpb::InternalRaftRequest raised = request;
@@ -122,7 +124,7 @@ ApplyResult Replica::MinimumTtlApplier::Apply(const etcdserverpb::InternalRaftRe
   return next_.Apply(raised, context);
 }
 
-Replica::Replica(const RestoreRequest& request, std::unique_ptr<ReplicatedState> state)
+Replica::Replica(const RestoreRequest& request, std::unique_ptr<server::ReplicatedState> state)
     : request_(request),
       state_(std::move(state)),
       store_(state_->store().Get()),
@@ -142,7 +144,7 @@ StatusOr<std::unique_ptr<Replica>> Replica::Load(const RestoreRequest& request,
   RETURN_IF_ERROR(request.env->CreateDir(dir));
   RETURN_IF_ERROR(DownloadBase(request, object, database));
   RETURN_IF_ERROR(ReportProgress(request, {.phase = RestoreProgress::Phase::kImport}));
-  StatusOr<std::unique_ptr<ReplicatedState>> state = OpenBaseState(request, database, dir);
+  StatusOr<std::unique_ptr<server::ReplicatedState>> state = OpenBaseState(request, database, dir);
   RETURN_IF_ERROR(state.status(), StrCat("cannot load ", object));
   std::unique_ptr<Replica> replica(new Replica(request, *std::move(state)));
   const Revision revision = replica->store().current_revision();
@@ -172,7 +174,7 @@ bool Replica::NeedsSettling() const { return batch_bytes_ >= kReplicaBatchBytes;
 Status Replica::Commit() {
   mvcc::CommitPosition position{.index = index_, .term = term_};
   if (!batch_.conf_changes.empty()) {
-    position.conf_state = EncodeConfStateJson(state_->membership().conf_state());
+    position.conf_state = server::EncodeConfStateJson(state_->membership().conf_state());
   }
   RETURN_IF_ERROR(store_->Commit(position));
   batch_ = {};
@@ -213,4 +215,4 @@ Status Replica::Settle() {
   return FinishCompactions();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

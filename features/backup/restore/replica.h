@@ -19,7 +19,7 @@
 #include "server/bootstrap/replicated_state.h"
 #include "server/wait/wait_list.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class Replica {
  public:
@@ -43,35 +43,35 @@ class Replica {
 
  private:
   // Raises the TTL of a new lease to a minimum that, unlike the lessor's, may change at any entry.
-  class MinimumTtlApplier final : public Applier {
+  class MinimumTtlApplier final : public server::Applier {
    public:
-    explicit MinimumTtlApplier(Applier* next) : next_(*next) {}
+    explicit MinimumTtlApplier(server::Applier* next) : next_(*next) {}
     void set_seconds(int64_t seconds) { seconds_ = seconds; }
-    ApplyResult Apply(const etcdserverpb::InternalRaftRequest& request,
-                      const ApplyContext& context) override;
+    server::ApplyResult Apply(const etcdserverpb::InternalRaftRequest& request,
+                              const server::ApplyContext& context) override;
 
    private:
-    Applier& next_;
+    server::Applier& next_;
     int64_t seconds_ = 0;
   };
 
-  Replica(const RestoreRequest& request, std::unique_ptr<ReplicatedState> state);
+  Replica(const RestoreRequest& request, std::unique_ptr<server::ReplicatedState> state);
 
   Status Commit();
   Status FinishCompactions();
 
   const RestoreRequest& request_;
-  const std::unique_ptr<ReplicatedState> state_;
+  const std::unique_ptr<server::ReplicatedState> state_;
   const std::shared_ptr<mvcc::Store> store_;
   mvcc::Compactor compactor_;
-  UberApplier applier_;
+  server::UberApplier applier_;
   MinimumTtlApplier minimum_ttl_{&applier_};
-  const WaitList no_waiters_;
-  EntryApplier entries_;
+  const server::WaitList no_waiters_;
+  server::EntryApplier entries_;
   Index index_;
   Term term_;
-  AppliedBatch batch_;  // The entries since the last commit.
+  server::AppliedBatch batch_;  // The entries since the last commit.
   uint64_t batch_bytes_ = 0;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -7,7 +7,7 @@
 
 #include "features/backup/restore/restore.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Returns an error if the caller cancels the restore.
 inline Status ReportProgress(const RestoreRequest& request, const RestoreProgress& progress) {
@@ -30,4 +30,4 @@ inline bool IsUnreadableObject(const Status& status) {
   return absl::IsDataLoss(status) || absl::IsNotFound(status) || absl::IsPermissionDenied(status);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -15,7 +15,7 @@
 #include "features/backup/restore/snapshot_output.h"
 #include "features/backup/restore/time_doubts.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 std::string PointText(const RestorePoint& point) {
@@ -189,4 +189,4 @@ StatusOr<Restored> Restore(const RestoreRequest& request) {
   return restored;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

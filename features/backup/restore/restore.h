@@ -24,7 +24,7 @@
 #include "features/backup/format/names.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // At most one field is set. With none, the point is the end of the timeline's newest chain, and
 // segments beyond that end are an error.
@@ -86,4 +86,4 @@ struct Restored {
 
 StatusOr<Restored> Restore(const RestoreRequest& request);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

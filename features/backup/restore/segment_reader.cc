@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // A read holds a full segment of 4 MiB twice, and all reads may use a quarter of the limit.
@@ -53,4 +53,4 @@ StatusOr<std::vector<TimedEntry>> SegmentReader::Take() {
   return ReadSegment(*request_.store, *request_.keys, request_.timeline, read->name);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

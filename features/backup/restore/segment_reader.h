@@ -14,7 +14,7 @@
 #include "features/backup/format/segment.h"
 #include "features/backup/restore/restore.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class SegmentReader {
  public:
@@ -43,4 +43,4 @@ class SegmentReader {
   WorkerPool pool_;  // Declared last, because its work refers to `reads_`.
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

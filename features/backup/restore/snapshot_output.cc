@@ -12,7 +12,7 @@
 #include "mvcc/boltfile/export.h"
 #include "proto/rpc.pb.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr size_t kDiscardedChunkBytes = 1 << 20;
@@ -144,4 +144,4 @@ Status CheckExport(const RestoreRequest& request, const mvcc::Store& store) {
   }
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -11,7 +11,7 @@
 #include "features/backup/restore/restore.h"
 #include "mvcc/store/store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class SnapshotOutput {
  public:
@@ -43,4 +43,4 @@ std::string ClearedAlarmWarning(std::string_view record);
 // Produces the snapshot of `store` and discards it, which shows that a restore could write it.
 Status CheckExport(const RestoreRequest& request, const mvcc::Store& store);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -8,7 +8,7 @@
 #include "features/backup/catalog/catalog.h"
 #include "features/backup/restore/reporting.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using TimeDoubtKind = TimeDoubtName::Kind;
@@ -102,4 +102,4 @@ Status CheckTimeIsCertain(const RestoreRequest& request, const Restored& end) {
              end.revision.value(), "; choose one with --to-revision"));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -12,7 +12,7 @@
 #include "features/backup/restore/reporting.h"
 #include "features/backup/restore/snapshot_output.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // Returns the chains to verify, oldest first.
@@ -125,4 +125,4 @@ StatusOr<Verified> Verify(const RestoreRequest& request, VerifyScope scope) {
   return verified;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "features/backup/restore/restore.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 enum class VerifyScope {
   kNewest,  // The newest base snapshot and the objects after it.
@@ -26,4 +26,4 @@ struct Verified {
 // Ignores the request's `point`, `output`, `base` and `check_hashes`.
 StatusOr<Verified> Verify(const RestoreRequest& request, VerifyScope scope);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "base/utf8.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // Returns the text in UTF-8, without byte order marks and with plain spaces for no-break spaces.
@@ -83,4 +83,4 @@ std::optional<AwsProfile> ParseAwsProfile(std::string_view text, AwsFile file,
   return profile;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // The sections of the config file are [profile NAME] and [default], and those of the credentials
 // file are [NAME].
@@ -23,4 +23,4 @@ using AwsProfile = std::map<std::string, std::string>;
 std::optional<AwsProfile> ParseAwsProfile(std::string_view text, AwsFile file,
                                           const std::string& name);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -9,7 +9,7 @@
 #include "net/http/proxy_selector.h"
 #include "net/tls/context.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr Duration kStoreDialTimeout = std::chrono::seconds(10);
@@ -99,4 +99,4 @@ StatusOr<http::Reply> BlockingClient::Send(http::Client::Call call, Duration tim
   return Status(result->status().code(), StrCat(result->status().message(), advice_));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

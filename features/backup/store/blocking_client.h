@@ -12,7 +12,7 @@
 #include "features/backup/store/connection_options.h"
 #include "net/http/client.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class BlockingClient {
  public:
@@ -38,4 +38,4 @@ class BlockingClient {
   std::thread thread_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -1,6 +1,6 @@
 #include "features/backup/store/cancellation.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 void Cancellation::Cancel() {
   absl::MutexLock lock(&mutex_);
@@ -30,4 +30,4 @@ void Cancellation::Update(const std::function<void()>& change) {
   changed_.SignalAll();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "base/threads/cond_var.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class Cancellation {
  public:
@@ -32,4 +32,4 @@ class Cancellation {
   bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -18,7 +18,7 @@
 #include "base/threads/notification.h"
 #include "base/threads/start_thread.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // The interval between checks for the child's exit and for cancellation. The end of the output does
@@ -144,4 +144,4 @@ StatusOr<std::string> RunChildProcess(std::vector<std::string> arguments, const 
       end->si_code == CLD_EXITED ? "exited with code " : "was killed by signal ", end->si_status));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

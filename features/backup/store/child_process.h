@@ -13,7 +13,7 @@
 #include "base/status.h"
 #include "features/backup/store/cancellation.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct ChildLimits {
   Duration timeout;
@@ -26,4 +26,4 @@ struct ChildLimits {
 StatusOr<std::string> RunChildProcess(std::vector<std::string> arguments, const ChildLimits& limits,
                                       Cancellation& cancellation);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

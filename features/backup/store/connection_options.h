@@ -7,12 +7,12 @@
 
 #include "base/clock.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 class ProxyRules;
 class Resolver;
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct ConnectionOptions {
   std::string ca_file;  // If empty, the system's CA bundle is used.
@@ -24,4 +24,4 @@ struct ConnectionOptions {
   std::shared_ptr<http::Resolver> resolver;  // If null, the system's resolver is used.
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -4,7 +4,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 void CredentialCache::Record(const StatusOr<IssuedCredentials>& result, bool is_local,
                              TimePoint now) {
@@ -46,4 +46,4 @@ std::optional<Credentials> CredentialCache::Get(TimePoint now) const {
   return credentials_;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "features/backup/store/credentials.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class CredentialCache {
  public:
@@ -45,4 +45,4 @@ class CredentialCache {
   Status error_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -14,7 +14,7 @@
 #include "features/backup/store/credential_process.h"
 #include "features/backup/store/role_credentials.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // An empty result means that the step is not configured, so the chain continues.
@@ -154,4 +154,4 @@ StatusOr<CredentialProvider> ChooseCredentialProvider(const CredentialSettings& 
   return CredentialChain(settings).Choose();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -21,7 +21,7 @@
 #include "features/backup/store/credentials.h"
 #include "features/backup/store/store_url.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct CredentialSettings {
   GetVariable variable;
@@ -32,4 +32,4 @@ struct CredentialSettings {
 // Reads the current variables and files, without using the network or starting a process.
 StatusOr<CredentialProvider> ChooseCredentialProvider(const CredentialSettings& settings);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

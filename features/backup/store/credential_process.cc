@@ -7,7 +7,7 @@
 #include "base/go/go_quote.h"
 #include "features/backup/store/child_process.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // The timeout is that of the AWS SDK for Go.
@@ -74,4 +74,4 @@ StatusOr<CredentialProvider> NewProcessProvider(std::string_view command) {
   }};
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "features/backup/store/credentials.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Splits a command into arguments by the quoting rules of a POSIX shell, as the AWS CLI does.
 // Nothing is expanded. An unquoted # or ; at the start of a word begins a comment.
@@ -17,4 +17,4 @@ StatusOr<std::vector<std::string>> SplitCommand(std::string_view command);
 // Returns InvalidArgument if `command` cannot be split.
 StatusOr<CredentialProvider> NewProcessProvider(std::string_view command);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -4,7 +4,7 @@
 
 #include "base/threads/start_thread.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 CredentialSource::~CredentialSource() {
   Cancel();
@@ -86,4 +86,4 @@ void CredentialSource::Refresh() {
   changed_.SignalAll();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -17,7 +17,7 @@
 #include "features/backup/store/credential_cache.h"
 #include "features/backup/store/credentials.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class CredentialSource {
  public:
@@ -55,4 +55,4 @@ class CredentialSource {
   std::thread thread_;                              // Assigned under mutex_.
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -12,7 +12,7 @@
 #include "net/protojson/json_scanner.h"
 #include "net/tls/files.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr uint64_t kMaxSecretFileBytes = 1 << 20;
@@ -98,4 +98,4 @@ std::optional<std::map<std::string, std::string>> ParseJsonFields(std::string_vi
   return std::nullopt;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

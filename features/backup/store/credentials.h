@@ -14,7 +14,7 @@
 #include "base/status.h"
 #include "features/backup/store/cancellation.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct Credentials {
   std::string access_key_id;
@@ -52,4 +52,4 @@ StatusOr<std::string> ReadTokenFile(const std::string& path);
 // Returns nullopt if `text` is not one JSON object.
 std::optional<std::map<std::string, std::string>> ParseJsonFields(std::string_view text);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -11,7 +11,7 @@
 #include "base/threads/cond_var.h"
 #include "base/threads/start_thread.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct DetachedThreads::Task {
   std::function<Status()> work;
@@ -119,4 +119,4 @@ Status DetachedThreads::CheckCancelled() const {
   return state_->cancelled;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

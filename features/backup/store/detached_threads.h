@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/status.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class DetachedThreads {
  public:
@@ -43,4 +43,4 @@ class DetachedThreads {
   const std::shared_ptr<State> state_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -9,7 +9,7 @@
 #include "features/backup/store/object_directory.h"
 #include "features/backup/store/object_name.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // The unit of reads and writes. A smaller object costs only one switch to another thread.
@@ -190,4 +190,4 @@ std::unique_ptr<ObjectStore> NewFileStore(Env& env, const std::string& root,
   return std::make_unique<FileStore>(env, root, options);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -11,7 +11,7 @@
 #include "base/files/env.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct FileStoreOptions {
   // The limit for one listing, one deletion, one read, or writing and syncing a few MiB.
@@ -23,4 +23,4 @@ struct FileStoreOptions {
 std::unique_ptr<ObjectStore> NewFileStore(Env& env, const std::string& root,
                                           const FileStoreOptions& options = {});
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -5,7 +5,7 @@
 
 #include <utility>
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class GatedStore final : public ObjectStore {
@@ -71,4 +71,4 @@ std::unique_ptr<ObjectStore> NewGatedStore(std::unique_ptr<ObjectStore> store,
   return std::make_unique<GatedStore>(std::move(store), std::move(prepare));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

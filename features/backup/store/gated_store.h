@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Returns a store that forwards to `store` once `prepare` has returned OK. Until then, every call
 // fails with FailedPrecondition and the message of the last error.
@@ -17,4 +17,4 @@ namespace kvorum::server::backup {
 std::unique_ptr<ObjectStore> NewGatedStore(std::unique_ptr<ObjectStore> store,
                                            std::function<Status()> prepare);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -10,7 +10,7 @@
 #include "base/strings.h"
 #include "features/backup/store/object_name.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // Bounds the dirty pages of an upload, whose writeback would delay the WAL's syncs.
@@ -176,4 +176,4 @@ Status ObjectDirectory::CheckSpace(uint64_t bytes) {
              " free, and the backup leaves ", HumanBytes(reserve), " unused"));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

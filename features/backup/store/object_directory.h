@@ -21,7 +21,7 @@
 #include "base/files/env.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // This is not a valid component of an object's name, so it is never listed.
 inline constexpr std::string_view kUploadsDirectory = ".tmp_uploads";
@@ -79,4 +79,4 @@ class ObjectDirectory {
   std::string durable_directory_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -8,7 +8,7 @@
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 bool IsNameComponent(std::string_view component) {
   if (component.empty() || component == "." || component == "..") return false;
@@ -25,4 +25,4 @@ Status CheckObjectName(std::string_view name) {
   return name.empty() ? absl::InvalidArgumentError("the object name is empty") : absl::OkStatus();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -5,7 +5,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Returns true if `component` consists of ASCII letters, digits, '-' and '.', and is not "", "." or
 // "..". Listings omit all other names, such as lost+found.
@@ -14,4 +14,4 @@ bool IsNameComponent(std::string_view component);
 // Returns InvalidArgument unless `name` consists of such components, separated by slashes.
 Status CheckObjectName(std::string_view name);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

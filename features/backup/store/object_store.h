@@ -23,7 +23,7 @@
 #include "base/clock.h"
 #include "base/status.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Writes an object of any size with bounded memory. Destroying it before Commit discards the
 // object. No call may follow an error.
@@ -91,4 +91,4 @@ class ObjectStore {
   virtual void Cancel() = 0;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

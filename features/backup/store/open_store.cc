@@ -7,7 +7,7 @@
 #include "features/backup/store/s3_store.h"
 #include "features/backup/store/store_url.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 std::string EnvironmentVariable(const char* name) {
@@ -31,4 +31,4 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const std::string& url,
   return absl::InvalidArgumentError("a backup URL must be file:///DIR or s3://BUCKET/PREFIX");
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

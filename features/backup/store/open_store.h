@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "features/backup/store/object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct StoreAccess {
   bool use_proxy_environment = false;
@@ -21,4 +21,4 @@ struct StoreAccess {
 StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const std::string& url,
                                                        const StoreAccess& access = {});
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -15,7 +15,7 @@
 #include "features/backup/store/signature.h"
 #include "features/backup/store/xml.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr Duration kRoleRequestTimeout = std::chrono::seconds(15);
@@ -213,4 +213,4 @@ StatusOr<CredentialProvider> NewContainerProvider(const GetVariable& variable,
                          ParseContainerResponse);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

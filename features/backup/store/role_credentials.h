@@ -11,7 +11,7 @@
 #include "features/backup/store/service_url.h"
 #include "features/backup/store/store_url.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct WebIdentity {
   std::string token_file;
@@ -37,4 +37,4 @@ StatusOr<CredentialProvider> NewContainerProvider(const GetVariable& variable,
                                                   const ServiceUrl& url,
                                                   ConnectionOptions connection);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -11,7 +11,7 @@
 #include "features/backup/store/signature.h"
 #include "net/http/proxy_rules.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // A broken download is retried with a quarter of its range, down to this size.
@@ -210,4 +210,4 @@ StatusOr<S3Response> S3Client::Interpret(const S3Request& request, http::Reply r
                                        "; check the endpoint and style in the backup URL"));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -26,7 +26,7 @@
 #include "features/backup/store/xml.h"
 #include "net/http/message.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class BlockingClient;
 
@@ -111,4 +111,4 @@ class S3Client {
   Status encryption_error_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -6,7 +6,7 @@
 #include "base/strings.h"
 #include "features/backup/store/xml.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using absl::StatusCode;
@@ -91,4 +91,4 @@ std::string QuoteServerText(std::string_view text) {
          (text.size() > kMaxServerTextBytes ? "..." : "");
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

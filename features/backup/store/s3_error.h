@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "net/http/message.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Returns the error of a failed response. The code is NotFound only for a missing object, Aborted
 // for a missing multipart upload, OutOfRange for an unsatisfiable range, and Unavailable if a retry
@@ -17,4 +17,4 @@ Status S3ResponseError(const http::Reply& reply, std::string_view session_token)
 // Quotes text from a server for a message, and limits its length.
 std::string QuoteServerText(std::string_view text);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

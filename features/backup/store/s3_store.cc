@@ -14,7 +14,7 @@
 #include "features/backup/store/s3_transfer.h"
 #include "features/backup/store/signature.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // These limits stop a listing that never ends.
@@ -163,4 +163,4 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(const std::string& url,
   return std::make_unique<S3Store>(std::move(client), options);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -10,11 +10,11 @@
 #include "features/backup/store/object_store.h"
 #include "features/backup/store/store_url.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 class Resolver;
 }
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct S3Options {
   // See StoreAccess in open_store.h.
@@ -44,4 +44,4 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(const std::string& url,
                                                    const GetVariable& variable,
                                                    const S3Options& options = {});
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

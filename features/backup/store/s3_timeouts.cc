@@ -4,7 +4,7 @@
 
 #include "features/backup/store/s3_client.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr Duration kS3CleanupTimeout = std::chrono::seconds(1);
@@ -56,4 +56,4 @@ void S3Timeouts::Record(size_t body_bytes, Duration latency) {
                            time_per_mib_ * 3 / 4);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "features/backup/store/s3_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct S3Request;
 
@@ -40,4 +40,4 @@ class S3Timeouts {
   Duration time_per_mib_{0};
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "features/backup/store/s3_error.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr size_t kMaxS3Parts = 10'000;
@@ -232,4 +232,4 @@ std::unique_ptr<ObjectReader> NewS3Reader(S3Client& client, const std::string& n
   return std::make_unique<S3Reader>(client, name, range_bytes);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

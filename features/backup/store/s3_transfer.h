@@ -8,7 +8,7 @@
 #include "features/backup/store/object_store.h"
 #include "features/backup/store/s3_client.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Returns a part size with which an object of twice `expected_bytes` fits S3's 10,000 parts.
 size_t S3PartBytes(uint64_t expected_bytes, size_t min_part_bytes);
@@ -20,4 +20,4 @@ std::unique_ptr<ObjectWriter> NewS3Writer(S3Client& client, const std::string& n
 std::unique_ptr<ObjectReader> NewS3Reader(S3Client& client, const std::string& name,
                                           size_t range_bytes);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -8,7 +8,7 @@
 #include "base/net/ip_address.h"
 #include "base/strings.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 struct AwsPartition {
@@ -67,4 +67,4 @@ bool IsAlphanumericOr(std::string_view text, std::string_view others) {
   });
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

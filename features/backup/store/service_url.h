@@ -7,7 +7,7 @@
 
 #include "base/go/urls.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct ServiceUrl {
   Url endpoint;             // The scheme, host and port.
@@ -26,4 +26,4 @@ std::string AwsEndpoint(std::string_view service, std::string_view region);
 // Returns true if `text` is not empty, and has only ASCII letters, digits and `others`.
 bool IsAlphanumericOr(std::string_view text, std::string_view others);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

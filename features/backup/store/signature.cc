@@ -13,7 +13,7 @@
 #include "base/sha256.h"
 #include "base/strings.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 std::string HmacSha256(std::string_view key, std::string_view message) {
@@ -97,4 +97,4 @@ StatusOr<std::string> ContentMd5(std::string_view bytes) {
   return absl::Base64Escape(absl::string_view(reinterpret_cast<const char*>(digest), size));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

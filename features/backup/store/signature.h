@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "features/backup/store/credentials.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Percent-encodes all bytes but letters, digits and "-._~".
 std::string AwsEncode(std::string_view text, bool keep_slashes);
@@ -36,4 +36,4 @@ std::string HexSha256(std::string_view bytes);
 // Returns the value of the Content-MD5 header. Fails if OpenSSL is configured without MD5.
 StatusOr<std::string> ContentMd5(std::string_view bytes);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -12,7 +12,7 @@
 #include "features/backup/store/service_url.h"
 #include "net/http/percent.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr size_t kMaxS3PrefixBytes = 512;
@@ -166,4 +166,4 @@ StatusOr<std::string> ParseFileUrl(std::string_view url) {
   return path;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -9,7 +9,7 @@
 #include "base/go/urls.h"
 #include "base/status.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Returns the value of an environment variable, or "" if it is not set.
 using GetVariable = std::function<std::string(const char* name)>;
@@ -33,4 +33,4 @@ struct S3Location {
 // supply the defaults of the parameters.
 StatusOr<S3Location> ParseS3Url(std::string_view url, const GetVariable& variable);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -9,7 +9,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr size_t kMaxXmlDepth = 16;
@@ -84,4 +84,4 @@ std::string EscapeXml(std::string_view text) {
   return absl::StrReplaceAll(ToAbsl(text), {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}});
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

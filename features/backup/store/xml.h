@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct XmlElement {
   // Returns the first child named `child`, or an empty element if there is none.
@@ -27,4 +27,4 @@ StatusOr<XmlElement> ParseXml(std::string_view document);
 // Escapes `text` for use as the content of an element.
 std::string EscapeXml(std::string_view text);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

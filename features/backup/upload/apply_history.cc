@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr auto kBoundSpacing = kTimeTolerance / 4;
@@ -233,4 +233,4 @@ void ApplyHistory::Forget(Index index) {
   if (marks_.size() < kMaxMarks / 4) precision_ = kPrecision;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -22,7 +22,7 @@
 #include "base/types.h"
 #include "features/backup/format/segment.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // The entries [first, last], which have the same term.
 struct TermRun {
@@ -128,4 +128,4 @@ inline Timestamp TimestampNow(const Clock& clock) {
   return std::chrono::ceil<std::chrono::milliseconds>(clock.WallNow());
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

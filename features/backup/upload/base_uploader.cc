@@ -6,7 +6,7 @@
 #include "base/log/log.h"
 #include "features/audit/audit_log.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr size_t kBaseChunkBytes = 1 << 20;
@@ -43,7 +43,7 @@ TimePoint BaseUploader::Step(TimePoint now) {
                         kMaxBackoffChecks * schedule.check_interval);
     return member_.clock->Now() + backoff_;
   }
-  if (*more) return AfterPause(*member_.clock, now);
+  if (*more) return server::AfterPause(*member_.clock, now);
   backoff_ = Duration::zero();
   // Nothing is restorable without a base snapshot, so one must follow a new timeline promptly.
   const bool urgent = progress_.timeline().NeedsBase();
@@ -158,4 +158,4 @@ Status BaseUploader::UploadAnchor(const std::string& timeline, const BaseName& b
   return absl::OkStatus();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

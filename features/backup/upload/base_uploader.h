@@ -17,9 +17,9 @@
 #include "features/backup/upload/progress.h"
 #include "server/stages/job_stage.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
-class BaseUploader : public Job {
+class BaseUploader : public server::Job {
  public:
   // The references must outlive this.
   BaseUploader(const LocalMember& member, const ApplyHistory& history, Progress& progress,
@@ -34,7 +34,7 @@ class BaseUploader : public Job {
   struct Transfer {
     std::string timeline;
     BaseName name;
-    std::unique_ptr<DatabaseExport> database;
+    std::unique_ptr<server::DatabaseExport> database;
     std::optional<TimePoint> planned_at;
     std::unique_ptr<EnvelopeWriter> writer;  // Null until the upload begins.
   };
@@ -62,4 +62,4 @@ class BaseUploader : public Job {
   std::atomic<bool> stopped_ = false;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

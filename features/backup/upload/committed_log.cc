@@ -9,7 +9,7 @@
 #include "wal/replay.h"
 #include "wal/segment.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // Appends an entry, which overwrites those from its index on.
@@ -122,4 +122,4 @@ StatusOr<std::vector<TermRun>> CommittedLog::ScanEarlierRuns() {
   return std::vector<TermRun>();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -16,7 +16,7 @@
 #include "features/backup/upload/apply_history.h"
 #include "wal/log_reader.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class CommittedLog {
  public:
@@ -49,4 +49,4 @@ class CommittedLog {
   std::optional<wal::LogReader> reader_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -4,7 +4,7 @@
 
 #include "features/backup/format/envelope.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using DoubtKind = TimeDoubtName::Kind;
@@ -80,4 +80,4 @@ Status DoubtRecorder::Record(const std::string& timeline, TimeDoubtName doubt) {
   return absl::OkStatus();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

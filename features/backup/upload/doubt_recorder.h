@@ -14,7 +14,7 @@
 #include "features/backup/upload/apply_history.h"
 #include "features/backup/upload/member.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class DoubtRecorder {
  public:
@@ -39,4 +39,4 @@ class DoubtRecorder {
   std::deque<std::pair<std::string, TimeDoubtName>> recent_;  // With their timelines.
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "features/backup/catalog/catalog.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // A member without drills searches this many of the newest timelines, at this interval.
@@ -158,4 +158,4 @@ void DrillMonitor::CollectMetrics(metrics::Samples* samples) const {
                     status.last_drill && !status.last_drill->error.empty() ? 1 : 0);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

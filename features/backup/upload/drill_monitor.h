@@ -23,9 +23,9 @@
 #include "features/backup/target.h"
 #include "server/stages/job_stage.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
-class DrillMonitor final : public Job {
+class DrillMonitor final : public server::Job {
  public:
   static constexpr Duration kPollInterval = std::chrono::minutes(1);
   // A drill without a result after this time was killed, hangs, or cannot write to the target.
@@ -75,4 +75,4 @@ class DrillMonitor final : public Job {
   Results results_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

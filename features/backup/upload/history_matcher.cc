@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "server/error_text.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr size_t kMaxTrustedSegments = 512;
@@ -104,10 +104,11 @@ StatusOr<HistoryMatcher::Match> HistoryMatcher::CompareBase(const std::string& t
 StatusOr<bool> HistoryMatcher::IsCommitted(Index index) {
   if (index <= history_.applied()) return true;
   // After a read index, this member has applied every entry that another could have uploaded.
-  const Error error = member_.catch_up();
-  if (error == Error::kOk) return index <= history_.applied();
-  if (error == Error::kStopped) return absl::CancelledError("the member is stopping");
-  return absl::UnavailableError(StrCat("comparing the backup with the Raft log: ", TextOf(error)));
+  const server::Error error = member_.catch_up();
+  if (error == server::Error::kOk) return index <= history_.applied();
+  if (error == server::Error::kStopped) return absl::CancelledError("the member is stopping");
+  return absl::UnavailableError(
+      StrCat("comparing the backup with the Raft log: ", server::TextOf(error)));
 }
 
 void HistoryMatcher::Trust(const SegmentName& segment) {
@@ -120,4 +121,4 @@ bool HistoryMatcher::Trusts(const SegmentName& segment) const {
   return std::find(trusted_.rbegin(), trusted_.rend(), segment) != trusted_.rend();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -14,7 +14,7 @@
 #include "features/backup/upload/committed_log.h"
 #include "features/backup/upload/member.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class HistoryMatcher {
  public:
@@ -57,4 +57,4 @@ KeyRing KeysForComparison(const Target& target);
 // Returns true if `status` concerns the contents or the key of one object, and not the target.
 bool IsIncomparable(const Status& status);
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -13,7 +13,7 @@
 #include "features/backup/upload/history_matcher.h"
 #include "proto/backup.pb.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // Hashing takes at most 1 % of the time.
@@ -150,11 +150,11 @@ Status Housekeeper::AuditKey(const std::string& timeline, const BaseName& base) 
 void Housekeeper::TakeHash(const std::string& timeline) {
   const TimePoint began = member_.clock->Now();
   etcdserverpb::HashKVResponse hash;
-  const Error error = member_.hash(&hash);
+  const server::Error error = member_.hash(&hash);
   const TimePoint ended = member_.clock->Now();
   hash_.due =
       ended + std::max(target_.schedule.checkpoint_interval, kPausePerHashTime * (ended - began));
-  if (error != Error::kOk) return Conclude(hash_, FromDatabaseError(error), hash_.due);
+  if (error != server::Error::kOk) return Conclude(hash_, FromDatabaseError(error), hash_.due);
   backuppb::Checkpoint checkpoint;
   checkpoint.set_revision(hash.hash_revision());
   checkpoint.set_compact_revision(hash.compact_revision());
@@ -190,4 +190,4 @@ StatusOr<bool> Housekeeper::DeleteExpired(const std::string& timeline) {
   return false;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -14,7 +14,7 @@
 #include "features/backup/upload/progress.h"
 #include "features/backup/upload/timekeeper.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class Housekeeper {
  public:
@@ -73,4 +73,4 @@ class Housekeeper {
   std::optional<PendingHash> pending_hash_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -8,7 +8,7 @@
 #include "features/backup/catalog/catalog.h"
 #include "features/backup/format/envelope.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 KeyGuard::KeyGuard(const LocalMember& member)
     : target_(*member.target), file_(*member.env, member.paths, "BACKUP-KEY") {}
@@ -92,4 +92,4 @@ void KeyGuard::Remember(const std::string& key_id) {
   unsaved_ = !file_.Write(key_id);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -15,7 +15,7 @@
 #include "features/backup/upload/member_file.h"
 #include "features/backup/upload/timeline_finder.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class KeyGuard {
  public:
@@ -59,4 +59,4 @@ class KeyGuard {
   Header tip_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -11,16 +11,16 @@
 #include "server/error_text.h"
 #include "server/server.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // All pointers must outlive the jobs.
 struct LocalMember {
   const Target* target = nullptr;
-  const Config* config = nullptr;
+  const server::Config* config = nullptr;
   Env* env = nullptr;
   const Clock* clock = nullptr;
   audit::AuditLog* audit_log = nullptr;  // Null without --audit-log.
-  DataPaths paths;
+  server::DataPaths paths;
   MemberId id;
   // The position of the store at startup.
   Index start;
@@ -32,18 +32,18 @@ struct LocalMember {
   std::function<bool()> ready;
   std::function<MemberId()> leader;
   // Blocks until the member has applied all entries that were committed before the call.
-  std::function<Error()> catch_up;
+  std::function<server::Error()> catch_up;
   std::function<Revision()> revision;
   std::function<int64_t()> database_bytes;
-  std::function<std::unique_ptr<DatabaseExport>()> export_database;
+  std::function<std::unique_ptr<server::DatabaseExport>()> export_database;
   // Hashes the keys at the current revision.
-  std::function<Error(etcdserverpb::HashKVResponse*)> hash;
+  std::function<server::Error(etcdserverpb::HashKVResponse*)> hash;
 };
 
 // Converts the result of an export or a hash.
-inline Status FromDatabaseError(Error error) {
-  if (error == Error::kOk) return absl::OkStatus();
-  return absl::UnavailableError(StrCat("reading the database: ", TextOf(error)));
+inline Status FromDatabaseError(server::Error error) {
+  if (error == server::Error::kOk) return absl::OkStatus();
+  return absl::UnavailableError(StrCat("reading the database: ", server::TextOf(error)));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

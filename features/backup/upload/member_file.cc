@@ -2,9 +2,9 @@
 
 #include "base/log/log.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
-MemberFile::MemberFile(Env& env, const DataPaths& paths, std::string_view name)
+MemberFile::MemberFile(Env& env, const server::DataPaths& paths, std::string_view name)
     : env_(env), directory_(paths.member), path_(JoinPath(paths.member, name)) {}
 
 StatusOr<std::string> MemberFile::Read() const {
@@ -24,4 +24,4 @@ bool MemberFile::Write(std::string_view bytes) {
   return status.ok();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -10,12 +10,12 @@
 #include "base/status.h"
 #include "server/bootstrap/data_paths.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class MemberFile {
  public:
   // `env` must outlive this.
-  MemberFile(Env& env, const DataPaths& paths, std::string_view name);
+  MemberFile(Env& env, const server::DataPaths& paths, std::string_view name);
 
   bool Exists() const { return env_.Exists(path_); }
   // Returns "" if the file does not exist.
@@ -31,4 +31,4 @@ class MemberFile {
   bool failing_ = false;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

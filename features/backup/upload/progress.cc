@@ -5,7 +5,7 @@
 
 #include "base/log/log.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 TimelineState Progress::timeline() const {
   absl::MutexLock lock(&mutex_);
@@ -196,4 +196,4 @@ void Progress::CollectMetrics(metrics::Samples* samples) const {
                       static_cast<double>(uploaded_bytes_));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

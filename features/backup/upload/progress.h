@@ -18,7 +18,7 @@
 #include "features/backup/upload/apply_history.h"
 #include "server/server.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 struct TimelineState {
   std::string name;                // Empty until the member has found or started its timeline.
@@ -94,4 +94,4 @@ class Progress {
   uint64_t uploaded_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -10,7 +10,7 @@
 #include "features/backup/format/envelope.h"
 #include "proto/backup.pb.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // The last request is searched among this many entries.
@@ -427,4 +427,4 @@ StatusOr<std::optional<SegmentName>> SegmentUploader::Upload(const std::string& 
   return name;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

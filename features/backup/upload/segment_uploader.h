@@ -30,9 +30,9 @@
 #include "features/backup/upload/timeline_finder.h"
 #include "server/stages/job_stage.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
-class SegmentUploader : public Job {
+class SegmentUploader : public server::Job {
  public:
   // The references must outlive this.
   SegmentUploader(const LocalMember& member, ApplyHistory& history, Progress& progress,
@@ -126,4 +126,4 @@ class SegmentUploader : public Job {
   Notification finished_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 Service::Service(LocalMember member, const std::function<std::unique_ptr<Random>()>& new_random)
     : member_(std::move(member)),
@@ -49,4 +49,4 @@ void Service::Stop() {
   base_thread_.reset();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -13,7 +13,7 @@
 #include "features/backup/upload/drill_monitor.h"
 #include "features/backup/upload/segment_uploader.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class Service {
  public:
@@ -42,12 +42,12 @@ class Service {
   BaseUploader bases_;
   DrillMonitor drills_{*member_.target, *member_.clock,
                        [this] { return progress_.timeline().name; }};
-  JobStage clock_stage_;
-  JobStage segment_stage_;
-  JobStage base_stage_;
-  std::optional<StageThread> clock_thread_;
-  std::optional<StageThread> segment_thread_;
-  std::optional<StageThread> base_thread_;
+  server::JobStage clock_stage_;
+  server::JobStage segment_stage_;
+  server::JobStage base_stage_;
+  std::optional<server::StageThread> clock_thread_;
+  std::optional<server::StageThread> segment_thread_;
+  std::optional<server::StageThread> base_thread_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -8,7 +8,7 @@
 #include "base/serialize.h"
 #include "proto/backup.pb.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr uint32_t kClockRecordFormat = 1;
@@ -165,7 +165,7 @@ void Timekeeper::ConfirmCurrent(TimePoint now) {
                        history_.last_write() != confirmed_write_;
   if (leader != confirmed || paused || may_lag) {
     confirmed_at_ = member_.clock->Now();
-    if (member_.catch_up() != Error::kOk) return;
+    if (member_.catch_up() != server::Error::kOk) return;
     if (member_.clock->Now() - confirmed_at_ > kTimeTolerance) return;
     confirmed_write_ = history_.last_write();
   }
@@ -174,4 +174,4 @@ void Timekeeper::ConfirmCurrent(TimePoint now) {
   history_.OnCurrent();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

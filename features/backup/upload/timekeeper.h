@@ -21,9 +21,9 @@
 #include "features/backup/upload/witnessed_time.h"
 #include "server/stages/job_stage.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
-class Timekeeper : public Job {
+class Timekeeper : public server::Job {
  public:
   // Loads the file. The references must outlive this. REQUIRES: the member has applied no entry.
   Timekeeper(const LocalMember& member, ApplyHistory& history, Progress& progress);
@@ -65,4 +65,4 @@ class Timekeeper : public Job {
   TimePoint current_at_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -5,7 +5,7 @@
 
 #include "features/backup/catalog/catalog.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr char kTimelineFile[] = "BACKUP";
@@ -28,7 +28,7 @@ bool HasLostSegments(const TimelineFinder::Found& found, Index known) {
 
 }  // namespace
 
-void LeaveTimeline(Env& env, const DataPaths& paths, bool has_backup) {
+void LeaveTimeline(Env& env, const server::DataPaths& paths, bool has_backup) {
   MemberFile file(env, paths, kTimelineFile);
   if (has_backup || file.Exists()) file.Write(kStartNewTimeline);
 }
@@ -152,4 +152,4 @@ Status TimelineFinder::Load() {
   return absl::OkStatus();
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -16,11 +16,11 @@
 #include "features/backup/upload/member.h"
 #include "features/backup/upload/member_file.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Records that the member has rewritten its history, so that it starts a timeline even if it
 // restarts first. Does nothing unless `has_backup` is set or the member had a backup before.
-void LeaveTimeline(Env& env, const DataPaths& paths, bool has_backup);
+void LeaveTimeline(Env& env, const server::DataPaths& paths, bool has_backup);
 
 class TimelineFinder {
  public:
@@ -86,4 +86,4 @@ class TimelineFinder {
   std::optional<NoticeName> notice_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

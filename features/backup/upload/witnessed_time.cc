@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <functional>
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // Moves `cutoff` back over the times before `first_seen` that `bases` do not attest: the time after
@@ -56,4 +56,4 @@ Timestamp WitnessedTime::Cutoff(Duration retention, std::span<const BaseName> ba
   return cutoff;
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

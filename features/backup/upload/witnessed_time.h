@@ -12,7 +12,7 @@
 
 #include "features/backup/format/names.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class WitnessedTime {
  public:
@@ -45,4 +45,4 @@ class WitnessedTime {
   std::vector<Skip> skips_;  // Oldest first.
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -10,7 +10,7 @@
 namespace kvorum::api {
 namespace {
 
-using server::http::PrefersGzip;
+using http::PrefersGzip;
 
 TEST(GzipTest, NegotiationMatchesGo) {
   EXPECT_TRUE(PrefersGzip("gzip"));

@@ -73,7 +73,7 @@ class Http2Test : public HttpTest {
     EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
     fcntl(fds[1], F_SETFL, O_NONBLOCK);
     OnHttpThread([&] {
-      server::tls::Stream stream(*server::http::AdoptSocket(io_, fds[1]));
+      tls::Stream stream(*http::AdoptSocket(io_, fds[1]));
       auto requests = std::make_shared<Http2Requests>(stream, server_.state(), serves_grpc);
       loops_.RunOn(0,
                    [&] { grpc_->loop(0).Serve(stream.socket().release(), nullptr, "", requests); });

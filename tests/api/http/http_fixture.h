@@ -59,9 +59,8 @@ class HttpTest : public testing::Test {
   RawClient Connect() {
     int fds[2];
     EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
-    boost::asio::post(io_, [this, fd = fds[1]] {
-      server_.Serve(server::tls::Stream(*server::http::AdoptSocket(io_, fd)), "");
-    });
+    boost::asio::post(
+        io_, [this, fd = fds[1]] { server_.Serve(tls::Stream(*http::AdoptSocket(io_, fd)), ""); });
     return RawClient(fds[0]);
   }
   template <typename F>

@@ -27,7 +27,7 @@ class HandshakeQueueTest : public testing::Test {
     close(fds[0]);
     close(fds[1]);
   }
-  using Scheduler = server::tls::Stream::Scheduler;
+  using Scheduler = tls::Stream::Scheduler;
   void Step(const std::string& name, int steps, const std::shared_ptr<Scheduler>& schedule) {
     (*schedule)([this, name, steps, schedule] {
       order_ += name;

@@ -50,7 +50,7 @@ v3lockpb::LockRequest LockWith(int64_t lease) {
 // One HTTP/2 connection, with TLS unless `tls` is null.
 class LoopClient {
  public:
-  LoopClient(const std::string& address, const server::tls::Options* tls)
+  LoopClient(const std::string& address, const tls::Options* tls)
       : http2_([this](const std::string& bytes) { tls_ ? tls_->Send(bytes) : plain_->Send(bytes); },
                [this] { return tls_ ? tls_->ReadSome() : plain_->ReadSome(); }) {
     if (tls != nullptr) {
@@ -202,7 +202,7 @@ class SeveralLoopsTest : public testing::Test {
   }
 
   TempDir dir_;
-  server::tls::Options client_tls_;
+  tls::Options client_tls_;
   std::unique_ptr<server::Server> server_;
   std::unique_ptr<FrontEnd> front_end_;
   std::vector<std::string> addresses_;

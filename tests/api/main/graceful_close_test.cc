@@ -154,7 +154,7 @@ class GracefulCloseTest : public FrontEndTest {
       return {[raw](const std::string& bytes) { raw->Send(bytes); },
               [raw] { return raw->ReadSome(); }, [raw] { raw->HalfClose(); }};
     }
-    server::tls::Options options;
+    tls::Options options;
     options.trusted_ca_file = dir_ / "ca.pem";
     options.client_alpn = {protocol};
     const auto tls = std::make_shared<TlsClient>(address, options);

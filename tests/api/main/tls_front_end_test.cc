@@ -97,7 +97,7 @@ class TlsFrontEndTest : public testing::Test {
     return kv->Put(&context, request, &response);
   }
   std::unique_ptr<TlsClient> Connect(std::vector<std::string> alpn, size_t i = 0) {
-    server::tls::Options options = client_;
+    tls::Options options = client_;
     options.client_alpn = std::move(alpn);
     return std::make_unique<TlsClient>(address(i), options);
   }
@@ -134,7 +134,7 @@ class TlsFrontEndTest : public testing::Test {
   const CertificateAuthority ca_{"ca"};
   const TempDir dir_;
   std::optional<CertificatePair> client_pair_;
-  server::tls::Options client_;
+  tls::Options client_;
   FrontEndOptions options_;
   FakeServer server_;
   std::unique_ptr<FrontEnd> front_end_;
@@ -451,7 +451,7 @@ TEST_F(TlsFrontEndTest, MetricsPortChecksTheClientAddressAgainstItsCertificate) 
 TEST_F(TlsFrontEndTest, MetricsOverHttp2) {
   options_.metrics_urls = {"https://127.0.0.1:0"};
   Start();
-  server::tls::Options both = client_;
+  tls::Options both = client_;
   both.client_alpn = {"h2", "http/1.1"};
   TlsClient client(front_end_->metrics_addresses()[0], both);
   const auto http2 = Http2(&client);

@@ -27,7 +27,7 @@ TEST(SnapshotTimeoutTest, Allows100MiBPerSecondAndAtLeast30Seconds) {
   EXPECT_EQ(SnapshotTimeout(uint64_t{8000} << 20), std::chrono::seconds(80));
 }
 
-class BackupStreamTest : public FrontEndTest {
+class SnapshotStreamTest : public FrontEndTest {
  protected:
   using Reader = grpc::ClientReader<SnapshotResponse>;
 
@@ -63,7 +63,7 @@ class BackupStreamTest : public FrontEndTest {
   std::unique_ptr<etcdserverpb::Maintenance::Stub> maintenance_;
 };
 
-TEST_F(BackupStreamTest, RemainingBytesDecreaseAndTheChecksumComesLast) {
+TEST_F(SnapshotStreamTest, RemainingBytesDecreaseAndTheChecksumComesLast) {
   using Shapes = std::vector<std::pair<uint64_t, size_t>>;
   server_.database_bytes = 2 * kSnapshotChunkBytes + 4096;
   EXPECT_EQ(RemainingAndSize(), (Shapes{{36864, 32768}, {4096, 32768}, {0, 4096}, {0, 32}}));
@@ -72,20 +72,20 @@ TEST_F(BackupStreamTest, RemainingBytesDecreaseAndTheChecksumComesLast) {
   server_.AwaitExports(0);
 }
 
-TEST_F(BackupStreamTest, SendsManyBatchesIntactAfterManyPlanningSteps) {
+TEST_F(SnapshotStreamTest, SendsManyBatchesIntactAfterManyPlanningSteps) {
   server_.database_bytes = 5 * kSnapshotBatchBytes + kSnapshotChunkBytes;
   server_.database_plan_steps = 9;
   EXPECT_EQ(RemainingAndSize().size(), 5 * kSnapshotBatchBytes / kSnapshotChunkBytes + 2);
   EXPECT_EQ(server_.pool_runs(), 1 + 9 + 6 + 1) << "all that touches the disk is the pool's";
 }
 
-TEST_F(BackupStreamTest, LearnersServeSnapshots) {
+TEST_F(SnapshotStreamTest, LearnersServeSnapshots) {
   server_.learner = true;
   server_.database_bytes = 4096;
   EXPECT_EQ(RemainingAndSize().size(), 2u);
 }
 
-TEST_F(BackupStreamTest, LogsTheTransfer) {
+TEST_F(SnapshotStreamTest, LogsTheTransfer) {
   server_.database_bytes = 40960;
   testing::internal::CaptureStderr();
   RemainingAndSize();
@@ -100,7 +100,7 @@ TEST_F(BackupStreamTest, LogsTheTransfer) {
                                       R"("total-bytes":40960,"size":"41 kB","took":")"));
 }
 
-TEST_F(BackupStreamTest, PlanningAndReadErrorsFailTheStream) {
+TEST_F(SnapshotStreamTest, PlanningAndReadErrorsFailTheStream) {
   std::vector<SnapshotResponse> messages;
   server_.read_error = Error::kInternal;
   EXPECT_EQ(Fetch(&messages).error_code(), ToStatus(Error::kInternal).error_code());
@@ -112,7 +112,7 @@ TEST_F(BackupStreamTest, PlanningAndReadErrorsFailTheStream) {
   server_.AwaitExports(0);
 }
 
-TEST_F(BackupStreamTest, FailsWhenTheReadPoolIsFull) {
+TEST_F(SnapshotStreamTest, FailsWhenTheReadPoolIsFull) {
   server_.database_bytes = 4096;
   server_.pool_full = true;
   std::vector<SnapshotResponse> messages;
@@ -120,7 +120,7 @@ TEST_F(BackupStreamTest, FailsWhenTheReadPoolIsFull) {
   EXPECT_TRUE(messages.empty());
 }
 
-TEST_F(BackupStreamTest, ClientsApplyBackpressureAndCancelByDisconnecting) {
+TEST_F(SnapshotStreamTest, ClientsApplyBackpressureAndCancelByDisconnecting) {
   server_.database_bytes = kHugeBytes;
   grpc::ClientContext context;
   const auto stream = Open(&context);
@@ -134,7 +134,7 @@ TEST_F(BackupStreamTest, ClientsApplyBackpressureAndCancelByDisconnecting) {
   EXPECT_LT(server_.database_read_bytes, uint64_t{64} << 20);
 }
 
-TEST_F(BackupStreamTest, ClientDisconnectCancelsPlanning) {
+TEST_F(SnapshotStreamTest, ClientDisconnectCancelsPlanning) {
   server_.database_plan_steps = 0;  // Planning never finishes.
   grpc::ClientContext context;
   const auto stream = Open(&context);
@@ -144,7 +144,7 @@ TEST_F(BackupStreamTest, ClientDisconnectCancelsPlanning) {
   server_.AwaitExports(0);
 }
 
-TEST_F(BackupStreamTest, DeadlineCancelsAStalledTransfer) {
+TEST_F(SnapshotStreamTest, DeadlineCancelsAStalledTransfer) {
   server_.database_bytes = kHugeBytes;
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds(300));
@@ -153,7 +153,7 @@ TEST_F(BackupStreamTest, DeadlineCancelsAStalledTransfer) {
   server_.AwaitExports(0);
 }
 
-TEST_F(BackupStreamTest, LimitsConcurrentTransfers) {
+TEST_F(SnapshotStreamTest, LimitsConcurrentTransfers) {
   server_.database_bytes = kHugeBytes;
   grpc::ClientContext contexts[kMaxSnapshots];
   std::vector<std::unique_ptr<Reader>> streams;
@@ -166,7 +166,7 @@ TEST_F(BackupStreamTest, LimitsConcurrentTransfers) {
   server_.AwaitExports(0);
 }
 
-TEST_F(BackupStreamTest, ShutdownCancelsTheTransfer) {
+TEST_F(SnapshotStreamTest, ShutdownCancelsTheTransfer) {
   server_.database_bytes = kHugeBytes;
   grpc::ClientContext context;
   const auto stream = Open(&context);

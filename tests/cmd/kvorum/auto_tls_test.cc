@@ -9,7 +9,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 using testing::ElementsAre;
@@ -26,7 +26,7 @@ class SecurePortsTest : public testing::Test {
     config_.client_tls.alpn = {"h2"};
   }
   const TempDir dir_;
-  Config config_;
+  server::Config config_;
 };
 
 TEST_F(SecurePortsTest, GeneratesNothingByDefault) {
@@ -77,4 +77,4 @@ TEST_F(SecurePortsTest, ErrorNamesThePort) {
 }
 
 }  // namespace
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -10,7 +10,7 @@
 
 #include "tests/testing/memory_object_store.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 using Flags = backup::Options::Bootstrap;
@@ -125,4 +125,4 @@ TEST_F(BackupBootstrapTest, LatestIsAmbiguousIfAnOlderTimelineEndsLater) {
 }
 
 }  // namespace
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -10,10 +10,10 @@
 #include "tests/server/peer/raw_http.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
-using peer::RawReply;
+using server::peer::RawReply;
 using ::testing::AllOf;
 using ::testing::Field;
 using ::testing::HasSubstr;
@@ -34,7 +34,7 @@ class FailpointPortTest : public ::testing::Test {
   RawReply Put(const std::string& path, const std::string& body) { return Ask("PUT", path, body); }
   RawReply Delete(const std::string& path) { return Ask("DELETE", path, ""); }
   RawReply Ask(const std::string& method, const std::string& path, const std::string& body) {
-    return peer::Ask(port_->address(), method + " " + path + " HTTP/1.1\r\n", body);
+    return server::peer::Ask(port_->address(), method + " " + path + " HTTP/1.1\r\n", body);
   }
 
   failpoint::Point& point_ = failpoint::Register("portPoint");
@@ -79,4 +79,4 @@ TEST_F(FailpointPortTest, AddressInUseIsAnError) {
 }
 
 }  // namespace
-}  // namespace kvorum::server
+}  // namespace kvorum

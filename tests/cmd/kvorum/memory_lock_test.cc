@@ -11,7 +11,7 @@
 #include <fstream>
 #include <string>
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 void DropCapabilities() {
@@ -68,4 +68,4 @@ TEST(MemoryLockTest, AlsoLocksFutureAllocations) {
 }
 
 }  // namespace
-}  // namespace kvorum::server
+}  // namespace kvorum

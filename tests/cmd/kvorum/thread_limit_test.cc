@@ -9,7 +9,7 @@
 #include "base/log/crash_handler.h"
 #include "tests/testing/no_more_threads.h"
 
-namespace kvorum::server {
+namespace kvorum {
 namespace {
 
 // GoogleTest would catch an exception that left this function.
@@ -37,4 +37,4 @@ TEST(ThreadLimitDeathTest, OtherExceptionsAreCrashes) {
 }
 
 }  // namespace
-}  // namespace kvorum::server
+}  // namespace kvorum

@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "features/activity/monitor.h"
 
-namespace kvorum::api::activity {
+namespace kvorum::activity {
 namespace {
 
 using kvorumpb::ActivityRequest;
@@ -156,4 +156,4 @@ TEST(ActivityMonitorTest, LosesNothingWhileOtherSamplesStartAndStop) {
 }
 
 }  // namespace
-}  // namespace kvorum::api::activity
+}  // namespace kvorum::activity

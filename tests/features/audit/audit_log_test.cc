@@ -8,16 +8,17 @@
 #include "tests/server/cluster_harness.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
-std::unique_ptr<TestCall> StartAsAlice(Server& server, InternalRaftRequest request) {
-  auto caller = std::make_shared<Caller>();
+std::unique_ptr<server::TestCall> StartAsAlice(server::Server& server,
+                                               InternalRaftRequest request) {
+  auto caller = std::make_shared<server::Caller>();
   caller->user = "alice";
   caller->method = "Test";
-  auto call = std::make_unique<TestCall>();
+  auto call = std::make_unique<server::TestCall>();
   call->caller = std::move(caller);
   server.Propose(std::make_unique<InternalRaftRequest>(std::move(request)), TimePoint::max(),
                  call.get());
@@ -28,10 +29,10 @@ class AuditLogTest : public ::testing::Test {
  protected:
   AuditLogTest() { member_.config.audit.path = kLogPath; }
 
-  std::unique_ptr<TestCall> StartPut(std::string_view key, std::string_view value = "v") {
-    return StartAsAlice(*member_.server, MemberHarness::PutRequest(key, value));
+  std::unique_ptr<server::TestCall> StartPut(std::string_view key, std::string_view value = "v") {
+    return StartAsAlice(*member_.server, server::MemberHarness::PutRequest(key, value));
   }
-  Error Put(std::string_view key, std::string_view value = "v") {
+  server::Error Put(std::string_view key, std::string_view value = "v") {
     const auto call = StartPut(key, value);
     EXPECT_TRUE(member_.StepUntil([&] { return call->done(); }));
     return call->error;
@@ -39,7 +40,8 @@ class AuditLogTest : public ::testing::Test {
   // Lets time pass while the audit log's disk is stalled.
   void StallFor(Duration time) {
     for (const TimePoint end = member_.clock.Now() + time; member_.clock.Now() < end;) {
-      for (size_t stage = 0; stage < EtcdServer::kStages; ++stage) member_.server->StepStage(stage);
+      for (size_t stage = 0; stage < server::EtcdServer::kStages; ++stage)
+        member_.server->StepStage(stage);
       member_.clock.Advance(std::chrono::milliseconds(10));
     }
   }
@@ -47,7 +49,7 @@ class AuditLogTest : public ::testing::Test {
     return RecordsOf(member_.env, type);
   }
 
-  MemberHarness member_;
+  server::MemberHarness member_;
 };
 
 TEST_F(AuditLogTest, RecordsAChangeWhoseClientHasGone) {
@@ -61,9 +63,9 @@ TEST_F(AuditLogTest, RecordsAChangeWhoseClientHasGone) {
 
 TEST_F(AuditLogTest, ReplayAddsNoDuplicateAndLostLinesAreInAGap) {
   member_.OpenAndWaitReady();
-  ASSERT_EQ(Put("synced"), Error::kOk);
+  ASSERT_EQ(Put("synced"), server::Error::kOk);
   ASSERT_OK(member_.server->audit_log()->writer().WriteQueued(/*sync=*/true));
-  ASSERT_EQ(Put("lost"), Error::kOk);
+  ASSERT_EQ(Put("lost"), server::Error::kOk);
   member_.Crash();
   member_.OpenAndWaitReady();
   EXPECT_EQ(Records("change").size(), 1u);
@@ -79,7 +81,7 @@ TEST_F(AuditLogTest, ACleanRestartLeavesNoGapButARunWithoutTheLogDoes) {
   for (const char* path : {kLogPath, kLogPath, ""}) {
     member_.config.audit.path = path;
     member_.OpenAndWaitReady();
-    ASSERT_EQ(member_.Put("k", "v"), Error::kOk);
+    ASSERT_EQ(member_.Put("k", "v"), server::Error::kOk);
     member_.Stop();
   }
   EXPECT_TRUE(Records("gap").empty());
@@ -100,7 +102,7 @@ TEST_F(AuditLogTest, AStopWithAnUnresolvedProposalLeavesAGap) {
 TEST_F(AuditLogTest, AFullDiskStopsNeitherTheStartNorWrites) {
   FillAuditDisk(member_.env);
   member_.OpenAndWaitReady();
-  EXPECT_EQ(Put("k"), Error::kOk);
+  EXPECT_EQ(Put("k"), server::Error::kOk);
   member_.env.ClearFaults();
   ASSERT_TRUE(member_.StepUntil([&] { return !Records("gap").empty(); }));
   EXPECT_EQ(Records("gap")[0]["last_revision"], 2);
@@ -125,7 +127,8 @@ TEST_F(AuditLogTest, AFifoFailsTheStartWithoutBlocking) {
 TEST_F(AuditLogTest, TheAlarmOfAFullQuotaIsRecordedOnceAndWithoutAUser) {
   member_.config.quota_backend_bytes = 100'000;
   member_.OpenAndWaitReady();
-  for (int i = 0; i < 3; ++i) EXPECT_EQ(Put("k", std::string(200'000, 'v')), Error::kNoSpace);
+  for (int i = 0; i < 3; ++i)
+    EXPECT_EQ(Put("k", std::string(200'000, 'v')), server::Error::kNoSpace);
   ASSERT_EQ(Records("change").size(), 1u);
   EXPECT_EQ(Records("change")[0]["alarm"], "NOSPACE");
   EXPECT_FALSE(Records("change")[0].contains("user"));
@@ -134,7 +137,7 @@ TEST_F(AuditLogTest, TheAlarmOfAFullQuotaIsRecordedOnceAndWithoutAUser) {
 TEST_F(AuditLogTest, StrictModeHasTheIntentOfEveryChangeAfterAPowerCut) {
   member_.config.audit.strict = true;
   member_.OpenAndWaitReady();
-  ASSERT_EQ(Put("k"), Error::kOk);
+  ASSERT_EQ(Put("k"), server::Error::kOk);
   member_.Crash();
   ASSERT_EQ(Records("intent").size(), 1u);
   EXPECT_EQ(Records("intent")[0]["keys"][0]["key"], "k");
@@ -144,8 +147,8 @@ TEST_F(AuditLogTest, StrictModeRejectsAChangeWhoseIntentIsNotSynced) {
   member_.config.audit.strict = true;
   member_.OpenAndWaitReady();
   member_.env.Inject({.op = FaultEnv::Op::kSync, .path_part = kLogPath});
-  EXPECT_EQ(Put("rejected"), Error::kAuditUnavailable);
-  EXPECT_EQ(Put("accepted"), Error::kOk);
+  EXPECT_EQ(Put("rejected"), server::Error::kAuditUnavailable);
+  EXPECT_EQ(Put("accepted"), server::Error::kOk);
   EXPECT_FALSE(member_.Value("rejected"));
 }
 
@@ -153,8 +156,8 @@ TEST_F(AuditLogTest, AStalledDiskInStrictModeDelaysNeitherExpiryNorExcludedKeys)
   member_.config.audit.strict = true;
   member_.config.audit.exclude_prefixes = {"/excluded/"};
   member_.OpenAndWaitReady();
-  ASSERT_EQ(member_.Grant(0xab, 3), Error::kOk);
-  ASSERT_EQ(member_.Put("leased", "v", 0xab), Error::kOk);
+  ASSERT_EQ(member_.Grant(0xab, 3), server::Error::kOk);
+  ASSERT_EQ(member_.Put("leased", "v", 0xab), server::Error::kOk);
   const auto blocked = StartPut("blocked");
   const auto excluded = StartPut("/excluded/k");
   StallFor(std::chrono::seconds(10));
@@ -173,7 +176,7 @@ TEST_F(AuditLogTest, AStalledDiskInStrictModeDelaysNeitherExpiryNorExcludedKeys)
 class AuditClusterTest : public ::testing::Test {
  protected:
   void ProposeAndFallBehind(int further_puts) {
-    cluster_.Configure([](Config* config) {
+    cluster_.Configure([](server::Config* config) {
       config->audit.path = kLogPath;
       config->snapshot_count = 50;
       config->snapshot_catchup_entries = 10;
@@ -183,20 +186,22 @@ class AuditClusterTest : public ::testing::Test {
     follower_ = (leader + 1) % 3;
     const MemberId id = cluster_.IdOf(follower_);
     cluster_.network.lose = [id](const raft::Message& message) { return message.to == id; };
-    const auto call = StartAsAlice(cluster_.at(follower_), MemberHarness::PutRequest("k", "v"));
+    const auto call =
+        StartAsAlice(cluster_.at(follower_), server::MemberHarness::PutRequest("k", "v"));
     ASSERT_TRUE(cluster_.StepUntil([&] { return call->done(); }));
-    ASSERT_NE(call->error, Error::kOk);
-    for (int i = 0; i < further_puts; ++i) ASSERT_EQ(cluster_.Put(leader, "x", "v"), Error::kOk);
+    ASSERT_NE(call->error, server::Error::kOk);
+    for (int i = 0; i < further_puts; ++i)
+      ASSERT_EQ(cluster_.Put(leader, "x", "v"), server::Error::kOk);
     cluster_.network.lose = [](const raft::Message&) { return false; };
     ASSERT_TRUE(cluster_.StepUntil(
         [&] { return cluster_.at(follower_).revision() == Revision(2 + further_puts); }));
   }
   std::vector<nlohmann::json> Records(size_t member, const std::string& type) {
-    cluster_.at(member).audit_log()->writer().Step(Wait::kNo);
+    cluster_.at(member).audit_log()->writer().Step(server::Wait::kNo);
     return RecordsOf(cluster_.nodes[member]->env, type);
   }
 
-  ClusterHarness cluster_{3};
+  server::ClusterHarness cluster_{3};
   size_t follower_ = 0;
 };
 
@@ -216,4 +221,4 @@ TEST_F(AuditClusterTest, AChangeThatArrivesInASnapshotIsInAGap) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -17,7 +17,7 @@
 #include "tests/testing/fault_env.h"
 #include "tests/testing/manual_clock.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 
 inline constexpr char kLogPath[] = "/logs/audit.log";
 
@@ -58,8 +58,8 @@ class LogFixture : public ::testing::Test {
 
   ManualClock clock_;
   FaultEnv env_{clock_};
-  AuditOptions options_{.path = kLogPath};
+  server::AuditOptions options_{.path = kLogPath};
   std::unique_ptr<Writer> writer_;
 };
 
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

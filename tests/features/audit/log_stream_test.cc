@@ -12,7 +12,7 @@
 #include "base/log/shared_stream.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 constexpr Duration kNoStreamTimeout = std::chrono::hours(1);
@@ -80,4 +80,4 @@ TEST(LogStreamTest, LongLinesStayWholeBesideTheServerLog) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -6,7 +6,7 @@
 #include "features/audit/search.h"
 #include "tests/features/audit/log_fixture.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 class LostRecordsTest : public LogFixture {
@@ -157,4 +157,4 @@ TEST_F(LostRecordsTest, NoSequenceOfAccidentsHidesARecord) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

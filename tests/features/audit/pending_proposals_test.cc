@@ -2,12 +2,12 @@
 
 #include <gtest/gtest.h>
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 TEST(PendingProposalsTest, EvictedProposalsAreStillRecognized) {
   PendingProposals pending(/*max_bytes=*/4096);
-  const auto caller = std::make_shared<Caller>();
+  const auto caller = std::make_shared<server::Caller>();
   for (uint64_t id = 100; id <= 1000; ++id) pending.Add(id, caller, TimePoint());
   EXPECT_LE(pending.size(), 16u);
   EXPECT_TRUE(pending.Take(100).value().evicted);
@@ -28,4 +28,4 @@ TEST(PendingProposalsTest, AMuchLaterProposalEvictsADroppedOne) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -4,7 +4,7 @@
 #include "features/audit/reverse_reader.h"
 #include "tests/features/audit/log_fixture.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 std::string KeyField(std::string_view bytes) {
@@ -23,8 +23,8 @@ TEST(AuditRecordTest, OnlyPrintableTextIsWrittenAsText) {
 }
 
 TEST(AuditRecordTest, NamesCannotForgeFieldsAndAreBounded) {
-  const Caller caller{.user = R"(x\","revision":7,"revision)",
-                      .certificate_name = std::string(1 << 20, 'c')};
+  const server::Caller caller{.user = R"(x\","revision":7,"revision)",
+                              .certificate_name = std::string(1 << 20, 'c')};
   Record record = PutRecord("k", 42);
   record.caller = &caller;
   const std::string line = R"({"time":"")" + EncodeRecord(record).at(0);
@@ -49,7 +49,7 @@ TEST(AuditRecordTest, ALongRecordContinuesOnFurtherLines) {
 }
 
 TEST(AuditKeyFilterTest, ARangeIsExcludedOnlyAsAWhole) {
-  const AuditOptions options{.exclude_prefixes = {"/l/", "\xff"}};
+  const server::AuditOptions options{.exclude_prefixes = {"/l/", "\xff"}};
   const std::string_view unbounded("\0", 1);
   EXPECT_TRUE(IsExcluded(options, "/l/a"));
   EXPECT_TRUE(IsExcluded(options, "/l/", "/l0"));
@@ -61,7 +61,7 @@ TEST(AuditKeyFilterTest, ARangeIsExcludedOnlyAsAWhole) {
 }
 
 TEST(AuditKeyFilterTest, AReadIsAuditedIfItOverlapsAPrefix) {
-  const AuditOptions options{.exclude_prefixes = {"/s/public/"}, .read_prefixes = {"/s/"}};
+  const server::AuditOptions options{.exclude_prefixes = {"/s/public/"}, .read_prefixes = {"/s/"}};
   EXPECT_TRUE(IsAudited(options, {.key = "/s/a"}));
   EXPECT_TRUE(IsAudited(options, {.key = "/", .range_end = "0"}));
   EXPECT_TRUE(IsAudited(options, {.key = "", .range_end = std::string_view("\0", 1)}));
@@ -71,4 +71,4 @@ TEST(AuditKeyFilterTest, AReadIsAuditedIfItOverlapsAPrefix) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -2,7 +2,7 @@
 
 #include "tests/features/audit/log_fixture.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 using kvorumpb::AuditChange;
@@ -27,7 +27,8 @@ class AuditSearchTest : public LogFixture {
 
 TEST_F(AuditSearchTest, FindsEachKindOfChangeOfABinaryKey) {
   const std::string key("k\0\xff", 3);
-  const Caller caller{.user = "a\nb", .certificate_name = "cn", .address = "h:1", .method = "Txn"};
+  const server::Caller caller{
+      .user = "a\nb", .certificate_name = "cn", .address = "h:1", .method = "Txn"};
   Record record = PutRecord(key, 2);
   record.caller = &caller;
   ASSERT_OK(Write(record));
@@ -95,7 +96,7 @@ TEST_F(AuditSearchTest, APrefixFindsKeysLeasesAndOverlappingRanges) {
 }
 
 TEST_F(AuditSearchTest, FiltersByTimeAndByUserOrCertificate) {
-  const Caller callers[] = {{.user = "al"}, {.user = "alice"}, {.certificate_name = "al"}};
+  const server::Caller callers[] = {{.user = "al"}, {.user = "alice"}, {.certificate_name = "al"}};
   const int64_t start = clock_.WallNow().time_since_epoch() / std::chrono::microseconds(1);
   for (int i = 0; i < 6; ++i) {
     Record record = PutRecord("k", 2 + i);
@@ -227,4 +228,4 @@ TEST_F(AuditSearchTest, ReportsAStartupGapOnce) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

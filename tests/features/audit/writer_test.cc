@@ -5,14 +5,14 @@
 #include "features/audit/startup_gap.h"
 #include "tests/features/audit/log_fixture.h"
 
-namespace kvorum::server::audit {
+namespace kvorum::audit {
 namespace {
 
 class AuditWriterTest : public LogFixture {
  protected:
   void StepAfterSyncInterval() {
     clock_.Advance(Writer::kSyncInterval);
-    while (writer_->Step(Wait::kNo)) {
+    while (writer_->Step(server::Wait::kNo)) {
     }
   }
   void ExpectOneGap(const std::string& reason, int first, int last, int lost) {
@@ -139,4 +139,4 @@ TEST_F(AuditWriterTest, EveryLineThatAPowerCutLosesIsInTheStartupGap) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::audit
+}  // namespace kvorum::audit

@@ -11,7 +11,7 @@
 #include "tests/api/http/raw_client.h"
 #include "tests/testing/missing_tool.h"
 
-namespace kvorum::api {
+namespace kvorum::console {
 namespace {
 
 using ::testing::EndsWith;
@@ -19,7 +19,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-class ConsoleEndpointTest : public FrontEndTest {
+class ConsoleEndpointTest : public api::FrontEndTest {
  protected:
   void SetUp() override {
     if (!console::CheckAvailable().ok()) KVORUM_MISSING_TOOL(console::CheckAvailable());
@@ -30,7 +30,7 @@ class ConsoleEndpointTest : public FrontEndTest {
     return StrCat(line, " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n", headers, "\r\n");
   }
   static std::string SendTo(const std::string& address, const std::string& request) {
-    RawClient client = RawClient::Connect(address);
+    api::RawClient client = api::RawClient::Connect(address);
     client.Send(request);
     return client.ReadAll();
   }
@@ -96,7 +96,7 @@ TEST_F(ConsoleEndpointTest, TheHostWhitelistApplies) {
 
 TEST_F(ConsoleEndpointTest, MetricsPortsDoNotServeIt) {
   options_.client_urls = options_.metrics_urls = {"http://127.0.0.1:0"};
-  front_end_ = *FrontEnd::Listen(options_);
+  front_end_ = *api::FrontEnd::Listen(options_);
   front_end_->ServeMetrics(&server_);
   ASSERT_TRUE(front_end_->Start(&server_).ok());
   EXPECT_THAT(SendTo(front_end_->metrics_addresses()[0], HeadOf("GET /ui/", "")),
@@ -112,11 +112,11 @@ TEST_F(ConsoleEndpointTest, DiagnosesABodyUpToItsLimit) {
 
 TEST_F(ConsoleEndpointTest, StalledUploadsOfOneHostAreBounded) {
   StartFrontEnd();
-  std::vector<RawClient> stalled;
+  std::vector<api::RawClient> stalled;
   std::string response;
   do {
     ASSERT_LE(stalled.size(), ConsoleEndpoint::kMaxHeldBytesPerHost / console::kMaxBodyBytes);
-    stalled.push_back(RawClient::Connect(address()));
+    stalled.push_back(api::RawClient::Connect(address()));
     stalled.back().Send(
         HeadOf("POST /ui/diagnose", "Content-Length: 2\r\nExpect: 100-continue\r\n"));
     response = stalled.back().ReadUntil("\r\n\r\n");
@@ -131,4 +131,4 @@ TEST_F(ConsoleEndpointTest, StalledUploadsOfOneHostAreBounded) {
 }
 
 }  // namespace
-}  // namespace kvorum::api
+}  // namespace kvorum::console

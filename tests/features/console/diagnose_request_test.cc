@@ -19,7 +19,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-server::http::Reply Post(const std::string& body) {
+http::Reply Post(const std::string& body) {
   return Site().Handle({.method = "POST", .path = "/ui/diagnose"}, body);
 }
 
@@ -43,7 +43,7 @@ std::string WithErrors(int id, int count) {
 }
 
 std::vector<std::string> FindingCodes(const std::string& body) {
-  const server::http::Reply reply = Post(body);
+  const http::Reply reply = Post(body);
   EXPECT_EQ(reply.status, 200) << reply.body;
   const nlohmann::json report = nlohmann::json::parse(reply.body);
   std::vector<std::string> codes;
@@ -100,7 +100,7 @@ TEST(DiagnoseRequestTest, MalformedBodiesAreRejected) {
            R"({"committed":"-1"})", R"({"committed":1e999})", "{\"list_error\":\"\xff\"}", "\xff",
            R"({"list_error":"\udc00"})", "{\"x\":" + std::string(200'000, '['),
            RequestOf({Responding(1, 1), Responding(1, 1)})}) {
-    const server::http::Reply reply = Post(body);
+    const http::Reply reply = Post(body);
     EXPECT_EQ(reply.status, 400) << body.substr(0, 100);
     EXPECT_EQ(nlohmann::json::parse(reply.body).at("code"), 3);
   }

@@ -15,8 +15,8 @@
 namespace kvorum::console {
 namespace {
 
-using server::http::Headers;
-using server::http::Reply;
+using http::Headers;
+using http::Reply;
 
 class SiteTest : public testing::Test {
  protected:
@@ -27,7 +27,7 @@ class SiteTest : public testing::Test {
     return site_.Handle({.method = method, .path = path, .headers = headers}, "{}");
   }
   static std::string HeaderOf(const Reply& reply, const char* name) {
-    const std::string* const value = server::http::FindHeader(reply.headers, name);
+    const std::string* const value = http::FindHeader(reply.headers, name);
     return value == nullptr ? "" : *value;
   }
 

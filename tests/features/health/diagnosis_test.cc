@@ -10,7 +10,7 @@
 #include "features/health/time_text.h"
 #include "tests/features/health/views.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 using ::testing::HasSubstr;
@@ -412,4 +412,4 @@ TEST_F(DiagnosisTest, BackupSettingsDiffer) {
 }
 
 }  // namespace
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

@@ -4,7 +4,7 @@
 
 #include "tests/features/health/views.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 TEST(JsonReportTest, AHealthyCluster) {
@@ -22,4 +22,4 @@ TEST(JsonReportTest, AHealthyCluster) {
 }
 
 }  // namespace
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

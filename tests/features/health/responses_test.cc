@@ -5,7 +5,7 @@
 
 #include "tests/features/health/views.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 namespace {
 
 TEST(ResponsesTest, SeparatesAlarmsFromOtherErrors) {
@@ -40,4 +40,4 @@ TEST(ResponsesTest, TheViewHasTheAlarmsOfTheMostAdvancedMemberAndIsSortedByName)
 }
 
 }  // namespace
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

@@ -6,7 +6,7 @@
 #include "base/strings.h"
 #include "features/health/cluster_view.h"
 
-namespace kvorum::diagnosis {
+namespace kvorum::health {
 
 inline constexpr int64_t kNow = 1'800'000'000;  // 2027-01-15T08:00:00Z
 
@@ -43,4 +43,4 @@ inline void MakeUnreachable(Member* member) {
   member->failures = {{.endpoint = member->client_urls[0], .cause = "connection refused"}};
 }
 
-}  // namespace kvorum::diagnosis
+}  // namespace kvorum::health

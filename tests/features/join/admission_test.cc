@@ -7,7 +7,7 @@
 #include "tests/features/join/fixture.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 using Action = Admission::Action;
@@ -21,8 +21,8 @@ class AdmissionTest : public testing::Test {
     request.former = MemberId(n);
     return request;
   }
-  MemberInfo& AddLearner(uint64_t n, MemberId id) {
-    MemberInfo& learner = view_.table.members[id] = StartedMember(n);
+  server::MemberInfo& AddLearner(uint64_t n, MemberId id) {
+    server::MemberInfo& learner = view_.table.members[id] = StartedMember(n);
     learner.id = id;
     learner.is_learner = true;
     return learner;
@@ -141,7 +141,7 @@ TEST_F(AdmissionTest, OnlyASuccessorBypassesPermanentLearners) {
 }
 
 TEST_F(AdmissionTest, NeverAssignsTheIdOfAVoterOrOfALearnerThatHasRun) {
-  MemberInfo& added = AddLearner(4, MemberId(4));
+  server::MemberInfo& added = AddLearner(4, MemberId(4));
   const Request request = JoinRequestOf(4, NewId());
   Observe(&view_, 1, {4});
   EXPECT_EQ(Admit(request, view_).action, Action::kNone) << "it has published its name";
@@ -198,7 +198,7 @@ TEST_F(AdmissionTest, ALearnerThatLagsByMoreThanATimeoutIsNotStable) {
 TEST_F(AdmissionTest, NeverPromotesALearnerThatAnOperatorAdded) {
   for (int i = 0; i < 100; ++i) {
     view_ = HealthyCluster(3);
-    AddLearner(4, ComputeMemberId({UrlOf(4)}, kToken, WallTime(std::chrono::seconds(i))));
+    AddLearner(4, server::ComputeMemberId({UrlOf(4)}, kToken, WallTime(std::chrono::seconds(i))));
     Observe(&view_, 20);
     EXPECT_FALSE(NextPromotion(view_));
   }
@@ -211,4 +211,4 @@ TEST(JoinMemberIdTest, TheChecksumNeverChanges) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

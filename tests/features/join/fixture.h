@@ -9,7 +9,7 @@
 #include "features/join/admission.h"
 #include "server/version.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 
 inline constexpr ClusterId kCluster(0xc1);
 inline constexpr char kToken[] = "etcd-cluster";
@@ -17,7 +17,7 @@ inline constexpr char kToken[] = "etcd-cluster";
 inline std::string NameOfMember(uint64_t n) { return StrCat("m", n); }
 inline std::string UrlOf(uint64_t n) { return StrCat("http://m", n, ":2380"); }
 
-inline MemberInfo StartedMember(uint64_t n) {
+inline server::MemberInfo StartedMember(uint64_t n) {
   return {.id = MemberId(n),
           .name = NameOfMember(n),
           .peer_urls = {UrlOf(n)},
@@ -51,7 +51,7 @@ inline Request JoinRequestOf(uint64_t n, MemberId id) {
           .join = true,
           .cluster = kCluster,
           .max_learners = 1,
-          .server_version = kServerVersion};
+          .server_version = server::kServerVersion};
 }
 
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

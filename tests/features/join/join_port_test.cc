@@ -11,7 +11,7 @@
 #include "tests/server/peer/cluster.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::peer {
+namespace kvorum::join {
 namespace {
 
 class JoinPortTest : public testing::Test {
@@ -42,21 +42,22 @@ class JoinPortTest : public testing::Test {
     return result;
   }
 
-  FakeHandler handler_;
+  server::peer::FakeHandler handler_;
   Notification dialed_;
   std::atomic<size_t> last_request_bytes_ = 0;
-  TestMember member_{1};
-  Transport waiting_{{.timing = LongTimeouts()}, http::Port::Bind({"http://127.0.0.1:0"}).value()};
+  server::peer::TestMember member_{1};
+  server::peer::Transport waiting_{{.timing = server::peer::LongTimeouts()},
+                                   http::Port::Bind({"http://127.0.0.1:0"}).value()};
 };
 
 TEST_F(JoinPortTest, ServesBeforeAndAfterTheMemberStarts) {
   EXPECT_EQ(Send(url(), "a").value_or(""), "re: a");
   const auto members = [this] {
     return member_.transport->QueryMembers({url()}, std::chrono::minutes(2),
-                                           Peers::Silence::kExpected);
+                                           server::Peers::Silence::kExpected);
   };
   EXPECT_THAT(members().status().ToString(), testing::HasSubstr("503"));
-  ASSERT_OK(waiting_.Open(MemberId(2), kTestCluster));
+  ASSERT_OK(waiting_.Open(MemberId(2), server::peer::kTestCluster));
   waiting_.Start(&handler_);
   EXPECT_EQ(Send(url(), "b").value_or(""), "re: b");
   EXPECT_THAT(members().status().ToString(), testing::Not(testing::HasSubstr("503")));
@@ -81,4 +82,4 @@ TEST_F(JoinPortTest, LimitsRequestsAndResponses) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::peer
+}  // namespace kvorum::join

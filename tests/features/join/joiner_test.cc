@@ -27,7 +27,7 @@
 #include "tests/testing/manual_clock.h"
 #include "wal/inspect.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 using testing::HasSubstr;
@@ -60,19 +60,19 @@ class EnvWithMount : public FaultEnv {
 
 class JoinerTest : public testing::Test {
  protected:
-  struct Host : peer::JoinPort {
+  struct Host : JoinPort {
     void ServeJoins(Handlers given) override { handlers = std::move(given); }
     void SendJoinRequest(const std::string& url, std::string request, Duration,
                          Done done) override {
       done(test->Deliver(url, request));
     }
-    DataPaths paths() const { return DataPaths::Of(config); }
+    server::DataPaths paths() const { return server::DataPaths::Of(config); }
     bool HasWal() { return wal::Exists(*env, paths().wal); }
     wal::Metadata Identity() { return wal::Inspect(*env, paths().wal).value().replay.metadata; }
     bool started() const { return joiner && joiner->outcome(); }
 
     JoinerTest* test = nullptr;
-    Config config;
+    server::Config config;
     std::unique_ptr<FaultEnv> env;
     Hooks hooks;
     bool reported_removal = false;
@@ -143,8 +143,8 @@ class JoinerTest : public testing::Test {
   // Gives host `n` the WAL of member `n` of the running cluster, with one entry from a leader.
   void GiveData(uint64_t n) {
     Host& host = hosts_[n];
-    ASSERT_OK(CreateMemberLog(host.config, *host.env, clock_,
-                              {.cluster = kCluster, .self = MemberId(n), .joins = true}));
+    ASSERT_OK(server::CreateMemberLog(host.config, *host.env, clock_,
+                                      {.cluster = kCluster, .self = MemberId(n), .joins = true}));
     ASSERT_OK_AND_ASSIGN(const auto opened, wal::Wal::Open(*host.env, host.paths().wal, {}));
     const std::vector<LogEntry> entries = {{.term = Term(2), .index = Index(1)}};
     ASSERT_OK(opened.wal->Append({.term = Term(2)}, entries));
@@ -208,14 +208,14 @@ class JoinerTest : public testing::Test {
     Observe(&cluster_, 11, {3});
   }
 
-  Peers::Cluster Listing() const {
-    Peers::Cluster listing{.id = kCluster};
+  server::Peers::Cluster Listing() const {
+    server::Peers::Cluster listing{.id = kCluster};
     for (const auto& [id, member] : cluster_.table.members) listing.members.push_back(member);
     return listing;
   }
   Verdict Lead(const Request& request) {
     const Admission admission = Admit(request, cluster_);
-    const MemberInfo& member = admission.member;
+    const server::MemberInfo& member = admission.member;
     if (admission.action == Admission::Action::kAssign) return {Verdict::Kind::kAssigned, member};
     const bool is_learner = admission.action == Admission::Action::kAdd;
     if (is_learner || admission.action == Admission::Action::kAddVoter) {
@@ -261,7 +261,7 @@ class JoinerTest : public testing::Test {
   struct Running {
     bool has_flag = true;
     ClusterId cluster = kCluster;
-    std::optional<std::vector<MemberInfo>> stale_members;
+    std::optional<std::vector<server::MemberInfo>> stale_members;
     bool replaying = false;
   };
   ManualClock clock_;
@@ -549,7 +549,7 @@ TEST_F(JoinerTest, NeedsMemberAddIfAnyMemberLacksTheFlag) {
   hosts_[4].config.initial_cluster = ListOf({1});
   Start(4);
   EXPECT_THAT(LogOf([this] { Run(); }), HasSubstr("etcdctl member add"));
-  MemberInfo& added = cluster_.table.members[MemberId(44)];
+  server::MemberInfo& added = cluster_.table.members[MemberId(44)];
   added = {.id = MemberId(44), .peer_urls = {UrlOf(4)}};
   Run();
   ExpectWaiting(4, "unsupported_member");  // A voter may have voted already.
@@ -673,12 +673,12 @@ TEST_F(JoinerTest, ADamagedMemberThatAnOperatorRemovedStaysOut) {
 TEST_F(JoinerTest, DamageFoundWhileRunningIsRepairedAtTheNextStartIfThereIsALeader) {
   Host& host = hosts_[3];
   GiveData(3);
-  ASSERT_OK(RecordDamage(host.config, *host.env, *random_, DamageKind::kChecksum));
+  ASSERT_OK(RecordDamage(host.config, *host.env, *random_, server::DamageKind::kChecksum));
   Start(3);
   Run();
   ASSERT_TRUE(host.started());
   EXPECT_EQ(host.Identity().node, MemberId(3));
-  ASSERT_OK(RecordDamage(host.config, *host.env, *random_, DamageKind::kChecksum));
+  ASSERT_OK(RecordDamage(host.config, *host.env, *random_, server::DamageKind::kChecksum));
   LoseMember3();
   Start(3);
   Run();
@@ -721,7 +721,7 @@ TEST_F(JoinerTest, ADamagedVoterReturnsAlthoughAPermanentLearnerHasTheOnlySlot) 
 TEST_F(JoinerTest, AMemberThatHasLostEntriesNeverStartsOnItsFilesAgain) {
   Host& host = hosts_[3];
   GiveData(3);
-  ASSERT_OK(RecordDamage(host.config, *host.env, *random_, DamageKind::kLostEntries));
+  ASSERT_OK(RecordDamage(host.config, *host.env, *random_, server::DamageKind::kLostEntries));
   Start(3);
   Run();
   EXPECT_FALSE(host.started());
@@ -771,9 +771,9 @@ class CopyJoinerTest : public JoinerTest {
     Observe(&cluster_, 11, {id.value()});
   }
   // Returns the members as a peer sees them that has not applied the attributes of `id`.
-  std::vector<MemberInfo> MembersBefore(MemberId id) {
-    std::vector<MemberInfo> members = Listing().members;
-    std::ranges::find(members, id, &MemberInfo::id)->client_urls.clear();
+  std::vector<server::MemberInfo> MembersBefore(MemberId id) {
+    std::vector<server::MemberInfo> members = Listing().members;
+    std::ranges::find(members, id, &server::MemberInfo::id)->client_urls.clear();
     return members;
   }
 };
@@ -786,15 +786,15 @@ TEST_F(CopyJoinerTest, AnIdThatHasRunIsReplaced) {
     const MemberId id = StateOf(3).id;
     if (copy == "WAL") {
       Wipe(3);
-      ASSERT_OK(CreateMemberLog(hosts_[3].config, *hosts_[3].env, clock_,
-                                {.cluster = kCluster, .self = id, .joins = true}));
+      ASSERT_OK(server::CreateMemberLog(hosts_[3].config, *hosts_[3].env, clock_,
+                                        {.cluster = kCluster, .self = id, .joins = true}));
     }
     if (copy != "memory") Start(3);
     MakeVoter3(id);
 
     // The only peer that responds has applied just the entry that added this member.
-    std::vector<MemberInfo> only_this = MembersBefore(id);
-    std::erase_if(only_this, [id](const MemberInfo& member) { return member.id != id; });
+    std::vector<server::MemberInfo> only_this = MembersBefore(id);
+    std::erase_if(only_this, [id](const server::MemberInfo& member) { return member.id != id; });
     for (const bool replaying : {true, false}) {
       running_ = {{2, {.stale_members = only_this, .replaying = replaying}}};
       Run();
@@ -911,7 +911,8 @@ TEST_F(CopyJoinerTest, ASecondRevertReplacesTheSuccessor) {
 
 TEST_F(CopyJoinerTest, ADamagedMemberWhoseNextIdHasJoinedDrawsAnother) {
   GiveData(3);
-  ASSERT_OK(RecordDamage(hosts_[3].config, *hosts_[3].env, *random_, DamageKind::kLostEntries));
+  ASSERT_OK(
+      RecordDamage(hosts_[3].config, *hosts_[3].env, *random_, server::DamageKind::kLostEntries));
   Start(3);
   const MemberId id = StateOf(3).id;
   MakeVoter3(id);
@@ -1086,7 +1087,7 @@ class BackupJoinerTest : public JoinerTest {
     ASSERT_NO_FATAL_FAILURE(ExpectOneCluster(members));
     for (const uint64_t n : members) {
       Host& host = hosts_[n];
-      ASSERT_OK_AND_ASSIGN(const auto state, VerifyDataDirectory(*host.env, host.paths()));
+      ASSERT_OK_AND_ASSIGN(const auto state, server::VerifyDataDirectory(*host.env, host.paths()));
       EXPECT_EQ(state.start.index, Index(restored ? 3 : 0)) << n;
       EXPECT_EQ(state.applied.has_value(), restored) << n;
       EXPECT_FALSE(host.joiner->outcome()->has_data) << n;
@@ -1278,4 +1279,4 @@ TEST_F(BackupJoinerTest, DiscardingARestoreSurvivesACrashAtEveryStep) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

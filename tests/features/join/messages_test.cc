@@ -6,7 +6,7 @@
 #include "tests/features/join/fixture.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 TEST(JoinMessagesTest, KeepEveryField) {
@@ -67,4 +67,4 @@ TEST(JoinMessagesTest, RejectInvalidInputAndIgnoreUnknownFields) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

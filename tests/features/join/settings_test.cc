@@ -7,7 +7,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::join {
+namespace kvorum::join {
 namespace {
 
 using testing::HasSubstr;
@@ -23,8 +23,8 @@ class JoinSettingsTest : public testing::Test {
   }
 
   TempDir dir_;
-  Config config_;
-  discovery::Options discovery_;
+  server::Config config_;
+  server::discovery::Options discovery_;
 };
 
 TEST_F(JoinSettingsTest, AllowsPlaintextOnlyOnLoopbackOrOnRequest) {
@@ -74,4 +74,4 @@ TEST_F(JoinSettingsTest, DnsRequiresTheExpectedSize) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::join
+}  // namespace kvorum::join

@@ -12,7 +12,7 @@
 #include "tests/api/front_end_fixture.h"
 #include "tests/testing/row_batch.h"
 
-namespace kvorum::api {
+namespace kvorum::lease_keys {
 namespace {
 
 using grpc::StatusCode;
@@ -20,13 +20,13 @@ using server::Error;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-class LeaseKeysServiceTest : public FrontEndTest {
+class LeaseKeysServiceTest : public api::FrontEndTest {
  protected:
   static constexpr int64_t kLeaseId = 5;
   static constexpr size_t kBytesPerPage = 256 << 10;
 
   void SetUp() override {
-    FrontEndTest::SetUp();
+    api::FrontEndTest::SetUp();
     channel_ = NewChannel();
     ASSERT_EQ(server_.leases.Grant(LeaseId(kLeaseId), 60, rows_).error, Error::kOk);
     request_.set_id(kLeaseId);
@@ -222,4 +222,4 @@ TEST_F(LeaseKeysServiceTest, LearnerRefusesTheRequest) {
 }
 
 }  // namespace
-}  // namespace kvorum::api
+}  // namespace kvorum::lease_keys

@@ -11,7 +11,7 @@
 #include "base/metrics/metrics.h"
 #include "tests/server/cluster_harness.h"
 
-namespace kvorum::server {
+namespace kvorum::maintenance {
 namespace {
 
 class AutoMaintenanceTest : public ::testing::Test {
@@ -22,7 +22,7 @@ class AutoMaintenanceTest : public ::testing::Test {
   static constexpr Duration kAmpleTime = std::chrono::seconds(20);
 
   AutoMaintenanceTest() {
-    cluster_.Configure([](Config* config) {
+    cluster_.Configure([](server::Config* config) {
       config->auto_maintenance = true;
       config->quota_backend_bytes = kQuota;
     });
@@ -41,13 +41,13 @@ class AutoMaintenanceTest : public ::testing::Test {
                     {{"action", action}, {"result", result}})
         .value();
   }
-  Error Overwrite() { return cluster_.Put(0, "key", std::string(kValueBytes, 'x')); }
+  server::Error Overwrite() { return cluster_.Put(0, "key", std::string(kValueBytes, 'x')); }
   void OverwriteUntilAlarm() {
     for (int i = 0; i < 200 && !Has(etcdserverpb::NOSPACE); ++i) (void)Overwrite();
     ASSERT_TRUE(Has(etcdserverpb::NOSPACE));
   }
   void Propose(etcdserverpb::InternalRaftRequest request) {
-    ASSERT_EQ(Send(0, std::move(request)), Error::kOk);
+    ASSERT_EQ(Send(0, std::move(request)), server::Error::kOk);
   }
   void CompactAll() {
     etcdserverpb::InternalRaftRequest request;
@@ -74,17 +74,17 @@ class AutoMaintenanceTest : public ::testing::Test {
     request.mutable_txn()->add_failure()->mutable_request_range()->set_key(compare->key());
     return request;
   }
-  void Begin(size_t member, etcdserverpb::InternalRaftRequest request, TestCall* call) {
+  void Begin(size_t member, etcdserverpb::InternalRaftRequest request, server::TestCall* call) {
     cluster_.at(member).Propose(
         std::make_unique<etcdserverpb::InternalRaftRequest>(std::move(request)), TimePoint::max(),
         call);
   }
-  Error Send(size_t member, etcdserverpb::InternalRaftRequest request,
-             etcdserverpb::TxnResponse* response = nullptr) {
-    TestCall call;
+  server::Error Send(size_t member, etcdserverpb::InternalRaftRequest request,
+                     etcdserverpb::TxnResponse* response = nullptr) {
+    server::TestCall call;
     Begin(member, std::move(request), &call);
     EXPECT_TRUE(cluster_.StepUntil([&] { return call.done(); }));
-    if (response != nullptr && call.error == Error::kOk) {
+    if (response != nullptr && call.error == server::Error::kOk) {
       *response = std::get<etcdserverpb::TxnResponse>(call.response);
     }
     return call.error;
@@ -105,7 +105,7 @@ class AutoMaintenanceTest : public ::testing::Test {
     EXPECT_EQ(Actions("disarm"), disarms);
   }
 
-  ClusterHarness cluster_{3};
+  server::ClusterHarness cluster_{3};
 };
 
 TEST_F(AutoMaintenanceTest, CompactsEarlySoThatSteadyWritesNeverFail) {
@@ -114,9 +114,9 @@ TEST_F(AutoMaintenanceTest, CompactsEarlySoThatSteadyWritesNeverFail) {
   cluster_.OpenAndWaitReady();
   const uint64_t compactions = Actions("compact");
   for (int i = 0; i < 3 * kQuota / kValueBytes; ++i) {
-    ASSERT_EQ(Overwrite(), Error::kOk) << "write " << i;
+    ASSERT_EQ(Overwrite(), server::Error::kOk) << "write " << i;
     cluster_.StepFor(std::chrono::milliseconds(200));
-    WaitForRocksDbJobs();
+    server::WaitForRocksDbJobs();
     ASSERT_LE(Compacted().value(), std::max<int64_t>(0, i + 2 - kRetention));
   }
   EXPECT_GT(Actions("compact"), compactions);
@@ -132,7 +132,7 @@ TEST_F(AutoMaintenanceTest, KeepsTheRetentionPeriodEvenDuringAnAlarm) {
   EXPECT_GE(age, std::chrono::seconds(60));
   EXPECT_LT(age, std::chrono::seconds(90)) << "the regular schedule would take 120 s";
   ASSERT_TRUE(AwaitDisarm());
-  EXPECT_EQ(Overwrite(), Error::kOk);
+  EXPECT_EQ(Overwrite(), server::Error::kOk);
 }
 
 TEST_F(AutoMaintenanceTest, NeverCompactsWithoutARetention) {
@@ -145,7 +145,7 @@ TEST_F(AutoMaintenanceTest, NeverCompactsWithoutARetention) {
   EXPECT_EQ(Actions("defragment"), defragmentations) << "it would free nothing";
   CompactAll();
   ASSERT_TRUE(AwaitDisarm());
-  EXPECT_EQ(Overwrite(), Error::kOk);
+  EXPECT_EQ(Overwrite(), server::Error::kOk);
   cluster_.StepFor(kAmpleTime);
   EXPECT_EQ(Actions("defragment"), defragmentations + 3);
 }
@@ -154,17 +154,17 @@ TEST_F(AutoMaintenanceTest, NeverCompactsWithoutARetention) {
 // the revision that the second round compacts.
 TEST_F(AutoMaintenanceTest, LetsARestartedApiServerCompactDuringTheAlarm) {
   cluster_.OpenAndWaitReady();
-  ASSERT_EQ(Send(0, Claim(0, "0")), Error::kOk);
+  ASSERT_EQ(Send(0, Claim(0, "0")), server::Error::kOk);
   const Revision never = Compacted();
   OverwriteUntilAlarm();
   etcdserverpb::TxnResponse response;
-  ASSERT_EQ(Send(1, Claim(0, "0"), &response), Error::kOk);
+  ASSERT_EQ(Send(1, Claim(0, "0"), &response), server::Error::kOk);
   ASSERT_FALSE(response.succeeded());
   const int64_t version = response.responses(0).response_range().kvs(0).version();
   const int64_t noted = response.header().revision();
   ExpectAlarmPersists();
 
-  ASSERT_EQ(Send(2, Claim(version, std::to_string(noted)), &response), Error::kOk);
+  ASSERT_EQ(Send(2, Claim(version, std::to_string(noted)), &response), server::Error::kOk);
   ASSERT_TRUE(response.succeeded());
   ExpectAlarmPersists();
   EXPECT_EQ(Compacted(), never) << "only the API server chooses a revision";
@@ -172,7 +172,7 @@ TEST_F(AutoMaintenanceTest, LetsARestartedApiServerCompactDuringTheAlarm) {
   compaction.mutable_compaction()->set_revision(noted);
   Propose(std::move(compaction));
   ASSERT_TRUE(AwaitDisarm());
-  EXPECT_EQ(Overwrite(), Error::kOk);
+  EXPECT_EQ(Overwrite(), server::Error::kOk);
 }
 
 TEST_F(AutoMaintenanceTest, AdmitsNoOtherWriteWithAClaim) {
@@ -184,15 +184,15 @@ TEST_F(AutoMaintenanceTest, AdmitsNoOtherWriteWithAClaim) {
   put.mutable_put()->set_key("other");
   for (size_t claimant = 0; claimant < 3; ++claimant) {
     const Revision before = cluster_.at(0).revision();
-    TestCall earlier[3], later[3], claim;
+    server::TestCall earlier[3], later[3], claim;
     for (size_t i = 0; i < 3; ++i) Begin(i, put, &earlier[i]);
     Begin(claimant, Claim(static_cast<int64_t>(claimant), "1"), &claim);
     for (size_t i = 0; i < 3; ++i) Begin(i, put, &later[i]);
     ExpectAlarmPersists();
-    EXPECT_EQ(claim.error, Error::kOk);
+    EXPECT_EQ(claim.error, server::Error::kOk);
     for (size_t i = 0; i < 3; ++i) {
-      EXPECT_EQ(earlier[i].error, Error::kNoSpace);
-      EXPECT_EQ(later[i].error, Error::kNoSpace);
+      EXPECT_EQ(earlier[i].error, server::Error::kNoSpace);
+      EXPECT_EQ(later[i].error, server::Error::kNoSpace);
       EXPECT_EQ(cluster_.at(i).revision(), before + 1);
     }
   }
@@ -201,36 +201,36 @@ TEST_F(AutoMaintenanceTest, AdmitsNoOtherWriteWithAClaim) {
 TEST_F(AutoMaintenanceTest, ExemptsOnlyExactClaimsAndAtALimitedRate) {
   cluster_.OpenAndWaitReady();
   OverwriteUntilAlarm();
-  EXPECT_EQ(Send(0, Claim(0, std::string(20, '1'))), Error::kNoSpace);
-  EXPECT_EQ(Send(0, Claim(0, "text")), Error::kNoSpace);
+  EXPECT_EQ(Send(0, Claim(0, std::string(20, '1'))), server::Error::kNoSpace);
+  EXPECT_EQ(Send(0, Claim(0, "text")), server::Error::kNoSpace);
   etcdserverpb::InternalRaftRequest second_put = Claim(0, "1");
   second_put.mutable_txn()->add_success()->mutable_request_put()->set_key("other");
-  EXPECT_EQ(Send(0, second_put), Error::kNoSpace);
+  EXPECT_EQ(Send(0, second_put), server::Error::kNoSpace);
   etcdserverpb::InternalRaftRequest put_on_failure = Claim(7, "1");
   put_on_failure.mutable_txn()->mutable_failure(0)->mutable_request_put()->set_key("other");
-  EXPECT_EQ(Send(0, put_on_failure), Error::kNoSpace);
+  EXPECT_EQ(Send(0, put_on_failure), server::Error::kNoSpace);
 
-  EXPECT_EQ(Send(0, Claim(0, "1")), Error::kOk);
-  EXPECT_EQ(Send(0, Claim(1, "1")), Error::kNoSpace);
-  cluster_.StepFor(kClaimExemptionInterval);
-  EXPECT_EQ(Send(0, Claim(1, "1")), Error::kOk);
+  EXPECT_EQ(Send(0, Claim(0, "1")), server::Error::kOk);
+  EXPECT_EQ(Send(0, Claim(1, "1")), server::Error::kNoSpace);
+  cluster_.StepFor(server::kClaimExemptionInterval);
+  EXPECT_EQ(Send(0, Claim(1, "1")), server::Error::kOk);
 }
 
 TEST_F(AutoMaintenanceTest, AdmitsAClaimWhileDiskSpaceIsLow) {
   cluster_.OpenAndWaitReady();
   cluster_.nodes[0]->env.SetFreeBytes(0);  // The WAL then releases its spare segment.
   cluster_.StepFor(kAmpleTime);
-  cluster_.nodes[0]->env.SetFreeBytes(DiskSpaceGuard::kReservedBytes / 2);
+  cluster_.nodes[0]->env.SetFreeBytes(server::DiskSpaceGuard::kReservedBytes / 2);
   cluster_.StepFor(kAmpleTime);
-  ASSERT_EQ(Overwrite(), Error::kNoSpace);
-  EXPECT_EQ(Send(0, Claim(0, "0")), Error::kOk);
+  ASSERT_EQ(Overwrite(), server::Error::kNoSpace);
+  EXPECT_EQ(Send(0, Claim(0, "0")), server::Error::kOk);
 }
 
 TEST_F(AutoMaintenanceTest, DoesNothingWithoutTheFlag) {
-  cluster_.Configure([](Config* config) { config->auto_maintenance = false; });
+  cluster_.Configure([](server::Config* config) { config->auto_maintenance = false; });
   cluster_.OpenAndWaitReady();
   OverwriteUntilAlarm();
-  EXPECT_EQ(Send(0, Claim(0, "0")), Error::kNoSpace);
+  EXPECT_EQ(Send(0, Claim(0, "0")), server::Error::kNoSpace);
   CompactAll();
   ExpectAlarmPersists();
   EXPECT_GT(Size(0), kQuota * 9 / 10);
@@ -238,7 +238,7 @@ TEST_F(AutoMaintenanceTest, DoesNothingWithoutTheFlag) {
 
 TEST_F(AutoMaintenanceTest, DefragmentsUnusedSpaceOnEveryMember) {
   cluster_.OpenAndWaitReady();
-  while (Size(0) < kQuota / 2) ASSERT_EQ(Overwrite(), Error::kOk);
+  while (Size(0) < kQuota / 2) ASSERT_EQ(Overwrite(), server::Error::kOk);
   CompactAll();
   for (size_t i = 0; i < 3; ++i) EXPECT_TRUE(AwaitDefragmented(i));
 }
@@ -261,7 +261,7 @@ TEST_F(AutoMaintenanceTest, WaitsForAMemberWithoutTheFlagToBeDefragmented) {
   CompactAll();
   ASSERT_TRUE(AwaitDefragmented(0) && AwaitDefragmented(2));
   ExpectAlarmPersists();
-  cluster_.at(1).Defragment(NewInternalWait([](Error) {}));
+  cluster_.at(1).Defragment(server::NewInternalWait([](server::Error) {}));
   EXPECT_TRUE(AwaitDisarm());
 }
 
@@ -285,16 +285,17 @@ TEST_F(AutoMaintenanceTest, ClearsTheAlarmOfARemovedMember) {
   cluster_.StepFor(kAmpleTime);
   Raise(etcdserverpb::NOSPACE, removed.value());
   ExpectAlarmPersists();
-  ASSERT_EQ(cluster_.Change(0, {.kind = MemberChange::Kind::kRemove, .id = removed}), Error::kOk);
+  ASSERT_EQ(cluster_.Change(0, {.kind = server::MemberChange::Kind::kRemove, .id = removed}),
+            server::Error::kOk);
   EXPECT_TRUE(AwaitDisarm());
 }
 
 TEST_F(AutoMaintenanceTest, IgnoresALearnerThatHasNeverStarted) {
   cluster_.OpenAndWaitReady();
   cluster_.StepFor(kAmpleTime);
-  ASSERT_EQ(cluster_.Change(0, {.kind = MemberChange::Kind::kAddLearner,
-                                .peer_urls = {ClusterHarness::UrlOf(3)}}),
-            Error::kOk);
+  ASSERT_EQ(cluster_.Change(0, {.kind = server::MemberChange::Kind::kAddLearner,
+                                .peer_urls = {server::ClusterHarness::UrlOf(3)}}),
+            server::Error::kOk);
   Raise(etcdserverpb::NOSPACE, cluster_.IdOf(0).value());
   EXPECT_TRUE(AwaitDisarm());
 }
@@ -329,4 +330,4 @@ TEST_F(AutoMaintenanceTest, BacksOffWhileThereIsNoDiskSpaceToDefragment) {
 }
 
 }  // namespace
-}  // namespace kvorum::server
+}  // namespace kvorum::maintenance

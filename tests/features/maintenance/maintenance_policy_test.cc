@@ -4,7 +4,7 @@
 
 #include <chrono>
 
-namespace kvorum::server {
+namespace kvorum::maintenance {
 namespace {
 
 using std::chrono::milliseconds;
@@ -130,7 +130,7 @@ class DecideDisarmTest : public ::testing::Test {
                                                  .auto_maintenance = true}}});
     }
   }
-  peer::SpaceReport& Report(size_t id) { return members_[id - 1].response.value; }
+  server::peer::SpaceReport& Report(size_t id) { return members_[id - 1].response.value; }
   void Expect(DisarmKind kind, uint64_t id) const {
     const DisarmVerdict verdict = DecideDisarm(members_, Index(7));
     EXPECT_EQ(verdict.kind, kind);
@@ -158,14 +158,14 @@ TEST_F(DecideDisarmTest, EachMemberIsComparedWithItsOwnQuota) {
 TEST_F(DecideDisarmTest, AnUnknownOrOutdatedSizeKeepsTheAlarm) {
   Report(3).applied = Index(6);
   Expect(DisarmKind::kLagging, 3);
-  members_[2].response = {.error = Error::kTimeout};
+  members_[2].response = {.error = server::Error::kTimeout};
   Expect(DisarmKind::kUnreachable, 3);
-  members_[2].response = {.error = Error::kUnimplemented};
+  members_[2].response = {.error = server::Error::kUnimplemented};
   Expect(DisarmKind::kUnsupported, 3);
 }
 
 TEST_F(DecideDisarmTest, ReportsTheMostSeriousObstacle) {
-  members_[0].response = {.error = Error::kTimeout};
+  members_[0].response = {.error = server::Error::kTimeout};
   Report(3).applied = Index(6);
   Expect(DisarmKind::kUnreachable, 1);
   Report(2).in_use_bytes = 91 * kMegabyte;
@@ -173,4 +173,4 @@ TEST_F(DecideDisarmTest, ReportsTheMostSeriousObstacle) {
 }
 
 }  // namespace
-}  // namespace kvorum::server
+}  // namespace kvorum::maintenance

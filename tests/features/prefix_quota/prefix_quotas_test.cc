@@ -9,7 +9,7 @@
 #include "server/apply/txn.h"
 #include "tests/mvcc/usage_fixture.h"
 
-namespace kvorum::server {
+namespace kvorum::prefix_quota {
 namespace {
 
 class PrefixQuotasTest : public mvcc::UsageTest {
@@ -38,12 +38,12 @@ class PrefixQuotasTest : public mvcc::UsageTest {
     return text + "}";
   }
 
-  Error Check(const std::string& text) {
+  server::Error Check(const std::string& text) {
     etcdserverpb::InternalRaftRequest request;
     CHECK(google::protobuf::TextFormat::ParseFromString(text, &request));
-    return quotas_.SurelyFits(request) ? Error::kOk : quotas_.Check(request, &detail_);
+    return quotas_.SurelyFits(request) ? server::Error::kOk : quotas_.Check(request, &detail_);
   }
-  bool Fits(const std::string& text) { return Check(text) == Error::kOk; }
+  bool Fits(const std::string& text) { return Check(text) == server::Error::kOk; }
 
   // Like a validated txn, the result puts no key twice.
   etcdserverpb::TxnRequest RandomTxn(int depth, std::set<std::string>* put_keys) {
@@ -67,8 +67,8 @@ class PrefixQuotasTest : public mvcc::UsageTest {
     return txn;
   }
 
-  std::vector<PrefixQuota> limits_ = {{"/", 10000}, {"/1/", 0}};
-  StoreSlot slot_;
+  std::vector<server::PrefixQuota> limits_ = {{"/", 10000}, {"/1/", 0}};
+  server::StoreSlot slot_;
   PrefixQuotas quotas_{limits_, slot_};
   std::string detail_;
 };
@@ -81,10 +81,10 @@ TEST_F(PrefixQuotasTest, LimitIsExact) {
 }
 
 TEST_F(PrefixQuotasTest, ErrorNamesTheInnermostExceededPrefix) {
-  EXPECT_EQ(Check(PutOf("/1/c", 20000)), Error::kPrefixQuota);
+  EXPECT_EQ(Check(PutOf("/1/c", 20000)), server::Error::kPrefixQuota);
   EXPECT_EQ(detail_, "\"/1/\" is limited to 294 bytes");
   limits_[1].bytes = 30000;
-  EXPECT_EQ(Check(PutOf("/1/c", 20000)), Error::kPrefixQuota);
+  EXPECT_EQ(Check(PutOf("/1/c", 20000)), server::Error::kPrefixQuota);
   EXPECT_EQ(detail_, "\"/\" is limited to 10000 bytes");
   EXPECT_TRUE(Fits(PutOf("elsewhere", 20000)));
 }
@@ -125,7 +125,7 @@ TEST_F(PrefixQuotasTest, FreedBytesCountOnceAndOnlyUnderThePrefix) {
 
 TEST_F(PrefixQuotasTest, PlaceholderStoreAdmitsNoPut) {
   slot_.SetPlaceholder(slot_.Get());
-  EXPECT_EQ(Check(PutOf("/1/c", 1)), Error::kRebuilding);
+  EXPECT_EQ(Check(PutOf("/1/c", 1)), server::Error::kRebuilding);
   EXPECT_TRUE(Fits(DeleteOf("/1/a")));
 }
 
@@ -139,13 +139,13 @@ TEST_F(PrefixQuotasTest, PredictionBoundsTheGrowthOfRandomTxns) {
     const int64_t before = ReadLiveBytes("/1/");
     mvcc::WriteTxn txn = store_->Begin();
     etcdserverpb::TxnResponse response;
-    ASSERT_EQ(*ApplyTxn(
+    ASSERT_EQ(*server::ApplyTxn(
                   request, false, *store_, txn, [](LeaseId) { return true; }, &response),
-              Error::kOk);
+              server::Error::kOk);
     txn.End();
     ASSERT_LE(ReadLiveBytes("/1/") - before, bound) << request.DebugString();
   }
 }
 
 }  // namespace
-}  // namespace kvorum::server
+}  // namespace kvorum::prefix_quota

@@ -14,12 +14,12 @@
 #include "features/relay/receiver.h"
 #include "features/relay/sender.h"
 
-namespace kvorum::api::relay {
+namespace kvorum::relay {
 namespace {
 
 using grpc::StatusCode;
-using server::http::Reply;
-using server::http::Request;
+using http::Reply;
+using http::Request;
 using std::chrono::seconds;
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -220,7 +220,7 @@ TEST_F(RelayTest, ACertificateUserCountsOnlyFromAVerifiedPeer) {
 }
 
 TEST(IsMutuallyVerifiedTest, RequiresVerifiedCertificatesInBothDirections) {
-  const server::tls::Options mutual = {.trusted_ca_file = "ca.pem"};
+  const tls::Options mutual = {.trusted_ca_file = "ca.pem"};
   EXPECT_TRUE(IsMutuallyVerified(mutual, {.secure = true}, "https://one"));
   EXPECT_FALSE(IsMutuallyVerified(mutual, {.secure = false}, "https://one"));
   EXPECT_FALSE(IsMutuallyVerified(mutual, {.secure = true}, "http://one"));
@@ -318,4 +318,4 @@ TEST_F(RelayTest, OwnAndUnknownMembersNeedNoNetwork) {
 }
 
 }  // namespace
-}  // namespace kvorum::api::relay
+}  // namespace kvorum::relay

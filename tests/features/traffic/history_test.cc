@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kvorum::api::traffic {
+namespace kvorum::traffic {
 namespace {
 
 using std::chrono::hours;
@@ -70,4 +70,4 @@ TEST_F(TrafficHistoryTest, APauseOfTheProcessIsOneLongInterval) {
 }
 
 }  // namespace
-}  // namespace kvorum::api::traffic
+}  // namespace kvorum::traffic

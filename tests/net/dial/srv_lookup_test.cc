@@ -6,7 +6,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/name_server.h"
 
-namespace kvorum::server::discovery {
+namespace kvorum::dial {
 namespace {
 
 using ::testing::ElementsAre;
@@ -44,4 +44,4 @@ TEST(SrvLookupTest, TimesOutOnAnUnresponsiveServer) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::discovery
+}  // namespace kvorum::dial

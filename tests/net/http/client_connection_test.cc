@@ -16,7 +16,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/no_more_threads.h"
 
-namespace kvorum::server::peer {
+namespace kvorum::http {
 namespace {
 
 constexpr Duration kWaitTimeout = std::chrono::minutes(2);
@@ -64,7 +64,7 @@ class ClientConnectionTest : public testing::Test {
           return {.error = boost::asio::error::host_not_found};
         return {.error = {}, .addresses = {boost::asio::ip::make_address("127.0.0.1")}};
       });
-  RawListener listener_;
+  server::peer::RawListener listener_;
   http::IoThread io_{"test"};
 };
 
@@ -110,7 +110,7 @@ TEST_F(ClientConnectionTest, ReadsABodyInLargeChunks) {
     connection->Connect(*url, kWaitTimeout,
                         [&](const Status& status) { connected.set_value(status); });
   });
-  const std::unique_ptr<RawConnection> server = listener_.Accept();
+  const std::unique_ptr<server::peer::RawConnection> server = listener_.Accept();
   ASSERT_OK(connected.get_future().get());
   server->Send("HTTP/1.1 200 OK\r\nContent-Length: " + std::to_string(kBodyBytes) + "\r\n\r\n" +
                std::string(kBodyBytes, 'x'));
@@ -151,7 +151,7 @@ TEST_F(ClientConnectionTest, FailuresOfAProxyAreNotMistakenForThoseOfTheServer) 
                                         " responded to CONNECT peer:2380 with status 403");
   EXPECT_CODE(kDeadlineExceeded, ConnectTo("peer:2380", std::chrono::milliseconds(50)).get());
 
-  const std::string closed_port = RawListener().address();
+  const std::string closed_port = server::peer::RawListener().address();
   SetProxy(closed_port);
   EXPECT_CODE(kUnavailable, ConnectTo("peer:2380", kWaitTimeout).get());
   EXPECT_FALSE(refused_) << "the peer would be reported as exited";
@@ -200,4 +200,4 @@ TEST_F(ClientConnectionTest, DoesNotTruncateAnInvalidPort) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::peer
+}  // namespace kvorum::http

@@ -19,7 +19,7 @@
 #include "net/http/server.h"
 #include "net/http/socket.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 // Runs a server on the test's thread, with one TCP connection.
@@ -218,4 +218,4 @@ TEST_F(DisconnectTest, EndAbortsABlockedWebSocketWrite) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

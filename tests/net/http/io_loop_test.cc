@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-namespace kvorum::server::peer {
+namespace kvorum::http {
 namespace {
 
 constexpr int kThreads = 4;
@@ -88,4 +88,4 @@ TEST(IoLoopTest, CreationFailsWithoutDescriptors) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::peer
+}  // namespace kvorum::http

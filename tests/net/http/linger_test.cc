@@ -4,7 +4,7 @@
 
 #include <chrono>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 class LingerTest : public testing::Test {
@@ -55,4 +55,4 @@ TEST_F(LingerTest, AFloodDoesNotExtendTheQuietPeriod) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -10,7 +10,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 // Returns the address that a listener on `url` gets, or the error.
@@ -49,4 +49,4 @@ TEST(ListenTest, DoesNotReplaceAFileWithContents) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -8,7 +8,7 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/error.hpp>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 using boost::beast::error_code;
@@ -182,4 +182,4 @@ TEST(Http1ParserTest, RejectsMalformedHeaders) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-namespace kvorum::server::http {
+namespace kvorum::http {
 namespace {
 
 ProxyRules RulesOf(std::map<std::string, std::string> variables) {
@@ -85,4 +85,4 @@ TEST(ProxyRulesTest, CredentialsAppearOnlyInTheAuthorization) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::http
+}  // namespace kvorum::http

@@ -13,13 +13,13 @@
 #include "tests/server/peer/tls_fixture.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::peer {
+namespace kvorum::http {
 namespace {
 
 constexpr size_t kLookupThreads = 4;
 
 // A port with TLS, where every request is answered with 404: as an error, but served.
-class TlsHandshakerTest : public PeerTlsTest {
+class TlsHandshakerTest : public server::peer::PeerTlsTest {
  protected:
   using LookUp = std::function<Status(const tls::PeerIdentity&, const std::string&)>;
 
@@ -124,4 +124,4 @@ TEST_F(TlsHandshakerTest, QueuedLookupsAreCancelledWithTheirConnections) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::peer
+}  // namespace kvorum::http

@@ -11,13 +11,13 @@
 #include "base/strings.h"
 #include "proto/rpc.pb.h"
 
-namespace kvorum::api {
+namespace kvorum::protojson {
 namespace {
 
 using etcdserverpb::PutRequest;
 using etcdserverpb::RangeRequest;
 using etcdserverpb::TxnRequest;
-using server::protojson::ParseJson;
+using protojson::ParseJson;
 
 template <typename M>
 M Parse(const std::string& json) {
@@ -35,7 +35,7 @@ std::string Error(const std::string& json) {
 }
 
 TEST(JsonParserTest, ATextHasExactlyOneValue) {
-  using server::protojson::ParseJsonText;
+  using protojson::ParseJsonText;
   RangeRequest request;
   EXPECT_TRUE(ParseJsonText(" {\"limit\": 3}\r\n", &request).ok());
   EXPECT_EQ(request.limit(), 3);
@@ -214,7 +214,7 @@ TEST(JsonPrinterTest, PrintsResponsesNestedAsDeepAsRequests) {
   etcdserverpb::TxnResponse* inner = &response;
   for (int i = 1; i < 29; ++i) inner = inner->add_responses()->mutable_response_txn();
   inner->add_responses()->mutable_response_range()->add_kvs()->set_key("a");
-  EXPECT_TRUE(PrintJson(response).ok());
+  EXPECT_TRUE(api::PrintJson(response).ok());
 }
 
 TEST(JsonPrinterTest, OutputMatchesEtcd) {
@@ -225,23 +225,23 @@ TEST(JsonPrinterTest, OutputMatchesEtcd) {
   kv->set_key("\xfb\xff\xbf");
   kv->set_create_revision(3);
   response.set_more(true);
-  EXPECT_EQ(*PrintJson(response),
+  EXPECT_EQ(*api::PrintJson(response),
             R"({"header":{"cluster_id":"18446744073709551615","revision":"-1"},)"
             R"("kvs":[{"key":"+/+/","create_revision":"3"}],"more":true})");
-  EXPECT_EQ(*PrintJson(etcdserverpb::RangeResponse()), "{}");
+  EXPECT_EQ(*api::PrintJson(etcdserverpb::RangeResponse()), "{}");
   etcdserverpb::HashKVResponse hash;
   hash.set_hash(UINT32_MAX);
-  EXPECT_EQ(*PrintJson(hash), R"({"hash":4294967295})");
+  EXPECT_EQ(*api::PrintJson(hash), R"({"hash":4294967295})");
   etcdserverpb::StatusResponse status;
   status.mutable_downgradeinfo();
   status.set_dbsize(1);
-  EXPECT_EQ(*PrintJson(status), R"({"dbSize":"1","downgradeInfo":{}})");
+  EXPECT_EQ(*api::PrintJson(status), R"({"dbSize":"1","downgradeInfo":{}})");
 }
 
 TEST(JsonPrinterTest, Errors) {
-  EXPECT_EQ(ErrorJson(5, "a\"b\\\n\x01<\xc3\xa4\xff"),
+  EXPECT_EQ(api::ErrorJson(5, "a\"b\\\n\x01<\xc3\xa4\xff"),
             "{\"code\":5,\"message\":\"a\\\"b\\\\\\n\\u0001<\xc3\xa4\xef\xbf\xbd\"}");
-  EXPECT_EQ(ErrorJson(2, ""), "{\"code\":2}");
+  EXPECT_EQ(api::ErrorJson(2, ""), "{\"code\":2}");
 }
 
 // Every mutated body must be either accepted or rejected, and an accepted body must survive a print
@@ -275,9 +275,9 @@ TEST(JsonFuzzTest, ParsesOrRejectsCorruptBodies) {
       }
       if (body.empty()) body = "{";
     }
-    JsonFramer framer(1 << 20);
+    api::JsonFramer framer(1 << 20);
     std::string_view bytes = body;
-    if (framer.Feed(&bytes) != JsonFramer::State::kValue) continue;
+    if (framer.Feed(&bytes) != api::JsonFramer::State::kValue) continue;
     const std::string value = framer.TakeValue();
     TxnRequest txn;
     RangeRequest range;
@@ -286,7 +286,7 @@ TEST(JsonFuzzTest, ParsesOrRejectsCorruptBodies) {
     if (!ParseJson(value, message).ok()) continue;
     ++taken;
     std::unique_ptr<google::protobuf::Message> again(message->New());
-    const StatusOr<std::string> printed = PrintJson(*message);
+    const StatusOr<std::string> printed = api::PrintJson(*message);
     ASSERT_TRUE(printed.ok()) << body;
     ASSERT_TRUE(ParseJson(*printed, again.get()).ok()) << *printed;
     EXPECT_TRUE(google::protobuf::util::MessageDifferencer::Equals(*message, *again)) << body;
@@ -295,4 +295,4 @@ TEST(JsonFuzzTest, ParsesOrRejectsCorruptBodies) {
 }
 
 }  // namespace
-}  // namespace kvorum::api
+}  // namespace kvorum::protojson

@@ -15,7 +15,7 @@
 #include "base/check.h"
 #include "net/tls/chain.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 std::vector<X509Ptr> DecodeList(const std::string& field) {
@@ -43,11 +43,11 @@ std::string VerdictOf(const std::string& line) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls
 
 int main() {
   for (std::string line; std::getline(std::cin, line);) {
-    std::cout << kvorum::server::tls::VerdictOf(line) << '\n';
+    std::cout << kvorum::tls::VerdictOf(line) << '\n';
   }
   return 0;
 }

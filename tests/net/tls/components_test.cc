@@ -11,7 +11,7 @@
 #include "net/tls/names.h"
 #include "net/tls/socket_bio.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using testing::ElementsAre;
@@ -178,4 +178,4 @@ TEST(RecordMeterTest, DetectsInvalidRecordLengths) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

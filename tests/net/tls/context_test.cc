@@ -16,7 +16,7 @@
 #include "tests/net/tls/fixture.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using testing::HasSubstr;
@@ -329,4 +329,4 @@ TEST_F(ContextTest, TheLogDescribesTheFiles) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -15,7 +15,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/manual_clock.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using ::testing::_;
@@ -175,4 +175,4 @@ TEST_F(ExpiryTest, TheThreadFollowsARotation) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

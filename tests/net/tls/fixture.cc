@@ -7,7 +7,7 @@
 #include "base/files/env.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 SocketPair::SocketPair() {
   CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds_) == 0);
@@ -129,4 +129,4 @@ void TlsTest::ExpectTransfer(Session* from, Session* to, const std::string& byte
   EXPECT_TRUE(received == bytes);
 }
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

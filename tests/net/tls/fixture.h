@@ -11,7 +11,7 @@
 #include "tests/testing/certificates.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 
 // Two connected, non-blocking sockets.
 class SocketPair {
@@ -81,4 +81,4 @@ class TlsTest : public testing::Test {
   bool StepClient();
 };
 
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

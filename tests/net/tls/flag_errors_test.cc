@@ -7,7 +7,7 @@
 #include "net/tls/context.h"
 #include "tests/net/tls/fixture.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 class FlagErrorsTest : public TlsTest {
@@ -69,4 +69,4 @@ TEST_F(FlagErrorsTest, ErrorsWithoutAFileAreUnchanged) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

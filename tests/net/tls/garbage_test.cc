@@ -11,7 +11,7 @@
 #include "net/tls/session.h"
 #include "tests/net/tls/fixture.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 // The ways in which the relay corrupts the data.
@@ -200,4 +200,4 @@ TEST_F(GarbageTest, DoesNotTrustAForgedAlert) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

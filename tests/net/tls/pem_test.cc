@@ -13,7 +13,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using testing::ElementsAre;
@@ -161,4 +161,4 @@ TEST_F(PemFilesTest, RejectsAKeyPairFileWithoutBlocks) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

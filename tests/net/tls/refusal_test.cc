@@ -9,7 +9,7 @@
 #include "net/tls/session.h"
 #include "tests/net/tls/fixture.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using testing::HasSubstr;
@@ -310,4 +310,4 @@ TEST_F(RefusalTest, CertificateIncompatibleWithTheOfferedSuites) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -8,7 +8,7 @@
 #include <string>
 #include <thread>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 TEST(ReverseLookupTest, TheHostsFileGivesAllNamesOfAnAddress) {
@@ -57,4 +57,4 @@ TEST(ReverseLookupTest, DnsGivesAllPtrRecords) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

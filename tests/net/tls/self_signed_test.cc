@@ -9,7 +9,7 @@
 #include "tests/net/tls/fixture.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using testing::ElementsAre;
@@ -82,4 +82,4 @@ TEST_F(SelfSignedTest, YearsHaveBounds) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -9,7 +9,7 @@
 
 #include "tests/net/tls/fixture.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using testing::ElementsAre;
@@ -248,4 +248,4 @@ TEST_F(SessionTest, ASessionOutlivesItsContext) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

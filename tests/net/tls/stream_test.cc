@@ -17,7 +17,7 @@
 #include "net/tls/material.h"
 #include "tests/net/tls/fixture.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 namespace asio = boost::asio;
@@ -262,4 +262,4 @@ TEST_F(StreamTest, TryWriteAcceptsAsMuchAsFits) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

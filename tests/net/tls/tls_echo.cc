@@ -22,7 +22,7 @@
 #include "net/tls/self_signed.h"
 #include "net/tls/session.h"
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 constexpr int kWaitTimeoutMs = 20'000;
@@ -154,6 +154,6 @@ int Main(int argc, char** argv) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls
 
-int main(int argc, char** argv) { return kvorum::server::tls::Main(argc, argv); }
+int main(int argc, char** argv) { return kvorum::tls::Main(argc, argv); }

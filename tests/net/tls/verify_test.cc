@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-namespace kvorum::server::tls {
+namespace kvorum::tls {
 namespace {
 
 using Table = std::map<std::string, std::vector<std::string>>;
@@ -78,4 +78,4 @@ TEST(VerifyWithSystemTest, LocalhostIsLoopback) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::tls
+}  // namespace kvorum::tls

@@ -15,7 +15,7 @@ constexpr char kPlain[] = "_etcd-server._tcp.example.com";
 class SrvClusterTest : public ::testing::Test {
  protected:
   SrvClusterTest() {
-    service_.records = [this](const std::string& name) -> StatusOr<std::vector<SrvRecord>> {
+    service_.records = [this](const std::string& name) -> StatusOr<std::vector<dial::SrvRecord>> {
       const auto found = records_.find(name);
       if (found != records_.end()) return found->second;
       return absl::NotFoundError("lookup " + name + ": no such host");
@@ -39,9 +39,9 @@ class SrvClusterTest : public ::testing::Test {
     return std::string(Find(advertised).status().message());
   }
 
-  const std::vector<SrvRecord> three_ = {
+  const std::vector<dial::SrvRecord> three_ = {
       {"1.example.com", 2480}, {"2.example.com", 2480}, {"3.example.com", 2480}};
-  std::map<std::string, std::vector<SrvRecord>> records_;
+  std::map<std::string, std::vector<dial::SrvRecord>> records_;
   std::map<std::string, std::string> addresses_ = {
       {"1.example.com", "10.0.0.1"}, {"2.example.com", "10.0.0.2"}, {"3.example.com", "10.0.0.3"}};
   NameService service_;

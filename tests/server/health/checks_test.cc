@@ -162,9 +162,9 @@ TEST_F(LinkCheckTest, AFlappingLinkIsReportedUntilItsMemberIsRemoved) {
 
 TEST(AuditCheckTest, ANoSpaceErrorExpiresOnceSpaceIsFreeButOtherErrorsDoNot) {
   Conditions conditions;
-  AuditCheck check(conditions, MemberId(1), "/audit/log");
-  const auto fails_after = [&](const AuditCheck::Observation& observed) {
-    for (int i = 0; i <= AuditCheck::kNoSpaceSamples; ++i) check.Sample(observed);
+  audit::AuditCheck check(conditions, MemberId(1), "/audit/log");
+  const auto fails_after = [&](const audit::AuditCheck::Observation& observed) {
+    for (int i = 0; i <= audit::AuditCheck::kNoSpaceSamples; ++i) check.Sample(observed);
     return conditions.HasAny(ConditionType::kAuditFailing);
   };
   const Status full = absl::ResourceExhaustedError("full");

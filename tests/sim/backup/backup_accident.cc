@@ -14,7 +14,6 @@ namespace kvorum::sim {
 namespace {
 
 using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
-namespace backup = server::backup;
 
 CoveragePoint wall_clock_stepped("fault: wall clock stepped");
 

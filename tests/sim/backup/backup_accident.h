@@ -36,15 +36,14 @@ class BackupAccident {
   };
 
   // The pointers must outlive this. `keys` need not be set until Run.
-  BackupAccident(SimulatedCluster* cluster, FaultyTarget* target,
-                 const server::backup::KeyRing* keys);
+  BackupAccident(SimulatedCluster* cluster, FaultyTarget* target, const backup::KeyRing* keys);
 
   // Strikes at a random moment at which a timeline is restorable, and ends any lasting fault before
   // `time` has passed. Blocks until then.
   void Run(Duration time);
 
   // Returns the keys or the clock for a new run of the member on `node`.
-  server::backup::KeyRing KeysFor(const Node& node) const;
+  backup::KeyRing KeysFor(const Node& node) const;
   Clock* ClockFor(const Node& node, Clock* clock);
 
   Kind kind() const { return kind_; }
@@ -72,8 +71,7 @@ class BackupAccident {
   void StartOtherTimeline(const std::string& after);
   // Uploads `count` puts from the index `first`, and returns the last index.
   Index UploadPuts(const std::string& timeline, Index first, Term term, int64_t count,
-                   const server::backup::SegmentName& like,
-                   const std::optional<server::backup::Anchor>& previous);
+                   const backup::SegmentName& like, const std::optional<backup::Anchor>& previous);
   void Vanish(Duration left);
   void RunWithWrongKey(Duration left);
   void StepClocks(Duration left);
@@ -81,13 +79,13 @@ class BackupAccident {
   SimulatedCluster& cluster_;
   Scheduler& scheduler_;
   FaultyTarget& target_;
-  const server::backup::KeyRing& keys_;
+  const backup::KeyRing& keys_;
   Draw draw_;
   const Kind kind_;
   bool has_damaged_ = false;
   std::optional<Fork> fork_;
   std::optional<size_t> wrong_key_;  // The node that starts with `wrong_keys_`.
-  server::backup::KeyRing wrong_keys_;
+  backup::KeyRing wrong_keys_;
   std::deque<SteppedClock> clocks_;  // One for each run of a member.
 };
 

@@ -14,9 +14,9 @@ namespace kvorum::sim {
 namespace {
 
 using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
-using server::backup::MemoryBucket;
-using server::backup::MemoryObjectStore;
-using server::backup::ObjectStore;
+using backup::MemoryBucket;
+using backup::MemoryObjectStore;
+using backup::ObjectStore;
 
 // In the order of FaultyTarget::Fault.
 constexpr const char* kTargetFaults[] = {

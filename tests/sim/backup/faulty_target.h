@@ -23,10 +23,10 @@ class FaultyTarget {
   explicit FaultyTarget(Scheduler* scheduler);
 
   // Returns the store for one run of the member on `node`.
-  std::unique_ptr<server::backup::ObjectStore> Connect(size_t node);
+  std::unique_ptr<backup::ObjectStore> Connect(size_t node);
   // Returns a store without delays or faults. A copy does not see later changes.
-  server::backup::ObjectStore& direct() { return direct_; }
-  std::unique_ptr<server::backup::ObjectStore> Copy();
+  backup::ObjectStore& direct() { return direct_; }
+  std::unique_ptr<backup::ObjectStore> Copy();
   Objects objects() const { return bucket_->Objects(); }
   // Replaces all objects, and returns the former ones.
   Objects Exchange(Objects objects);
@@ -39,7 +39,7 @@ class FaultyTarget {
  private:
   class Connection;
   enum class Fault { kOutage, kFull, kStall, kSlow, kFlaky, kLostResponses, kLateUploads };
-  using Call = server::backup::MemoryObjectStore::Call;
+  using Call = backup::MemoryObjectStore::Call;
 
   // Returns the time that a call takes. No call outlasts the fault that delays it.
   Duration DrawLatency(size_t node);
@@ -50,8 +50,8 @@ class FaultyTarget {
   Scheduler& scheduler_;
   Draw draw_;
   const Duration latency_;
-  const std::shared_ptr<server::backup::MemoryBucket> bucket_;
-  server::backup::MemoryObjectStore direct_;
+  const std::shared_ptr<backup::MemoryBucket> bucket_;
+  backup::MemoryObjectStore direct_;
   Fault fault_ = Fault::kOutage;
   Duration fault_ends_{0};
   std::optional<size_t> victim_;  // Unset if the fault affects all nodes.

@@ -13,8 +13,6 @@
 namespace kvorum::sim {
 namespace {
 
-namespace backup = server::backup;
-
 CoveragePoint latest_restored("backup: latest point restored");
 CoveragePoint revision_restored("backup: random revision restored");
 CoveragePoint all_buckets_compared("backup: restored users and leases compared");

@@ -17,18 +17,18 @@ namespace kvorum::sim {
 // The restorable points of a timeline, as far as the names of its objects tell.
 struct ListedTimeline {
   std::string name;
-  std::vector<server::backup::Chain> chains;  // Never empty.
+  std::vector<backup::Chain> chains;  // Never empty.
 };
 
 // Returns the timeline that reaches the highest index, or nullopt if nothing is restorable.
 // REQUIRES: `store` does not fail.
-std::optional<ListedTimeline> FurthestTimeline(server::backup::ObjectStore& store);
+std::optional<ListedTimeline> FurthestTimeline(backup::ObjectStore& store);
 
 class RestoreChecker {
  public:
   // The pointers must outlive the checker, and the objects of `store` must not change.
-  RestoreChecker(server::backup::ObjectStore* store, const server::backup::KeyRing* keys,
-                 ListedTimeline timeline, Checkers* checkers);
+  RestoreChecker(backup::ObjectStore* store, const backup::KeyRing* keys, ListedTimeline timeline,
+                 Checkers* checkers);
 
   // Restores the latest point, which must be the listed end, or the state before an open gap.
   // It must have at least `revision`.
@@ -39,14 +39,14 @@ class RestoreChecker {
   // and continues after them.
   Status CheckForkIsNotCrossed(Index first, Index last);
   // Runs the verification of kvorumutl, which compares overlapping objects and recorded hashes.
-  Status Verify(server::backup::VerifyScope scope);
+  Status Verify(backup::VerifyScope scope);
 
  private:
-  server::backup::RestoreRequest NewRequest(Env* env) const;
-  StatusOr<server::backup::Restored> RestoreAndCompare(const server::backup::RestorePoint& point);
+  backup::RestoreRequest NewRequest(Env* env) const;
+  StatusOr<backup::Restored> RestoreAndCompare(const backup::RestorePoint& point);
 
-  server::backup::ObjectStore& store_;
-  const server::backup::KeyRing& keys_;
+  backup::ObjectStore& store_;
+  const backup::KeyRing& keys_;
   const ListedTimeline timeline_;
   Checkers& checkers_;
 };

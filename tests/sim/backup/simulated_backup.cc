@@ -13,7 +13,6 @@ namespace kvorum::sim {
 namespace {
 
 using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
-namespace backup = server::backup;
 
 constexpr Duration kLossPollInterval = 100ms;
 // A leader that cannot recognize its timeline waits this long before it starts one.
@@ -186,7 +185,7 @@ bool SimulatedBackup::CaughtUp() {
 std::string SimulatedBackup::CurrentTimeline() const {
   for (const Node* const node : cluster_.ActiveNodes()) {
     if (!node->leads()) continue;
-    const std::shared_ptr<const server::BackupStatus> status = node->backup_status();
+    const std::shared_ptr<const backup::BackupStatus> status = node->backup_status();
     if (status && status->uploading && status->age == 0s && status->error.empty()) {
       return status->timeline;
     }

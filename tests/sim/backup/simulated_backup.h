@@ -41,7 +41,7 @@ class SimulatedBackup final : public Node::Backup {
   // REQUIRES: CaughtUp has returned true.
   void CheckRestores();
 
-  const server::backup::Target* OnStart(Node& node) override;
+  const backup::Target* OnStart(Node& node) override;
   Clock* ClockFor(Node& node, Clock* clock) override { return accident_.ClockFor(node, clock); }
   void OnLogLine(Node& node, std::string_view msg) override;
 
@@ -64,7 +64,7 @@ class SimulatedBackup final : public Node::Backup {
   bool IsRestorable(const Write& write);
   // Returns the timeline of a leader that reports every revision as restorable, or "".
   std::string CurrentTimeline() const;
-  void CheckReportedTimeline(server::backup::ObjectStore& store);
+  void CheckReportedTimeline(backup::ObjectStore& store);
   void Require(const Status& status);
 
   const Settings& settings_;
@@ -73,11 +73,11 @@ class SimulatedBackup final : public Node::Backup {
   Checkers& checkers_;
   Draw draw_;
   FaultyTarget target_;
-  const server::backup::Schedule schedule_;
-  server::backup::KeyRing keys_;
+  const backup::Schedule schedule_;
+  backup::KeyRing keys_;
   BackupAccident accident_;
-  std::deque<server::backup::Target> targets_;  // One for each run of a member.
-  std::vector<Uploader> uploaders_;             // By node.
+  std::deque<backup::Target> targets_;  // One for each run of a member.
+  std::vector<Uploader> uploaders_;     // By node.
 
   Duration healthy_time_{0};
   Revision last_seen_{1};
@@ -86,7 +86,7 @@ class SimulatedBackup final : public Node::Backup {
   Write final_;
   std::string reported_;  // The last result of CurrentTimeline, and when it first had that value.
   Duration reported_since_{0};
-  std::unique_ptr<server::backup::ObjectStore> at_disaster_;
+  std::unique_ptr<backup::ObjectStore> at_disaster_;
 };
 
 }  // namespace kvorum::sim

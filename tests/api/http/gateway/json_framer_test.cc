@@ -8,7 +8,7 @@
 namespace kvorum::api {
 namespace {
 
-using server::protojson::kJsonMaxNesting;
+using protojson::kJsonMaxNesting;
 
 constexpr size_t kMax = 1 << 20;
 

@@ -9,14 +9,14 @@
 #include "cmd/kvorum/flags/flags.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 TEST(AuditOptionsTest, TheDefaultsAreThoseOfTheOptions) {
-  const AuditOptions options = MakeAuditOptions(FlagValues());
+  const server::AuditOptions options = MakeAuditOptions(FlagValues());
   EXPECT_EQ(options.path, "");
-  EXPECT_EQ(options.max_bytes, AuditOptions().max_bytes);
-  EXPECT_EQ(options.max_files, AuditOptions().max_files);
+  EXPECT_EQ(options.max_bytes, server::AuditOptions().max_bytes);
+  EXPECT_EQ(options.max_files, server::AuditOptions().max_files);
 }
 
 TEST(AuditOptionsTest, AConfigurationFileSetsEveryOption) {
@@ -25,7 +25,7 @@ TEST(AuditOptionsTest, AConfigurationFileSetsEveryOption) {
   std::ofstream(path) << "audit-log: /a\naudit-log-strict: true\naudit-log-max-bytes: 70000\n"
                          "audit-log-max-files: 0\naudit-log-exclude-prefixes: ['a,b', c]\n"
                          "audit-log-read-prefixes: [d]\n";
-  const AuditOptions options =
+  const server::AuditOptions options =
       ParseFlags({"kvorum", "--config-file", path}, {}).config.value().audit;
   EXPECT_EQ(options.path, "/a");
   EXPECT_TRUE(options.strict);
@@ -47,4 +47,4 @@ TEST(AuditOptionsTest, RejectsSettingsThatWouldLoseRecords) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

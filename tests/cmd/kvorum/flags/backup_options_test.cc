@@ -9,7 +9,7 @@
 
 #include "cmd/kvorum/flags/flags.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using Mode = backup::Options::Bootstrap::Mode;
@@ -141,4 +141,4 @@ TEST(BackupOptionsTest, AnAtSignAfterAQuestionMarkRevealsNoSecret) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

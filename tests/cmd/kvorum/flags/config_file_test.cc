@@ -14,7 +14,7 @@
 #include "tests/cmd/kvorum/flags/expectations.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using ::testing::Contains;
@@ -55,10 +55,10 @@ class ConfigFileTest : public ::testing::Test {
     return outcome.err;
   }
 
-  Config Load(const std::string& text) {
+  server::Config Load(const std::string& text) {
     const Outcome outcome = Run(text);
     EXPECT_EQ(ErrorOf(outcome), "") << text;
-    return outcome.config.value_or(Config());
+    return outcome.config.value_or(server::Config());
   }
 
   std::string Error(const std::string& text) {
@@ -115,14 +115,14 @@ TEST_F(ConfigFileTest, TheSampleMayBeWrittenInOtherWays) {
         absl::StrReplaceAll(sample, {{"auto-compaction", "Auto-Compaction"}}),
         absl::StrReplaceAll(sample, {{"'", "\""}}),
         absl::StrReplaceAll(sample, {{"\n  ", "\n      "}})}) {
-    const Config config = Load(variant);
+    const server::Config config = Load(variant);
     EXPECT_EQ(config.auto_compaction_retention, "1") << variant;
     EXPECT_EQ(config.client_tls.cipher_suites.size(), 2u) << variant;
   }
 }
 
 TEST_F(ConfigFileTest, ValuesReachTheConfig) {
-  const Config config = Load(R"(
+  const server::Config config = Load(R"(
 name: a
 listen-peer-urls: http://127.0.0.1:2, http://127.0.0.1:1
 listen-client-urls: http://127.0.0.1:3
@@ -162,7 +162,7 @@ peer-transport-security:
 }
 
 TEST_F(ConfigFileTest, UnambiguousFormsThatEtcdRejectsAreAccepted) {
-  const Config config = Load(R"(
+  const server::Config config = Load(R"(
 auto-compaction-retention: 1000
 initial-cluster-token: 123456
 watch-progress-notify-interval: 10m
@@ -300,4 +300,4 @@ TEST_F(ConfigFileTest, AliasesAndDepthAreBounded) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

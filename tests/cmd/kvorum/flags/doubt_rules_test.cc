@@ -12,7 +12,7 @@
 #include "cmd/kvorum/flags/flags.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using ::testing::HasSubstr;
@@ -31,12 +31,12 @@ class OwnSettingsTest : public ::testing::Test {
                               : outcome.err);
     }
     std::string text;
-    for (const PrefixQuota& quota : outcome.config->prefix_quotas) {
+    for (const server::PrefixQuota& quota : outcome.config->prefix_quotas) {
       StrAppend(&text, "[", quota.prefix, " ", quota.bytes, "]");
     }
     if (outcome.config->memory_limit_bytes != 0)
       StrAppend(&text, outcome.config->memory_limit_bytes);
-    for (const Doubt& doubt : outcome.doubts) {
+    for (const health::Doubt& doubt : outcome.doubts) {
       StrAppend(&text, doubt.ineffective ? "!" : "?", doubt.text);
     }
     return text;
@@ -123,4 +123,4 @@ TEST_F(OwnSettingsTest, SettingsThatAreNeverReadAreReported) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

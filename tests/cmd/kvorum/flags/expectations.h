@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 
 struct Expectation {
   std::string setting;
@@ -38,4 +38,4 @@ inline std::vector<Expectation> ReadExpectations(const std::string& name) {
 constexpr char kNeverStartsError[] =
     "cipher suites cannot be configured when only TLS1.3 is enabled";
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -16,7 +16,7 @@
 #include "server/version.h"
 #include "tests/cmd/kvorum/flags/expectations.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using ::testing::Contains;
@@ -32,8 +32,8 @@ Outcome Start(std::vector<std::string> args, const std::vector<std::string>& env
   return ParseFlags(args, environment, default_host);
 }
 
-Config Accept(const std::vector<std::string>& args,
-              const std::vector<std::string>& environment = {}) {
+server::Config Accept(const std::vector<std::string>& args,
+                      const std::vector<std::string>& environment = {}) {
   Outcome outcome = Start(args, environment);
   EXPECT_TRUE(outcome.config.has_value()) << outcome.err;
   if (outcome.config) return *outcome.config;
@@ -100,7 +100,7 @@ TEST(FlagsTest, EachValueIsAcceptedOrRejectedAsByEtcd) {
 }
 
 TEST(FlagsTest, DefaultsMatchEtcd) {
-  const Config config = Accept({});
+  const server::Config config = Accept({});
   EXPECT_EQ(config.name, "default");
   EXPECT_EQ(config.data_dir, "default.etcd");
   EXPECT_THAT(config.listen_peer_urls, ElementsAre("http://localhost:2380"));
@@ -114,32 +114,32 @@ TEST(FlagsTest, DefaultsMatchEtcd) {
 }
 
 TEST(FlagsTest, EveryEffectiveFlagReachesTheConfig) {
-  const Config config = Accept({"--name=a",
-                                "--data-dir",
-                                "/d",
-                                "--listen-peer-urls=http://127.0.0.1:2,http://127.0.0.1:1",
-                                "--listen-client-urls=http://127.0.0.1:3",
-                                "--initial-advertise-peer-urls=http://h:1",
-                                "--advertise-client-urls=http://h:3",
-                                "--initial-cluster=a=http://h:1,b=http://g:1",
-                                "--initial-cluster-state=existing",
-                                "--initial-cluster-token=t",
-                                "--quota-backend-bytes=-1",
-                                "--snapshot-count=7",
-                                "--snapshot-catchup-entries=8",
-                                "--max-txn-ops=9",
-                                "--max-request-bytes=0x100",
-                                "--enable-grpc-gateway=false",
-                                "--heartbeat-interval=50",
-                                "--election-timeout=500",
-                                "--watch-progress-notify-interval=5s",
-                                "--strict-reconfig-check=false",
-                                "--bootstrap-defrag-threshold-megabytes=3",
-                                "--warning-unary-request-duration=1s",
-                                "--warning-apply-duration=2s",
-                                "--log-level=DEBUG",
-                                "--log-outputs=stdout,/tmp/x,stdout",
-                                "--logger=zap"});
+  const server::Config config = Accept({"--name=a",
+                                        "--data-dir",
+                                        "/d",
+                                        "--listen-peer-urls=http://127.0.0.1:2,http://127.0.0.1:1",
+                                        "--listen-client-urls=http://127.0.0.1:3",
+                                        "--initial-advertise-peer-urls=http://h:1",
+                                        "--advertise-client-urls=http://h:3",
+                                        "--initial-cluster=a=http://h:1,b=http://g:1",
+                                        "--initial-cluster-state=existing",
+                                        "--initial-cluster-token=t",
+                                        "--quota-backend-bytes=-1",
+                                        "--snapshot-count=7",
+                                        "--snapshot-catchup-entries=8",
+                                        "--max-txn-ops=9",
+                                        "--max-request-bytes=0x100",
+                                        "--enable-grpc-gateway=false",
+                                        "--heartbeat-interval=50",
+                                        "--election-timeout=500",
+                                        "--watch-progress-notify-interval=5s",
+                                        "--strict-reconfig-check=false",
+                                        "--bootstrap-defrag-threshold-megabytes=3",
+                                        "--warning-unary-request-duration=1s",
+                                        "--warning-apply-duration=2s",
+                                        "--log-level=DEBUG",
+                                        "--log-outputs=stdout,/tmp/x,stdout",
+                                        "--logger=zap"});
   EXPECT_EQ(config.name, "a");
   EXPECT_EQ(config.data_dir, "/d");
   EXPECT_THAT(config.listen_peer_urls, ElementsAre("http://127.0.0.1:1", "http://127.0.0.1:2"));
@@ -171,27 +171,28 @@ TEST(FlagsTest, RequestLimitStaysWithinTheFileFormats) {
 }
 
 TEST(FlagsTest, ZeroSnapshotCountsMeanTheDefaults) {
-  const Config config = Accept({"--snapshot-count=0", "--snapshot-catchup-entries=0"});
+  const server::Config config = Accept({"--snapshot-count=0", "--snapshot-catchup-entries=0"});
   EXPECT_EQ(config.snapshot_count, 10000u);
   EXPECT_EQ(config.snapshot_catchup_entries, 5000u);
 }
 
 TEST(FlagsTest, ZeroMeansTheDefaultForSlowCallsButNotForSlowApplying) {
-  const Config config =
+  const server::Config config =
       Accept({"--warning-unary-request-duration=0", "--warning-apply-duration=0"});
   EXPECT_EQ(config.warning_unary_request_duration, std::chrono::milliseconds(300));
   EXPECT_EQ(config.warning_apply_duration, Duration::zero());
 }
 
 TEST(FlagsTest, HugeDefragThresholdIsNeverReached) {
-  const Config config = Accept({"--bootstrap-defrag-threshold-megabytes=18446744073709551615"});
+  const server::Config config =
+      Accept({"--bootstrap-defrag-threshold-megabytes=18446744073709551615"});
   EXPECT_GT(config.bootstrap_defrag_threshold_bytes, uint64_t{1} << 62);
 }
 
 // Some users write Go's maximum duration for "never". Adding it to the time must not overflow.
 TEST(FlagsTest, MaximumDurationsDoNotOverflow) {
   const std::string never = "2562047h47m16.854775807s";
-  const Config config =
+  const server::Config config =
       Accept({"--corrupt-check-time=" + never, "--raft-read-timeout=" + never,
               "--compact-hash-check-time=" + never, "--watch-progress-notify-interval=" + never});
   const TimePoint now = SystemClock().Now();
@@ -230,21 +231,23 @@ TEST(FlagsTest, ProgressIntervalHasADefaultAndAMinimum) {
 }
 
 TEST(FlagsTest, KeepaliveTimesThatAreOffMeanTheLibrarysDefaults) {
-  const Config given = Accept({"--grpc-keepalive-min-time=2s", "--grpc-keepalive-interval=10ms",
-                               "--grpc-keepalive-timeout=3s"});
+  const server::Config given =
+      Accept({"--grpc-keepalive-min-time=2s", "--grpc-keepalive-interval=10ms",
+              "--grpc-keepalive-timeout=3s"});
   EXPECT_EQ(given.grpc_keepalive_min_time, std::chrono::seconds(2));
   EXPECT_EQ(given.grpc_keepalive_interval, std::chrono::seconds(1)) << "the least there is";
   EXPECT_EQ(given.grpc_keepalive_timeout, std::chrono::seconds(3));
-  const Config off = Accept({"--grpc-keepalive-min-time=0", "--grpc-keepalive-interval=1m",
-                             "--grpc-keepalive-timeout=0"});
+  const server::Config off = Accept({"--grpc-keepalive-min-time=0", "--grpc-keepalive-interval=1m",
+                                     "--grpc-keepalive-timeout=0"});
   EXPECT_EQ(off.grpc_keepalive_min_time, std::chrono::minutes(5));
   EXPECT_EQ(off.grpc_keepalive_interval, std::chrono::hours(2));
   EXPECT_EQ(off.grpc_keepalive_timeout, std::chrono::seconds(20));
 }
 
 TEST(FlagsTest, ListenersAndTheirConnections) {
-  const Config config = Accept({"--listen-client-http-urls=unix:///tmp/s", "--socket-reuse-port",
-                                "--socket-reuse-address=true", "--max-concurrent-streams=7"});
+  const server::Config config =
+      Accept({"--listen-client-http-urls=unix:///tmp/s", "--socket-reuse-port",
+              "--socket-reuse-address=true", "--max-concurrent-streams=7"});
   EXPECT_THAT(config.listen_client_http_urls, ElementsAre("unix:///tmp/s"));
   EXPECT_TRUE(config.socket_reuse_port);
   EXPECT_EQ(config.max_concurrent_streams, 7u);
@@ -271,7 +274,8 @@ TEST(FlagsTest, ListeningEverywhereAdvertisesTheDefaultRoute) {
 TEST(FlagsTest, VersionOutputStartsWithWhatToolsParse) {
   const Outcome outcome = Start({"--version", "--heartbeat-interval=0"}, {"ETCD_FOO=1"});
   EXPECT_EQ(outcome.exit_code, 0);
-  EXPECT_THAT(outcome.out, StartsWith(StrCat("etcd Version: ", kServerVersion, "\nGit SHA: ")));
+  EXPECT_THAT(outcome.out,
+              StartsWith(StrCat("etcd Version: ", server::kServerVersion, "\nGit SHA: ")));
   EXPECT_THAT(outcome.out, HasSubstr(StrCat("\nkvorum Version: ", kKvorumVersion, "\n")));
   EXPECT_EQ(outcome.err, "");
   EXPECT_FALSE(outcome.config.has_value());
@@ -317,22 +321,22 @@ TEST(FlagsTest, FeatureGateErrors) {
 }
 
 TEST(FlagsTest, FeatureGatesReachTheConfig) {
-  const Config off = Accept({});
+  const server::Config off = Accept({});
   EXPECT_FALSE(off.compact_hash_check || off.initial_corrupt_check || off.lease_checkpoint ||
                off.lease_checkpoint_persist || off.priority_request || off.set_member_local_addr ||
                off.stop_grpc_service_on_defrag);
   EXPECT_TRUE(off.fast_lease_keep_alive);
-  const Config on = Accept({"--feature-gates=PriorityRequest=true", "--feature-gates",
-                            " SetMemberLocalAddr = T ,TxnModeWriteWithSharedBuffer=0",
-                            "--feature-gates=InitialCorruptCheck=1,LeaseCheckpoint=true,"
-                            "LeaseCheckpointPersist=true,FastLeaseKeepAlive=false"});
+  const server::Config on = Accept({"--feature-gates=PriorityRequest=true", "--feature-gates",
+                                    " SetMemberLocalAddr = T ,TxnModeWriteWithSharedBuffer=0",
+                                    "--feature-gates=InitialCorruptCheck=1,LeaseCheckpoint=true,"
+                                    "LeaseCheckpointPersist=true,FastLeaseKeepAlive=false"});
   EXPECT_TRUE(on.priority_request && on.set_member_local_addr && on.initial_corrupt_check);
   EXPECT_TRUE(on.lease_checkpoint && on.lease_checkpoint_persist);
   EXPECT_FALSE(on.fast_lease_keep_alive);
 }
 
 TEST(FlagsTest, EveryFeatureCanBeSwitched) {
-  const Config alpha = Accept({"--feature-gates=AllAlpha=true"});
+  const server::Config alpha = Accept({"--feature-gates=AllAlpha=true"});
   EXPECT_TRUE(alpha.compact_hash_check && alpha.initial_corrupt_check && alpha.lease_checkpoint);
   EXPECT_FALSE(Accept({"--feature-gates=AllBeta=false"}).fast_lease_keep_alive);
 }
@@ -399,7 +403,7 @@ TEST(FlagsTest, CheckpointsWithoutPersistenceGetAWarning) {
 }
 
 TEST(FlagsTest, CompactionDowngradeAndMemoryLockSettings) {
-  const Config config =
+  const server::Config config =
       Accept({"--compaction-batch-limit=5", "--compaction-sleep-interval=1s",
               "--downgrade-check-time=1m", "--memory-mlock", "--snap-db-on-stop"});
   EXPECT_EQ(config.compaction_batch_limit, 5u);
@@ -407,7 +411,7 @@ TEST(FlagsTest, CompactionDowngradeAndMemoryLockSettings) {
   EXPECT_EQ(config.downgrade_check_time, std::chrono::minutes(1));
   EXPECT_TRUE(config.memory_mlock);
   EXPECT_TRUE(config.snap_db_on_stop);
-  const Config negative =
+  const server::Config negative =
       Accept({"--compaction-batch-limit=-5", "--compaction-sleep-interval=-1s"});
   EXPECT_EQ(negative.compaction_batch_limit, 0u);
   EXPECT_EQ(negative.compaction_sleep_interval, Duration::zero());
@@ -416,11 +420,11 @@ TEST(FlagsTest, CompactionDowngradeAndMemoryLockSettings) {
 
 TEST(FlagsTest, MemoryLimitLowersTheRaftLogBounds) {
   EXPECT_EQ(Accept({}).memory_limit_bytes, 0);
-  const Config config = Accept({"--memory-limit-bytes=268435456"});
+  const server::Config config = Accept({"--memory-limit-bytes=268435456"});
   EXPECT_EQ(config.memory_limit_bytes, 256 << 20);
   EXPECT_EQ(config.log_bounds.memory_bytes, 32u << 20);
   EXPECT_EQ(Accept({"--memory-limit-bytes=68719476736"}).log_bounds.memory_bytes,
-            LogBounds().memory_bytes);
+            server::LogBounds().memory_bytes);
   for (const char* value : {"-1", "1000000"}) {
     const std::string flag = std::string("--memory-limit-bytes=") + value;
     EXPECT_EQ(Refusal({flag}),
@@ -450,7 +454,7 @@ TEST(FlagsTest, TheConsoleIsOptInAndNeedsTheGateway) {
 }
 
 TEST(FlagsTest, AutoCompactionReachesTheConfigAsItIs) {
-  const Config config =
+  const server::Config config =
       Accept({"--auto-compaction-mode=revision", "--auto-compaction-retention=xx"});
   EXPECT_EQ(config.auto_compaction_mode, "revision");
   EXPECT_EQ(config.auto_compaction_retention, "xx") << "a later step refuses it, as in etcd";
@@ -606,7 +610,7 @@ TEST(FlagsTest, AnUnknownVariableDoesNotLeakItsPassword) {
 
 TEST(FlagsTest, TracingIsOffUnlessItIsEnabled) {
   EXPECT_FALSE(Accept({"--distributed-tracing-sampling-rate=-1"}).tracing.enabled);
-  const Tracing tracing =
+  const server::Tracing tracing =
       Accept({"--enable-distributed-tracing", "--distributed-tracing-address=127.0.0.1:9",
               "--distributed-tracing-service-name=s", "--distributed-tracing-instance-id=i",
               "--distributed-tracing-sampling-rate=1000000"})
@@ -641,7 +645,7 @@ TEST(FlagsTest, ClientTls) {
   EXPECT_EQ(defaults.min_version, tls::Version::kTls12);
   EXPECT_EQ(defaults.max_version, tls::Version::kTls13);
   EXPECT_THAT(defaults.cipher_suites, IsEmpty());
-  const Config config = Accept(
+  const server::Config config = Accept(
       {"--cert-file=c", "--key-file=k", "--client-cert-file=cc", "--client-key-file=ck",
        "--trusted-ca-file=ca", "--client-cert-auth", "--client-crl-file=crl",
        "--client-cert-allowed-hostname=b,a", "--cipher-suites=TLS_B,TLS_A",
@@ -667,10 +671,10 @@ TEST(FlagsTest, ClientTls) {
 }
 
 TEST(FlagsTest, PeerTls) {
-  const Config defaults = Accept({});
+  const server::Config defaults = Accept({});
   EXPECT_TRUE(defaults.peer_tls.empty());
   EXPECT_FALSE(defaults.peer_auto_tls);
-  const Config config = Accept(
+  const server::Config config = Accept(
       {"--peer-cert-file=c", "--peer-key-file=k", "--peer-client-cert-file=cc",
        "--peer-client-key-file=ck", "--peer-trusted-ca-file=ca", "--peer-client-cert-auth",
        "--peer-crl-file=crl", "--peer-cert-allowed-cn=b,a", "--peer-cert-allowed-hostname=d,c",
@@ -696,11 +700,11 @@ TEST(FlagsTest, PeerTls) {
 }
 
 TEST(FlagsTest, AuthenticationSettings) {
-  const Config defaults = Accept({});
+  const server::Config defaults = Accept({});
   EXPECT_EQ(defaults.auth_token, "simple");
   EXPECT_EQ(defaults.auth_token_ttl, std::chrono::minutes(5));
   EXPECT_EQ(defaults.bcrypt_cost, 10);
-  const Config config = Accept(
+  const server::Config config = Accept(
       {"--auth-token=jwt,sign-method=HS256,priv-key=k", "--auth-token-ttl=7", "--bcrypt-cost=31"});
   EXPECT_EQ(config.auth_token, "jwt,sign-method=HS256,priv-key=k");
   EXPECT_EQ(config.auth_token_ttl, std::chrono::seconds(7));
@@ -724,13 +728,13 @@ TEST(FlagsTest, ABcryptCostOutOfRangeIsReplaced) {
 }
 
 TEST(FlagsTest, ClusterSettings) {
-  const Config defaults = Accept({});
+  const server::Config defaults = Accept({});
   EXPECT_FALSE(defaults.force_new_cluster);
   EXPECT_EQ(defaults.corrupt_check_time, Duration::zero());
   EXPECT_EQ(defaults.raft_timeout, std::chrono::seconds(5));
   EXPECT_EQ(defaults.wal_dir, "");
   EXPECT_EQ(defaults.max_wals, 5u);
-  const Config config =
+  const server::Config config =
       Accept({"--force-new-cluster", "--corrupt-check-time=1m", "--raft-write-timeout=30s",
               "--wal-dir=/wal", "--max-wals=0", "--max-snapshots=7"});
   EXPECT_TRUE(config.force_new_cluster);
@@ -751,12 +755,12 @@ TEST(FlagsTest, ShortPeerTimeoutsAreRaised) {
 }
 
 TEST(FlagsTest, HttpAndMetricsSettings) {
-  const Config defaults = Accept({});
+  const server::Config defaults = Accept({});
   EXPECT_THAT(defaults.cors, ElementsAre("*"));
   EXPECT_THAT(defaults.host_whitelist, ElementsAre("*"));
   EXPECT_THAT(defaults.listen_metrics_urls, IsEmpty());
   EXPECT_FALSE(defaults.extensive_metrics);
-  const Config config =
+  const server::Config config =
       Accept({"--cors=http://b:2,http://a:1", "--host-whitelist=y,x,y",
               "--listen-metrics-urls=http://127.0.0.1:2381", "--metrics=extensive"});
   EXPECT_THAT(config.cors, ElementsAre("http://a:1", "http://b:2"));
@@ -841,4 +845,4 @@ TEST(FlagsTest, DefaultRouteHostIsAnAddressOrEmpty) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

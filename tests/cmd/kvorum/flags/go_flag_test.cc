@@ -7,7 +7,7 @@
 
 #include "base/go/go_value.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using ::testing::ElementsAre;
@@ -155,4 +155,4 @@ TEST(GoValueTest, AcceptsOnlyGosBoolSpellings) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

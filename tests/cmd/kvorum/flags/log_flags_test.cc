@@ -9,7 +9,7 @@
 #include "cmd/kvorum/flags/flags.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using ::testing::ElementsAre;
@@ -121,4 +121,4 @@ TEST(LogFlagsTest, BadRotationSettings) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -5,14 +5,15 @@
 
 #include "base/strings.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 std::string ParsedQuotas(const std::string& text) {
   const auto quotas = ParsePrefixQuotas(text);
   if (!quotas.ok()) return std::string(quotas.status().message());
   std::string result;
-  for (const PrefixQuota& quota : *quotas) StrAppend(&result, quota.prefix, " ", quota.bytes, ";");
+  for (const server::PrefixQuota& quota : *quotas)
+    StrAppend(&result, quota.prefix, " ", quota.bytes, ";");
   return result;
 }
 
@@ -43,4 +44,4 @@ TEST(PrefixQuotaFlagTest, RejectsInvalidEntries) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -10,7 +10,7 @@
 #include "cmd/kvorum/flags/url_checks.h"
 #include "tests/cmd/kvorum/flags/expectations.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using ::testing::ElementsAre;
@@ -121,4 +121,4 @@ TEST(UrlsTest, AdvertisedAddressHasAHost) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -11,7 +11,7 @@
 
 #include "base/strings.h"
 
-namespace kvorum::server::flags {
+namespace kvorum::flags {
 namespace {
 
 using ::testing::HasSubstr;
@@ -119,4 +119,4 @@ TEST(YamlTest, TerminatesOnTruncatedInput) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::flags
+}  // namespace kvorum::flags

@@ -15,7 +15,7 @@
 namespace kvorum::ctl {
 namespace {
 
-using server::discovery::SrvRecord;
+using dial::SrvRecord;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
@@ -50,7 +50,7 @@ class OptionsTest : public ::testing::Test {
   std::map<std::string, SrvRecord> records_;
   std::ostringstream warnings_;
   ClientOptions options_;
-  const server::discovery::ServiceOptions& service_ = options_.service;
+  const dial::ClientOptions& service_ = options_.service;
 };
 
 TEST_F(OptionsTest, EndpointsAccumulateAndReplaceTheDefault) {

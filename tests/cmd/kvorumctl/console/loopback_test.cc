@@ -9,7 +9,7 @@
 namespace kvorum::ctl::console {
 namespace {
 
-Status CheckHeaders(const server::http::Headers& headers) {
+Status CheckHeaders(const http::Headers& headers) {
   return CheckHostAndOrigin({.headers = headers});
 }
 

@@ -116,7 +116,7 @@ class RpcRelayTest : public ::testing::Test {
     return options;
   }
 
-  server::http::Reply Call(const RelayedMember& member, const char* path) {
+  http::Reply Call(const RelayedMember& member, const char* path) {
     Cancellation cancellation;
     return relay_.Call({.route = *FindRpcRoute(path),
                         .connection = *endpoints_.Find(member.url()).value(),
@@ -176,7 +176,7 @@ TEST_F(RpcRelayTest, LogsInAtAVerifiedMemberAfterAFailover) {
 }
 
 TEST_F(RpcRelayTest, AResponseThatCannotBeParsedIsAnError) {
-  const server::http::Reply reply = Call(given_, "/v3/auth/user/list");
+  const http::Reply reply = Call(given_, "/v3/auth/user/list");
   EXPECT_EQ(reply.status, 500);
   EXPECT_THAT(reply.body, HasSubstr("malformed"));
 }

@@ -17,7 +17,7 @@ StatusOr<std::string> ParseAndPrint(const char* path, const std::string& json) {
   return PrintMessage(*request);
 }
 
-StatusOr<CallHeaders> CallHeadersOf(const server::http::Headers& headers) {
+StatusOr<CallHeaders> CallHeadersOf(const http::Headers& headers) {
   return ReadCallHeaders({.headers = headers});
 }
 
@@ -79,10 +79,10 @@ TEST(TranslationTest, ReadsTheGatewaysHeaders) {
 TEST(TranslationTest, TellsUnreachableMembersFromTheirErrors) {
   EXPECT_EQ(ErrorReply(absl::UnavailableError("connection refused")).status, 502);
   EXPECT_EQ(ErrorReply(absl::UnavailableError("etcdserver: no leader")).status, 503);
-  const server::http::Reply reply = ErrorReply(absl::UnimplementedError("unknown \"x\"\n"));
+  const http::Reply reply = ErrorReply(absl::UnimplementedError("unknown \"x\"\n"));
   EXPECT_EQ(reply.status, 501);
   EXPECT_EQ(reply.body, R"({"code":12,"message":"unknown \"x\"\n"})");
-  EXPECT_NE(server::http::FindHeader(reply.headers, "Content-Security-Policy"), nullptr);
+  EXPECT_NE(http::FindHeader(reply.headers, "Content-Security-Policy"), nullptr);
   EXPECT_EQ(ErrorLine(absl::DeadlineExceededError("any")),
             "{\"error\":{\"code\":4,\"message\":\"context deadline exceeded\"}}\n");
 }

@@ -13,13 +13,13 @@
 namespace kvorum::ctl {
 namespace {
 
-using diagnosis::ClusterView;
-using diagnosis::HealthyView;
-using diagnosis::kNow;
-using diagnosis::kSecondsPerDay;
-using diagnosis::Member;
-using diagnosis::MemberState;
-using diagnosis::NameOf;
+using health::ClusterView;
+using health::HealthyView;
+using health::kNow;
+using health::kSecondsPerDay;
+using health::Member;
+using health::MemberState;
+using health::NameOf;
 using ::testing::HasSubstr;
 
 TEST(ReportTest, RowsShowWhatIsKnown) {
@@ -76,7 +76,7 @@ TEST(ReportTest, ShowsTheLastVerifiedRestore) {
   ClusterView view = HealthyView();
   for (Member& member : view.members) member.state->backup = {.timeline = "t"};
   EXPECT_THAT(StatusText(view, {}), HasSubstr("\nLast verified restore: none is known;"));
-  diagnosis::BackupState& backup = *view.members[2].state->backup;
+  health::BackupState& backup = *view.members[2].state->backup;
   backup.last_drill = {.time = 120, .age_milliseconds = 1500, .error = "wrong key"};
   backup.last_verified_drill = {.time = 60, .age_milliseconds = 61'500, .revision = Revision(5)};
   EXPECT_THAT(StatusText(view, {}),

@@ -18,7 +18,7 @@
 namespace kvorum::utl {
 namespace {
 
-using server::backup::RecordedMember;
+using backup::RecordedMember;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -28,8 +28,8 @@ class BackupCommandTest : public ToolTest {
  protected:
   void SetUp() override {
     ASSERT_OK(disk().WriteFile(key_file_, std::string(64, 'a')));
-    ASSERT_OK_AND_ASSIGN(keys_, server::backup::KeyRing::Load(disk(), key_file_));
-    ASSERT_OK_AND_ASSIGN(store_, server::backup::OpenObjectStore(url_));
+    ASSERT_OK_AND_ASSIGN(keys_, backup::KeyRing::Load(disk(), key_file_));
+    ASSERT_OK_AND_ASSIGN(store_, backup::OpenObjectStore(url_));
     member_ = std::make_unique<RecordedMember>(*store_, keys_);
     member_->UploadBase();
     member_->PutUntil(10);
@@ -50,8 +50,8 @@ class BackupCommandTest : public ToolTest {
   const std::string url_ = "file://" + target_.path();
   const std::string key_file_ = key_dir_ / "keys";
   const std::string output_ = out_dir_ / "out.db";
-  server::backup::KeyRing keys_;
-  std::unique_ptr<server::backup::ObjectStore> store_;
+  backup::KeyRing keys_;
+  std::unique_ptr<backup::ObjectStore> store_;
   std::unique_ptr<RecordedMember> member_;
 };
 
@@ -121,8 +121,8 @@ TEST_F(BackupCommandTest, RestoresNoAlarm) {
 }
 
 TEST_F(BackupCommandTest, ReplaysAnEntryThatIsTooLargeToReadAhead) {
-  member_->Apply(StrCat("put { key: 'large' value: '",
-                        std::string(server::backup::kSmallSegmentBytes, 'v'), "' }"));
+  member_->Apply(
+      StrCat("put { key: 'large' value: '", std::string(backup::kSmallSegmentBytes, 'v'), "' }"));
   member_->UploadSegment(10, 11);
   ASSERT_EQ(Backup("restore", {"--output", output_}), 0) << err();
   EXPECT_TRUE(disk().ReadFile(output_).value() == WithSum(member_->Export()));
@@ -235,9 +235,9 @@ class BackupDrillTest : public BackupCommandTest {
   }
   // Returns the restored revision or the error of the last result.
   std::string Recorded(const std::string& timeline) {
-    const auto last = server::backup::ListDrills(*store_, timeline).value().last_result;
+    const auto last = backup::ListDrills(*store_, timeline).value().last_result;
     if (!last) return "none";
-    if (last->state == server::backup::DrillName::State::kVerified) {
+    if (last->state == backup::DrillName::State::kVerified) {
       return StrCat(last->revision.value());
     }
     return ReadDrillError(*store_, keys_, timeline, *last).value();
@@ -253,7 +253,7 @@ TEST_F(BackupDrillTest, RecordsItsStartAndItsResult) {
   ASSERT_EQ(Drill(), 0) << err();
   EXPECT_EQ(out(), plain_output);
   EXPECT_EQ(Recorded(member_->timeline()), "10");
-  EXPECT_EQ(server::backup::ListDrills(*store_, member_->timeline())->records.size(), 2);
+  EXPECT_EQ(backup::ListDrills(*store_, member_->timeline())->records.size(), 2);
 
   member_->PutUntil(12);
   const std::string damaged = member_->UploadSegment(11, 12);
@@ -276,7 +276,7 @@ TEST_F(BackupDrillTest, RecordsTheFailuresOfItsOwnHost) {
 }
 
 TEST_F(BackupDrillTest, FailsIfItCannotRecordASuccess) {
-  ASSERT_OK(disk().WriteFile(target_ / server::backup::DrillDirectory(member_->timeline()), ""));
+  ASSERT_OK(disk().WriteFile(target_ / backup::DrillDirectory(member_->timeline()), ""));
   EXPECT_EQ(Drill(), 1);
   EXPECT_THAT(out(), HasSubstr("Verified"));
   EXPECT_THAT(err(), HasSubstr("cannot record the result"));
@@ -324,7 +324,7 @@ TEST_F(BackupCommandTest, SignalCancelsTheRestoreAndRemovesItsFiles) {
     BackupSession session(invocation, tool);
     ASSERT_OK(session.Open(out_dir_.path()));
     ASSERT_EQ(raise(SIGTERM), 0);
-    const auto restored = server::backup::Restore(session.NewRequest());
+    const auto restored = backup::Restore(session.NewRequest());
     EXPECT_CODE(kCancelled, restored);
     EXPECT_EQ(session.Failure(restored.status()).code, 128 + SIGTERM);
   }

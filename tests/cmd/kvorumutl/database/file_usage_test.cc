@@ -25,8 +25,7 @@ TEST_F(FileUsageTest, FileAndStoreAgreeDuringAndAfterCompactions) {
     request.set_prefix(round % 4 == 3 ? "/1/" : "");
     kvorumpb::UsageResponse of_store;
     const auto never = [] { return server::Error::kOk; };
-    ASSERT_EQ(server::MeasureStoreUsage(*store_, {}, request, never, &of_store),
-              server::Error::kOk);
+    ASSERT_EQ(usage::MeasureStoreUsage(*store_, {}, request, never, &of_store), server::Error::kOk);
     ASSERT_OK_AND_ASSIGN(const std::string image, Export());
     mvcc::boltfile::StringFile file(image);
     ASSERT_OK_AND_ASSIGN(const kvorumpb::UsageResponse of_file, MeasureFileUsage(file, request));

@@ -6,7 +6,7 @@
 #include "tests/features/backup/catalog/timeline_model.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr uint64_t kUnlimited = UINT64_MAX;
@@ -200,4 +200,4 @@ TEST(RetentionProperties, HoldUnderInterruptionsAndASecondMember) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -13,7 +13,7 @@
 #include "features/backup/catalog/catalog.h"
 #include "tests/testing/memory_object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 inline const std::string kTimeline = "20261228T012014Z-9f3c02ab";
 using Call = MemoryObjectStore::Call;
@@ -137,4 +137,4 @@ inline bool operator==(const Chain& a, const Chain& b) {
          std::tie(b.bases, b.last, b.revision, b.time);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -6,7 +6,7 @@
 #include "features/backup/format/segment.h"
 #include "proto/backup.pb.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // The example of format.md.
@@ -49,4 +49,4 @@ TEST(AnnotationNamesTest, HaveTheSpecifiedPaths) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

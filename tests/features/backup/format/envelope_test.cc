@@ -11,7 +11,7 @@
 #include "tests/features/backup/format/forged_object.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using absl::HexStringToBytes;
@@ -242,4 +242,4 @@ TEST(EnvelopeFormat, RejectsHostileObjectsWithValidChecksums) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

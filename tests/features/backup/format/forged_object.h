@@ -11,7 +11,7 @@
 #include "base/crc32c.h"
 #include "tests/testing/memory_object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class ForgedObject {
  public:
@@ -55,4 +55,4 @@ inline void PutRawObject(MemoryObjectStore& store, const std::string& path, std:
   store.bucket().objects[path] = std::move(bytes);
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

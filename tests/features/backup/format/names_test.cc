@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "features/backup/format/layout.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 constexpr Timestamp kNamedTime(std::chrono::milliseconds(1798420814123));
@@ -95,4 +95,4 @@ TEST(BackupNames, TimelinesCarryTheirStart) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -14,7 +14,7 @@
 #include "tests/testing/manual_clock.h"
 #include "tests/testing/row_batch.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -34,12 +34,12 @@ LogEntry RequestEntry(const std::string& text) {
 
 InternalRaftRequest RequestIn(const LogEntry& entry) {
   InternalRaftRequest request;
-  CHECK(ParseLogged(entry.data.view(), &request));
+  CHECK(server::ParseLeniently(entry.data.view(), &request));
   return request;
 }
 
 struct AuthState {
-  Error Apply(const LogEntry& entry) {
+  server::Error Apply(const LogEntry& entry) {
     const InternalRaftRequest request = RequestIn(entry);
     if (request.has_auth_user_add()) return auth.AddUser(request.auth_user_add(), batch);
     if (request.has_auth_user_grant_role()) {
@@ -55,7 +55,7 @@ struct AuthState {
 
   RowBatch batch;
   ManualClock clock;
-  AuthStore auth{std::make_unique<SimpleTokens>(std::chrono::minutes(5), &clock)};
+  server::AuthStore auth{std::make_unique<server::SimpleTokens>(std::chrono::minutes(5), &clock)};
   std::string token;
 };
 
@@ -82,15 +82,15 @@ TEST(WithoutSecrets, RemovesSecretsAndKeepsTheStoredState) {
     EXPECT_EQ(stripped, EntryWith(std::string(stripped.data.view())));
     EXPECT_EQ(WithoutSecrets(stripped), stripped);
     EXPECT_EQ(RequestIn(stripped).header().DebugString(), RequestIn(entry).header().DebugString());
-    const Error error = original.Apply(entry);
+    const server::Error error = original.Apply(entry);
     EXPECT_EQ(restored.Apply(stripped),
-              RequestIn(entry).has_authenticate() ? Error::kAuthFailed : error);
+              RequestIn(entry).has_authenticate() ? server::Error::kAuthFailed : error);
     EXPECT_EQ(restored.batch.rows, original.batch.rows);
   }
   EXPECT_EQ(original.token, "SECRET.8");
   EXPECT_EQ(restored.token, "");
-  AuthInfo user;
-  EXPECT_EQ(restored.auth.FindToken(".8", &user), Error::kInvalidAuthToken);
+  server::AuthInfo user;
+  EXPECT_EQ(restored.auth.FindToken(".8", &user), server::Error::kInvalidAuthToken);
 }
 
 TEST(WithoutSecrets, HandlesEncodingsThatOnlyGoWrites) {
@@ -158,4 +158,4 @@ TEST(RequestIdOf, ReturnsTheIdThatTheApplierUses) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -13,7 +13,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/memory_object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 Timestamp Millis(int64_t count) { return Timestamp(std::chrono::milliseconds(count)); }
@@ -195,4 +195,4 @@ TEST(BackupSegment, RecordsSettingsWhereTheyChange) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -4,7 +4,7 @@
 #include "features/backup/restore/verify.h"
 #include "tests/features/backup/restore/restore_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // The member and its clone share the first five entries, and all terms and request IDs.
@@ -90,4 +90,4 @@ TEST_F(TwoHistoriesTest, LatestIsAmbiguousBesideAnIdleCluster) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

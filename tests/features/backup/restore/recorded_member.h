@@ -22,7 +22,7 @@
 #include "tests/testing/fault_env.h"
 #include "tests/testing/manual_clock.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 class RecordedMember {
  public:
@@ -31,20 +31,20 @@ class RecordedMember {
 
   // Applies entry 1, which adds this member. `store` and `keys` must outlive this.
   RecordedMember(ObjectStore& store, const KeyRing& keys, uint32_t timeline_number = 1,
-                 const Config& config = {})
+                 const server::Config& config = {})
       : objects_(store),
         keys_(keys),
         timeline_(NewTimelineName(kStart, timeline_number)),
         settings_(ApplySettingsOf(config)) {
-    Recovered recovered;
+    server::Recovered recovered;
     recovered.backend =
         mvcc::OpenBackend({.env = &env_, .directory = "/store", .create = true}).value();
-    recovered.membership = std::make_unique<Membership>(MemberId(1), config.max_learners);
-    state_ = ReplicatedState::Open(recovered, config, clock_, NewSeededRandom(1)).value();
+    recovered.membership = std::make_unique<server::Membership>(MemberId(1), config.max_learners);
+    state_ = server::ReplicatedState::Open(recovered, config, clock_, NewSeededRandom(1)).value();
     store_ = state_->store().Get();
     compactor_ = std::make_unique<mvcc::Compactor>(*store_, clock_);
     // Every write exceeds this quota, which must not affect the state.
-    applier_ = std::make_unique<UberApplier>(*state_, /*quota_bytes=*/1);
+    applier_ = std::make_unique<server::UberApplier>(*state_, /*quota_bytes=*/1);
     ChangeMember(raftpb::ConfChangeAddNode, 1);
   }
 
@@ -79,7 +79,7 @@ class RecordedMember {
     change.set_type(type);
     change.set_node_id(id);
     change.set_context(
-        EncodeMemberJson({.id = MemberId(id), .peer_urls = {StrCat("http://m", id)}}));
+        server::EncodeMemberJson({.id = MemberId(id), .peer_urls = {StrCat("http://m", id)}}));
     ApplyEntry(EntryType::kConfChange, change.SerializeAsString());
   }
   void StartTerm() {
@@ -159,15 +159,15 @@ class RecordedMember {
     return Anchor::Of(entry(at).entry);
   }
   void Commit() {
-    CHECK_OK(
-        store_->Commit({.index = Index(index()),
-                        .term = term_,
-                        .conf_state = EncodeConfStateJson(state_->membership().conf_state())}));
+    CHECK_OK(store_->Commit(
+        {.index = Index(index()),
+         .term = term_,
+         .conf_state = server::EncodeConfStateJson(state_->membership().conf_state())}));
   }
   void ApplyEntry(EntryType type, std::string data) {
     const LogEntry next{type, term_, Index(index() + 1), SharedBytes(std::move(data))};
-    AppliedBatch batch;
-    EntryApplier(*applier_, state_->membership(), waiters_)
+    server::AppliedBatch batch;
+    server::EntryApplier(*applier_, state_->membership(), waiters_)
         .Apply(next, store_->backend().batch(), &batch);
     log_.push_back({next, TimeOf(next.index.value()), settings_});
     revisions_.push_back(store_->current_revision());
@@ -180,11 +180,11 @@ class RecordedMember {
   const ApplySettings settings_;
   ManualClock clock_;
   FaultEnv env_{clock_};
-  std::unique_ptr<ReplicatedState> state_;
+  std::unique_ptr<server::ReplicatedState> state_;
   std::shared_ptr<mvcc::Store> store_;
   std::unique_ptr<mvcc::Compactor> compactor_;
-  std::unique_ptr<UberApplier> applier_;
-  WaitList waiters_;
+  std::unique_ptr<server::UberApplier> applier_;
+  server::WaitList waiters_;
   Term term_{1};
   std::vector<TimedEntry> log_;
   std::vector<Revision> revisions_;     // The revision after each entry.
@@ -192,4 +192,4 @@ class RecordedMember {
   bool records_anchors_ = true;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -13,7 +13,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/memory_object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Matches a failed StatusOr whose message contains `text`.
 MATCHER_P(FailsWith, text, "") {
@@ -47,4 +47,4 @@ class BackupFixture : public ::testing::Test {
   std::vector<std::string> warnings_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

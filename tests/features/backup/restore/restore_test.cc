@@ -6,7 +6,7 @@
 #include "base/sha256.h"
 #include "tests/features/backup/restore/restore_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using ::testing::AllOf;
@@ -371,7 +371,7 @@ TEST_F(PointRestoreTest, NeverReplacesExistingFiles) {
 
 TEST_F(PointRestoreTest, UsesTheMembersMinimumLeaseTtlAndLearnerLimit) {
   for (const auto& [election_ms, learners] : {std::pair(500, 0), {1000, 1}, {10'000, 2}}) {
-    Config config;
+    server::Config config;
     config.election_timeout_ms = election_ms;
     config.max_learners = learners;
     RecordedMember member(store_, keys_, /*timeline_number=*/election_ms, config);
@@ -442,4 +442,4 @@ TEST_F(PointRestoreTest, DamagedSegmentLeavesTheRevisionsAroundItRestorable) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -2,7 +2,7 @@
 
 #include "tests/features/backup/restore/restore_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // Each of the entries 2 to 40 has its own segment.
@@ -87,4 +87,4 @@ TEST_F(TimeDoubtsTest, ABaseSnapshotThatIsDatedBeforeItsEntriesIsNotUsed) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

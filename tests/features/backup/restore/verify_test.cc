@@ -2,7 +2,7 @@
 
 #include "tests/features/backup/restore/restore_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using ::testing::ElementsAre;
@@ -163,4 +163,4 @@ TEST_F(BackupVerifyTest, ABaseSnapshotAheadOfAllSegmentsIsNoLoss) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 AwsProfile ProfileOf(std::string_view text, AwsFile file = AwsFile::kCredentials,
@@ -47,4 +47,4 @@ TEST(AwsProfileTest, OnlyTheConfigFileHasThePrefixProfile) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -14,7 +14,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class ChildProcessTest : public ::testing::Test {
@@ -85,4 +85,4 @@ TEST_F(ChildProcessTest, DoesNotWaitForADaemonThatKeepsThePipe) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -13,7 +13,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/run_threads.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Appends `bytes` in chunks that match no buffer's size.
 inline Status PutObject(ObjectStore& store, const std::string& name, std::string_view bytes) {
@@ -137,4 +137,4 @@ inline void CheckContract(ObjectStore& store) {
   EXPECT_CODE(kCancelled, store.Delete("list/b"));
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -4,7 +4,7 @@
 
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class CredentialCacheTest : public ::testing::Test {
@@ -71,4 +71,4 @@ TEST_F(CredentialCacheTest, RejectionsCauseFewRefreshes) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

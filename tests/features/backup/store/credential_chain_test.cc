@@ -8,7 +8,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using ::testing::HasSubstr;
@@ -114,4 +114,4 @@ TEST_F(CredentialChainTest, UnusableProfileNeverSelectsAnotherIdentity) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -4,7 +4,7 @@
 
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 StatusOr<IssuedCredentials> FromProcessOutput(const std::string& output) {
@@ -51,4 +51,4 @@ TEST(CredentialProcessTest, RejectsInvalidOutputWithoutQuotingIt) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

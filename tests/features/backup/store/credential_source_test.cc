@@ -8,7 +8,7 @@
 #include "base/threads/notification.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // Issues credentials once if `issue_first`. The next refresh fails, and the one after it hangs.
@@ -69,4 +69,4 @@ TEST(CredentialSourceTest, RefreshesWithoutAnyRequest) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

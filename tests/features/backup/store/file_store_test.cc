@@ -12,7 +12,7 @@
 #include "tests/testing/no_more_threads.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using ::testing::HasSubstr;
@@ -154,4 +154,4 @@ TEST(FileStoreTest, RecoversFromAThreadLimit) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -7,7 +7,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 TEST(GatedStoreTest, FailsUntilAListingFindsThePreconditionMet) {
@@ -32,4 +32,4 @@ TEST(GatedStoreTest, FailsUntilAListingFindsThePreconditionMet) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

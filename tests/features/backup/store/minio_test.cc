@@ -10,7 +10,7 @@
 #include "tests/testing/missing_tool.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using ::testing::HasSubstr;
@@ -109,4 +109,4 @@ TEST_F(MinioTest, ExplainsConfigurationErrors) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

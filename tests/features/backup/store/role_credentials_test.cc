@@ -12,7 +12,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using ::testing::HasSubstr;
@@ -177,4 +177,4 @@ TEST_F(RoleCredentialsTest, CancellationEndsAStall) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

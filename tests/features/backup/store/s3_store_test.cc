@@ -12,7 +12,7 @@
 #include "tests/testing/certificates.h"
 #include "tests/testing/temp_dir.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using ::testing::ElementsAre;
@@ -389,4 +389,4 @@ TEST_F(S3StoreTest, VerifiesTheCertificateOfAVirtualHost) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

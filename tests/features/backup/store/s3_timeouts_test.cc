@@ -6,7 +6,7 @@
 
 #include "features/backup/store/s3_client.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class S3TimeoutsTest : public ::testing::Test {
@@ -64,4 +64,4 @@ TEST_F(S3TimeoutsTest, CompletionOfAnUploadMayTakeMinutes) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -14,7 +14,7 @@
 #include "net/http/acceptor.h"
 #include "net/http/body_reader.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 // Once the responses are used up, the server stalls.
 class ScriptedServer {
@@ -92,4 +92,4 @@ class ScriptedServer {
   std::vector<Received> received_;
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -5,7 +5,7 @@
 #include "tests/features/backup/store/variables.h"
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // Returns the parsed fields, separated by spaces.
@@ -79,4 +79,4 @@ TEST(StoreUrlTest, RejectsInvalidUrlsWithoutQuotingThem) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

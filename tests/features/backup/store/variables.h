@@ -7,7 +7,7 @@
 
 #include "features/backup/store/store_url.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 inline GetVariable Variables(std::map<std::string, std::string> values = {}) {
   return [values = std::move(values)](const char* name) {
@@ -15,4 +15,4 @@ inline GetVariable Variables(std::map<std::string, std::string> values = {}) {
   };
 }
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -2,7 +2,7 @@
 
 #include "tests/testing/expect_ok.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 TEST(XmlTest, DecodesText) {
@@ -26,4 +26,4 @@ TEST(XmlTest, RejectsEntitiesAndExcessiveDocuments) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

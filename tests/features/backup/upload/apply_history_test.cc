@@ -6,7 +6,7 @@
 
 #include "tests/testing/manual_clock.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class ApplyHistoryTest : public ::testing::Test {
@@ -70,4 +70,4 @@ TEST_F(ApplyHistoryTest, ALongBacklogLosesPrecisionOnlyTowardLaterTimes) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

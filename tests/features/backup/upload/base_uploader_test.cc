@@ -4,7 +4,7 @@
 
 #include "tests/features/backup/upload/upload_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class BaseUploaderTest : public UploadFixture {
@@ -22,7 +22,7 @@ using FirstBaseTest = UploadFixture;
 // A member that keeps crashing within a second would otherwise never have a restorable backup.
 TEST_F(FirstBaseTest, FollowsANewTimelinePromptly) {
   const auto step_all = [this] {
-    while (a_.jobs->stage.Step(Wait::kNo)) {
+    while (a_.jobs->stage.Step(server::Wait::kNo)) {
     }
   };
   a_.leader = MemberId(0);
@@ -160,4 +160,4 @@ TEST_F(BaseUploaderTest, ABaseWithAFutureTimeDoesNotPreventTheNext) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

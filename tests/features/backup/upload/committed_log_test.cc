@@ -4,7 +4,7 @@
 
 #include "tests/features/backup/upload/upload_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class CommittedLogTest : public ::testing::Test {
@@ -114,4 +114,4 @@ TEST_F(CommittedLogTest, AnIoErrorIsNoGap) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -14,7 +14,7 @@
 #include "tests/testing/manual_clock.h"
 #include "tests/testing/memory_object_store.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 using std::chrono::hours;
@@ -235,4 +235,4 @@ TEST_F(DrillTest, ReadsRecordsOfFormat1) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -4,7 +4,7 @@
 
 #include "tests/features/backup/upload/upload_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 // The single-member cluster a_ and its clone b_, which has the same ID, terms and first entries.
@@ -178,4 +178,4 @@ TEST_F(CloneTest, SegmentsAndBaseSnapshotsRecordTheirAnchors) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

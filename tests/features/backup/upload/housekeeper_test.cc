@@ -4,7 +4,7 @@
 
 #include "tests/features/backup/upload/upload_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class HousekeeperTest : public UploadFixture {
@@ -130,4 +130,4 @@ TEST(WitnessedTimeTest, ACorrectedClockTakesItsJumpBack) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -7,7 +7,7 @@
 
 #include "tests/features/backup/upload/upload_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class KeyGuardTest : public UploadFixture {
@@ -100,4 +100,4 @@ TEST_F(KeyGuardTest, RetiringTheKeyTurnsEncryptionOff) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

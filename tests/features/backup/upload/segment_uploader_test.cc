@@ -4,7 +4,7 @@
 
 #include "tests/features/backup/upload/upload_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class SegmentUploaderTest : public UploadFixture {
@@ -54,7 +54,7 @@ TEST_F(SegmentUploaderTest, OneFollowerReplacesALeaderWithoutABackupUntilThatUpl
 
 TEST_F(SegmentUploaderTest, ADeposedLeaderYieldsWhileItIsCutOff) {
   a_.leader = MemberId(0);
-  a_.read_index = Error::kTimeout;
+  a_.read_index = server::Error::kTimeout;
   Elect({&b_, &c_}, b_);
   RunSeconds(15, {&b_, &c_});
   EXPECT_FALSE(a_.status().uploading);
@@ -163,4 +163,4 @@ TEST_F(SegmentUploaderTest, ALeaderThatStopsRightAfterItsStartUploadsItsWrites) 
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -5,7 +5,7 @@
 
 #include "tests/features/backup/upload/upload_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class TimekeeperTest : public UploadFixture {
@@ -149,4 +149,4 @@ TEST_F(TimekeeperTest, ReadsFormatOneAndIgnoresOthers) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

@@ -4,7 +4,7 @@
 
 #include "tests/features/backup/upload/upload_fixture.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 namespace {
 
 class TimelineFinderTest : public UploadFixture {
@@ -40,7 +40,7 @@ TEST_F(TimelineFinderTest, OtherHistoriesWithTheSameIndexesAndTermsGetTheirOwn) 
 TEST_F(TimelineFinderTest, AMemberWithoutAReadIndexRejectsNothing) {
   c_.jobs.reset();
   b_.leader = b_.id;
-  b_.read_index = Error::kTimeout;
+  b_.read_index = server::Error::kTimeout;
   Write(all_, 5);
   Write({&a_}, 5);
   RunSeconds(30);
@@ -182,4 +182,4 @@ TEST_F(TimelineFinderTest, AForkOfAMemberThatNeverHadABackupWritesNoFile) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup

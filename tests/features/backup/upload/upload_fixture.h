@@ -21,7 +21,7 @@
 #include "tests/testing/memory_object_store.h"
 #include "wal/wal.h"
 
-namespace kvorum::server::backup {
+namespace kvorum::backup {
 
 inline LogEntry RequestEntry(Index index, Term term, uint64_t request_id, char key = 'k') {
   etcdserverpb::InternalRaftRequest request;
@@ -48,24 +48,24 @@ struct TestWal {
   }
 
   FaultEnv env;
-  const DataPaths paths{.member = "/member", .wal = "/member/wal"};
+  const server::DataPaths paths{.member = "/member", .wal = "/member/wal"};
   std::unique_ptr<wal::Wal> writer;
 };
 
-class FakeExport final : public DatabaseExport {
+class FakeExport final : public server::DatabaseExport {
  public:
   explicit FakeExport(Index index) : index_(index) {}
-  Error Plan(bool* done) override {
+  server::Error Plan(bool* done) override {
     *done = true;
-    return Error::kOk;
+    return server::Error::kOk;
   }
   uint64_t bytes() const override { return unread_.size(); }
   Index index() const override { return index_; }
   Revision revision() const override { return RevisionAfter(index_); }
   const std::string& storage_version() const override { return version_; }
-  Error Read(size_t, std::string* bytes) override {
+  server::Error Read(size_t, std::string* bytes) override {
     *bytes = std::exchange(unread_, "");
-    return Error::kOk;
+    return server::Error::kOk;
   }
 
  private:
@@ -95,7 +95,7 @@ struct UploadJobs {
   Timekeeper timekeeper;
   SegmentUploader segments;
   BaseUploader bases;
-  JobStage stage;
+  server::JobStage stage;
 };
 
 struct UploadMember {
@@ -121,7 +121,7 @@ struct UploadMember {
   MemberId id;
   MemberId leader;
   bool ready = true;
-  Error read_index = Error::kOk;
+  server::Error read_index = server::Error::kOk;
   Index applied;
   Term term{1};
   Revision revision;
@@ -151,7 +151,7 @@ class UploadFixture : public ::testing::Test {
   void Restart(UploadMember& member) {
     const auto hash = [&member](etcdserverpb::HashKVResponse* response) {
       response->set_hash_revision(member.revision.value());
-      return Error::kOk;
+      return server::Error::kOk;
     };
     member.jobs = std::make_unique<UploadJobs>(
         LocalMember{
@@ -193,7 +193,7 @@ class UploadFixture : public ::testing::Test {
     for (int tick = 0; tick < 10 * seconds; ++tick) {
       if (tick % 10 == 0 && !writers.empty()) Write(writers, 1);
       for (UploadMember* const member : all_) {
-        for (int steps = 0; member->jobs && member->jobs->stage.Step(Wait::kNo); ++steps) {
+        for (int steps = 0; member->jobs && member->jobs->stage.Step(server::Wait::kNo); ++steps) {
           ASSERT_LT(steps, 1000) << "a job never pauses";
         }
       }
@@ -235,7 +235,7 @@ class UploadFixture : public ::testing::Test {
   }
 
   ManualClock clock_;
-  const Config config_{};
+  const server::Config config_{};
   uint64_t serial_ = 0;
   const std::shared_ptr<MemoryBucket> bucket_ = std::make_shared<MemoryBucket>();
   MemoryObjectStore store_{bucket_};
@@ -246,4 +246,4 @@ class UploadFixture : public ::testing::Test {
   const Members all_ = {&a_, &b_, &c_};
 };
 
-}  // namespace kvorum::server::backup
+}  // namespace kvorum::backup
