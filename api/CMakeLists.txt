@@ -51,6 +51,7 @@ kvorum_library(kvorum_api
     rpc/read_size.cc
     rpc/request_stats.cc
     rpc/response_compressor.cc
+    rpc/rpc_observer.cc
     rpc/service.cc
     rpc/stream_registry.cc
     rpc/unserved_method.cc

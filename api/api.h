@@ -28,7 +28,7 @@
 //      server's read pool.
 //   3. The memory held for a client is bounded. RPCs, headers and messages are bounded by
 //      transport/grpc_session.h, watch streams by watch_queue.h, range reads by
-//      response_budget.h, snapshots by backup_stream.h and kMaxSnapshots, silent connections by
+//      response_budget.h, snapshots by snapshot_stream.h and kMaxSnapshots, silent connections by
 //      kSniffTimeout, kTlsHandshakeTimeout and kPrefaceTimeout, and HTTP/2 requests by
 //      http/http2_requests.h.
 //
@@ -48,7 +48,6 @@
 #include "base/metrics/metrics.h"
 #include "base/status.h"
 #include "base/threads/cpu_budget.h"
-#include "net/tls/expiry.h"
 #include "net/tls/tls.h"
 #include "server/memory_limit.h"
 #include "server/server.h"
@@ -58,16 +57,7 @@ namespace kvorum::api {
 // Each event loop needs five file descriptors and two periodic timers, even while it is idle.
 inline constexpr size_t kMaxEventLoops = 32;
 
-// Returns the member's certificates. It runs on any event loop and must not block.
-using CertificateSource = std::function<std::vector<tls::CertificateInUse>()>;
-
-class LocalCaller;
-class Service;
-struct ServiceContext;
-// Creates a gRPC service, once, before the first RPC. `services` starts in-process RPCs on the
-// event loop ServiceContext::shared_loop, from the return of Start until Shutdown.
-using ServiceFactory =
-    std::function<std::unique_ptr<Service>(const ServiceContext& context, LocalCaller* services)>;
+class Registry;
 
 struct FrontEndOptions {
   // At least one of "http://host:port" (port 0 picks a free one), "unix://path", or their TLS
@@ -96,8 +86,6 @@ struct FrontEndOptions {
   uint32_t max_concurrent_streams = 0;
   // Serve the JSON gateway (etcd --enable-grpc-gateway).
   bool json_gateway = true;
-  // Serve the web console (--enable-console), which needs the JSON gateway.
-  bool console = false;
   // Serve CPU profiles (etcd --enable-pprof).
   bool profiles = false;
   // Memory for the gateway's request bodies while they arrive, and its responses until they are
@@ -115,10 +103,11 @@ struct FrontEndOptions {
   server::MemoryLimit* memory = &server::NoMemoryLimit();
   // Additional sources of samples for /metrics. They run on one thread and must not block.
   std::vector<metrics::Collector> collectors;
-  // Optional. Diagnostics.Describe reports these certificates.
-  CertificateSource certificates;
-  // Services in addition to those in services/.
-  std::vector<ServiceFactory> services;
+  // The process's arguments, without secrets, for /debug/vars.
+  std::vector<std::string> command_line;
+  // Optional. Adds services and routes to those of etcd; see rpc/registry.h. It is called once, by
+  // ServeMetrics or Start.
+  std::function<void(Registry&)> extend;
 };
 
 class FrontEnd {

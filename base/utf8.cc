@@ -1,5 +1,7 @@
 #include "base/utf8.h"
 
+#include <absl/strings/escaping.h>
+
 namespace kvorum {
 
 Rune DecodeRune(std::string_view text) {
@@ -25,6 +27,10 @@ bool IsUtf8(std::string_view text) {
     text.remove_prefix(rune.bytes);
   }
   return true;
+}
+
+std::string Utf8OrEscaped(const std::string& text) {
+  return IsUtf8(text) ? text : absl::CHexEscape(text);
 }
 
 void AppendRune(uint32_t code, std::string* out) {

@@ -22,6 +22,9 @@ Rune DecodeRune(std::string_view text);
 // Returns true if `text` is well-formed UTF-8 or empty.
 bool IsUtf8(std::string_view text);
 
+// Returns `text`, or its C escapes if it is not UTF-8, which a Protobuf string must be.
+std::string Utf8OrEscaped(const std::string& text);
+
 // Appends the UTF-8 encoding of `code`, which must be a valid code point.
 void AppendRune(uint32_t code, std::string* out);
 

@@ -1,11 +1,13 @@
-# What kvorum adds to etcd, one folder each. CONTRIBUTING.md shows how a feature is attached.
+# The features that kvorum adds to etcd, one folder each. CONTRIBUTING.md shows how to add one.
 #
 # The parts that run in a member are one library, so that small features share a unity batch. The
 # parts that the tools need too are libraries of their own, in the subfolders.
 kvorum_library(kvorum_features
   SOURCES
     backup/open_target.cc
+    backup/status.cc
     backup/upload/apply_history.cc
+    backup/upload/attach.cc
     backup/upload/base_uploader.cc
     backup/upload/committed_log.cc
     backup/upload/doubt_recorder.cc
@@ -35,13 +37,15 @@ kvorum_library(kvorum_features
     join/service.cc
     join/settings.cc
     join/survey.cc
+    join/transport_port.cc
     join/waiting_port.cc
+    maintenance/attach.cc
     maintenance/auto_maintenance.cc
     maintenance/maintenance_policy.cc
+    audit/attach.cc
     audit/audit_check.cc
     audit/audit_log.cc
     audit/audit_service.cc
-    audit/call_audit.cc
     audit/change_filter.cc
     audit/denied_target.cc
     audit/key_filter.cc
@@ -51,6 +55,7 @@ kvorum_library(kvorum_features
     audit/pending_proposals.cc
     audit/record.cc
     audit/reverse_reader.cc
+    audit/rpc_auditor.cc
     audit/search.cc
     audit/startup_gap.cc
     audit/subject.cc

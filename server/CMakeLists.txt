@@ -92,6 +92,7 @@ kvorum_library(kvorum_server
     etcdserver/etcd_server_jobs.cc
     etcdserver/etcd_server_metrics.cc
     etcdserver/store_exchange.cc
+    extension/extensions.cc
     jobs/auto_compactor.cc
     jobs/compaction_runner.cc
     jobs/defragmenter.cc

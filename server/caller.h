@@ -1,5 +1,5 @@
 #pragma once
-// Caller identifies the client of a request for the audit log. It is never replicated.
+// Caller identifies the client of a request for a ProposalGate. It is never replicated.
 
 #include <atomic>
 #include <string>
@@ -11,7 +11,7 @@ struct Caller {
   std::string certificate_name;
   std::string address;
   std::string method;  // The RPC, without its service.
-  // Set when the apply stage has recorded a denial, so that the front end does not repeat it.
+  // Set by an observer that has recorded a denial, so that another one does not repeat it.
   mutable std::atomic<bool> denial_recorded = false;
 };
 

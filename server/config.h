@@ -49,12 +49,6 @@ struct StoreBounds {
   std::optional<int64_t> watch_queue_bytes;  // Events that wait for the watch stage.
 };
 
-// One entry of --prefix-quota.
-struct PrefixQuota {
-  std::string prefix;
-  int64_t bytes = 0;
-};
-
 // One entry of --feature-gates.
 struct Feature {
   std::string name;
@@ -69,16 +63,6 @@ struct Tracing {
   std::string service_name = "etcd";
   std::string instance_id;           // Omitted if empty.
   uint32_t sampled_per_million = 0;  // Applies to RPCs whose client made no sampling decision.
-};
-
-// The values of --audit-log and --audit-log-*; see features/audit/audit_log.h.
-struct AuditOptions {
-  std::string path;  // If empty, the member has no audit log.
-  bool strict = false;
-  std::vector<std::string> exclude_prefixes;
-  std::vector<std::string> read_prefixes;
-  uint64_t max_bytes = 100 << 20;
-  uint64_t max_files = 10;  // Number of rotated files kept; 0 keeps all.
 };
 
 struct Config {
@@ -96,11 +80,9 @@ struct Config {
   std::string initial_cluster = "default=http://localhost:2380";
   std::string initial_cluster_state = "new";  // or "existing"
   std::string initial_cluster_token = "etcd-cluster";
-  // If set, members bootstrap, join and replace themselves, and initial_cluster_state is ignored.
-  bool auto_join = false;
-  bool auto_join_insecure = false;   // Allows auto_join without peer mTLS on any address.
-  bool auto_join_bootstrap = false;  // Allows a list of one member to create a cluster.
-  uint64_t auto_join_expect = 0;     // Number of members of a new cluster; 0 if not given.
+  // If set, the caller determines the member's identity and creates its WAL with CreateMemberLog.
+  // initial_cluster then need not name this member, and initial_cluster_state is ignored.
+  bool external_bootstrap = false;
   // If set, a member without data never founds a cluster. It may only join one.
   bool cluster_exists = false;
   // See server/bootstrap/force_new_cluster.h. Has no effect on a member without a WAL.
@@ -109,8 +91,8 @@ struct Config {
   bool unsafe_no_fsync = false;
 
   int64_t quota_backend_bytes = 0;  // 0: kDefaultQuotaBytes; negative: no quota
-  // In strictly ascending order of their prefixes. See features/prefix_quota/prefix_quotas.h.
-  std::vector<PrefixQuota> prefix_quotas;
+  // The store keeps a running total of the live bytes under each. In strictly ascending order.
+  std::vector<std::string> counted_prefixes;
   uint64_t snapshot_count = 10000;
   uint64_t snapshot_catchup_entries = 5000;
   LogBounds log_bounds;
@@ -134,8 +116,9 @@ struct Config {
   Duration warning_apply_duration = std::chrono::milliseconds(100);
   Duration watch_progress_notify_interval = std::chrono::minutes(10);  // at least 100 ms
 
-  // If set, the member defragments itself and clears the NOSPACE alarm when that is safe.
-  bool auto_maintenance = false;
+  // Set if an extension defragments this member and clears the NOSPACE alarm. The member reports it
+  // to its peers, and admits compaction claims during the alarm (server/calls/proposer.h).
+  bool reclaims_space = false;
 
   // See server/jobs/auto_compactor.h.
   std::string auto_compaction_mode = "periodic";  // or "revision"
@@ -162,7 +145,7 @@ struct Config {
 
   // Memory limit of the process (server/memory_limit.h). 0 means unlimited.
   int64_t memory_limit_bytes = 0;
-  // Locks the process's pages in RAM (main/memory_lock.h).
+  // Locks the process's pages in RAM (cmd/kvorum/memory_lock.h).
   bool memory_mlock = false;
   // If set, shutdown also writes etcd's bbolt file (bootstrap/etcd_files.h).
   bool snap_db_on_stop = false;
@@ -184,7 +167,7 @@ struct Config {
   tls::Options client_tls;
   tls::Options peer_tls;
   // If set and no certificate is configured, the member generates a self-signed one
-  // (main/auto_tls.h).
+  // (cmd/kvorum/auto_tls.h).
   bool client_auto_tls = false;
   bool peer_auto_tls = false;
   uint32_t self_signed_cert_validity_years = 1;
@@ -200,7 +183,6 @@ struct Config {
   uint32_t max_concurrent_streams = 0;  // 0: no limit
 
   Tracing tracing;
-  AuditOptions audit;
 
   std::string log_level = "info";
   std::vector<std::string> log_outputs = {"default"};

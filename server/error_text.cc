@@ -70,7 +70,7 @@ std::string_view TextOf(Error error) {
       return "raft proposal dropped";
     case Error::kRebuilding:
       return "etcdserver: this member is building its database from a snapshot";
-    case Error::kAuditUnavailable:
+    case Error::kNotRecorded:
       return "etcdserver: the audit log cannot be written";
     default:
       return "etcdserver: internal error";

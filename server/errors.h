@@ -83,10 +83,10 @@ enum class Error {
   kUnimplemented,
   kDiskFull,    // There is not enough disk space to rewrite a store file.
   kRebuilding,  // The store is unreadable while a snapshot from the leader replaces it.
-  // The write would exceed --prefix-quota. It has not been proposed.
-  kPrefixQuota,
-  // With --audit-log-strict, the intent could not be recorded. The request has not been proposed.
-  kAuditUnavailable,
+  // A WriteCheck has refused the write, and supplies its own status. It has not been proposed.
+  kRefused,
+  // The ProposalGate could not record the request in time. It has not been proposed.
+  kNotRecorded,
   // A bug or disk error that affects only one request.
   kInternal,
 };

@@ -24,6 +24,11 @@ std::function<void(DamageKind)>& DamageListener() {
   Fatal(msg, {{"error", status}, {"next-step", kDamageNextStep}});
 }
 
+std::string& ListenerRemedy() {
+  static auto* const remedy = new std::string;
+  return *remedy;
+}
+
 }  // namespace
 
 void ExitIfStoreDamaged(const Status& status) {
@@ -35,8 +40,7 @@ void ExitOnDamagedWal(const Status& status) { ExitOnDamage("the WAL is damaged",
 void ExitOnLostEntries(std::string_view cause, log::Fields fields) {
   if (DamageListener()) {
     DamageListener()(DamageKind::kLostEntries);
-    Fatal(StrCat(cause, ". At its next start, --auto-join replaces it and keeps its files"),
-          fields);
+    Fatal(StrCat(cause, ". ", ListenerRemedy()), fields);
   }
   Fatal(StrCat(cause,
                ". Keep it stopped, because its vote could discard committed writes, and do not "
@@ -46,7 +50,8 @@ void ExitOnLostEntries(std::string_view cause, log::Fields fields) {
         fields);
 }
 
-void SetDamageListener(std::function<void(DamageKind)> listener) {
+void SetDamageListener(std::function<void(DamageKind)> listener, std::string remedy) {
+  ListenerRemedy() = std::move(remedy);
   DamageListener() = std::move(listener);
 }
 

@@ -4,6 +4,7 @@
 // Raft log lacks entries that it has acknowledged.
 
 #include <functional>
+#include <string>
 #include <string_view>
 
 #include "base/log/log.h"
@@ -27,8 +28,9 @@ void ExitIfStoreDamaged(const Status& status);
 [[noreturn]] void ExitOnLostEntries(std::string_view cause, log::Fields fields);
 
 // Makes these functions call `listener` before they exit. It may run on any thread, on several at
-// once, and with locks held. REQUIRES: no member is running.
-void SetDamageListener(std::function<void(DamageKind)> listener);
+// once, and with locks held. `remedy` replaces the advice for lost entries.
+// REQUIRES: no member is running.
+void SetDamageListener(std::function<void(DamageKind)> listener, std::string remedy);
 
 // Marks a DataLoss error as caused by the member's own files, as opposed to a difference from its
 // peers. Returns any other status unchanged.

@@ -53,11 +53,6 @@
 #include "server/waiter.h"
 #include "server/write_times.h"
 
-namespace kvorumpb {
-class UsageRequest;
-class UsageResponse;
-}  // namespace kvorumpb
-
 namespace kvorum::server {
 
 class AuthStore;
@@ -65,16 +60,8 @@ class Conditions;
 class Lessor;
 class Membership;
 class Peers;
-class PrefixQuotas;
 class TxnReceipt;
-struct BackupStatus;
 struct Caller;
-namespace audit {
-class AuditLog;
-}
-namespace backup {
-struct Target;
-}
 
 // The injected dependencies of a server. All must outlive it.
 struct Dependencies {
@@ -84,8 +71,6 @@ struct Dependencies {
   MemoryLimit* memory = &NoMemoryLimit();
   // The peer transport. If null, the member has no peers.
   Peers* peers = nullptr;
-  // The target of the continuous backup. If null, the member makes no backup.
-  const backup::Target* backup = nullptr;
   // Called once, on any thread, when the member must exit because the cluster has removed it.
   std::function<void()> on_end;
 };
@@ -107,7 +92,8 @@ struct ProposalWaiter : Waiter {
   WriteTimes* times = nullptr;
   // Set by a caller that must learn the outcome of its txn even after an error.
   std::weak_ptr<TxnReceipt> receipt;
-  // With an audit log, every client's request must set this. Null means the member's own request.
+  // If the member has a ProposalGate, every client's request must set this. Null means the member's
+  // own request.
   std::shared_ptr<const Caller> caller;
 };
 
@@ -146,7 +132,7 @@ struct MemberChange {
   std::string token;  // The caller's auth token, in case the request is forwarded to the leader.
 };
 
-// The state that Maintenance.Status and Diagnostics.Describe report, read without consensus.
+// The state that the member reports about itself, read without consensus.
 struct ServerStatus {
   int64_t db_size_bytes = 0;
   int64_t db_size_in_use_bytes = 0;
@@ -162,7 +148,6 @@ struct ServerStatus {
   // The last measurement of free disk space, by the part names of stages/disk_usage.h.
   std::map<std::string, uint64_t> disk_free_bytes;
   std::map<std::string, uint64_t> disk_free_inodes;  // Omits file systems without a limit.
-  std::shared_ptr<const BackupStatus> backup;        // Null without --backup-url.
 };
 
 // Exports a point-in-time view of this member's state as a bbolt file, in chunks and with bounded
@@ -217,9 +202,6 @@ class Server {
   virtual bool Abandon(ProposalWaiter* waiter) = 0;
   // Completes `waiter` when every compaction applied so far has been physically completed.
   virtual void WaitCompacted(Waiter* waiter) = 0;
-  // Returns null without --prefix-quota. Otherwise the caller must check a client's put or txn
-  // against the quotas before it calls Propose.
-  virtual PrefixQuotas* prefix_quotas() = 0;
 
   // -- reads -------------------------------------------------------------------------------------
   // Returns true if a linearizable read can run immediately, which holds on a single-member cluster
@@ -255,12 +237,6 @@ class Server {
   virtual Error HashKv(Revision revision, etcdserverpb::HashKVResponse* response) = 0;
   // Hashes the entire applied state. It reads the whole store, so call it only on the read pool.
   virtual Error Hash(etcdserverpb::HashResponse* response) = 0;
-  // Measures the keys under a prefix; `request` must be normalized (mvcc/usage/usage_report.h). It
-  // scans the index, so call it only on the read pool. It polls `interrupted`, and stops with the
-  // first error that this returns.
-  virtual Error MeasureUsage(const kvorumpb::UsageRequest& request,
-                             const std::function<Error()>& interrupted,
-                             kvorumpb::UsageResponse* response) = 0;
   // Runs `work` on a read pool thread. Returns false without running it if the queue is full.
   [[nodiscard]] virtual bool RunOnReadPool(std::function<void()> work) = 0;
   // The same on threads that are reserved for short work, such as reading one key from disk.
@@ -312,8 +288,6 @@ class Server {
   // their header. The front end must authorize all other requests.
   virtual const AuthStore& auth() const = 0;
   virtual const Lessor& lessor() const = 0;
-  // Returns null without --audit-log.
-  virtual audit::AuditLog* audit_log() { return nullptr; }
 
   // -- status ------------------------------------------------------------------------------------
   virtual ServerStatus status() = 0;

@@ -14,8 +14,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cmd/kvorum/flags/passwords.h"
-
 namespace kvorum::api {
 namespace {
 
@@ -24,15 +22,6 @@ using Json = nlohmann::ordered_json;
 // Replaces invalid UTF-8, because command-line arguments may contain any bytes.
 std::string Print(const Json& value) {
   return value.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
-
-Json CommandLine() {
-  std::ifstream file("/proc/self/cmdline", std::ios::binary);
-  const std::string all{std::istreambuf_iterator<char>(file), {}};
-  std::vector<std::string> arguments = absl::StrSplit(all, '\0');
-  // Each argument ends in a NUL.
-  if (!arguments.empty() && arguments.back().empty()) arguments.pop_back();
-  return flags::WithoutPasswords(std::move(arguments));
 }
 
 uint64_t SoftDescriptorLimit() {
@@ -63,9 +52,9 @@ Json RaftStatus(server::Server& server) {
           {"applied", status.raft_applied_index.value()}};
 }
 
-std::string VarsJson(server::Server& server) {
+std::string VarsJson(server::Server& server, const std::vector<std::string>& command_line) {
   const std::map<std::string, Json> variables = {
-      {"cmdline", CommandLine()},
+      {"cmdline", command_line},
       {"file_descriptor_limit", SoftDescriptorLimit()},
       {"memstats", Memory()},
       {"raft.status", RaftStatus(server)},
@@ -80,13 +69,15 @@ std::string VarsJson(server::Server& server) {
 
 }  // namespace
 
-void AddVars(HttpRouter* router, server::Server* server) {
-  router->Get("/debug/vars", [server](const http::Request&, const HttpRouter::Respond& respond) {
-    http::Reply reply;
-    reply.headers = {{"Content-Type", "application/json; charset=utf-8"}};
-    reply.body = VarsJson(*server);
-    respond(std::move(reply));
-  });
+void AddVars(HttpRouter* router, server::Server* server,
+             const std::vector<std::string>& command_line) {
+  router->Get("/debug/vars",
+              [server, command_line](const http::Request&, const HttpRouter::Respond& respond) {
+                http::Reply reply;
+                reply.headers = {{"Content-Type", "application/json; charset=utf-8"}};
+                reply.body = VarsJson(*server, command_line);
+                respond(std::move(reply));
+              });
 }
 
 }  // namespace kvorum::api

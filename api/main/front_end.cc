@@ -24,8 +24,6 @@
 #include "base/check.h"
 #include "base/log/log.h"
 #include "base/threads/notification.h"
-#include "features/console/console_endpoint.h"
-#include "features/console/site.h"
 #include "net/http/listen.h"
 #include "net/http/server.h"
 #include "server/auth/auth_store.h"
@@ -74,7 +72,6 @@ class FrontEndImpl final : public FrontEnd {
 
   // Validates the options, loads the TLS files and calls `open` for each listener.
   Status OpenAll(const Opener& open) {
-    if (options_.console) RETURN_IF_ERROR(console::CheckAvailable());
     RETURN_IF_ERROR(CheckCipherSuites(options_.tls));
     ASSIGN_OR_RETURN(endpoints_, ClientEndpoints(options_));
     for (const std::string& url : options_.metrics_urls) RETURN_IF_ERROR(OpenMetrics(url, open));
@@ -109,21 +106,21 @@ class FrontEndImpl final : public FrontEnd {
       ASSIGN_OR_RETURN(profiles_, Profiles::New());
     }
     if (options_.json_gateway) StartGateways(server);
-    if (options_.console) console_ = std::make_unique<console::ConsoleEndpoint>(server);
     std::vector<PortMux::Sinks> sinks;
     for (size_t i = 0; i < loops_.size(); ++i) {
       HttpRouter* const router = &client_http_[i].router;
       AddChecks(router, &loops_[i], server);
       AddVersion(router, server);
-      AddVars(router, server);
+      AddVars(router, server, options_.command_line);
       if (profiles_ != nullptr) profiles_->Mount(router);
       if (options_.json_gateway) gateways_[i].Mount(router);
-      if (console_ != nullptr) console_->Mount(router, &loops_[i]);
+      for (const auto& routes : grpc_->registry().http_routes()) routes->Mount(router, &loops_[i]);
       sinks.push_back(SinksOf(i, &client_http_[i].server));
     }
     mux_.Start(std::move(sinks));
     LogServing(endpoints_, addresses());
-    if (console_ != nullptr) console::LogConsoleUrls(endpoints_, addresses());
+    for (const auto& routes : grpc_->registry().http_routes())
+      routes->OnServing(endpoints_, addresses());
     return absl::OkStatus();
   }
 
@@ -218,7 +215,10 @@ class FrontEndImpl final : public FrontEnd {
                                         return options_.tls.client_cert_auth &&
                                                server->auth().enabled();
                                       }};
-    gateway_state_ = std::make_unique<Gateway::Shared>(options);
+    std::vector<std::string> services;
+    for (const auto& service : grpc_->registry().services())
+      services.push_back(service->full_name());
+    gateway_state_ = std::make_unique<Gateway::Shared>(options, MakeGatewayRoutes(services));
     for (size_t i = 0; i < loops_.size(); ++i) {
       gateways_.emplace_back(&loops_[i], &grpc_->loop(i), gateway_state_.get());
     }
@@ -274,8 +274,7 @@ class FrontEndImpl final : public FrontEnd {
   std::unique_ptr<GrpcFront> grpc_;
   std::unique_ptr<Gateway::Shared> gateway_state_;  // Null if the gateway is disabled.
   std::deque<Gateway> gateways_;
-  std::unique_ptr<console::ConsoleEndpoint> console_;  // Null if the console is disabled.
-  std::unique_ptr<Profiles> profiles_;                 // null without the option
+  std::unique_ptr<Profiles> profiles_;  // null without the option
   bool running_ = false;
   bool shut_down_ = false;
   TimePoint grace_end_;  // set by Shutdown

@@ -20,12 +20,6 @@
 #include "api/services/watch_service.h"
 #include "api/transport/grpc_connection.h"
 #include "api/wire/message_budget.h"
-#include "features/activity/activity_recorder.h"
-#include "features/activity/activity_service.h"
-#include "features/audit/audit_service.h"
-#include "features/health/diagnostics_service.h"
-#include "features/lease_keys/lease_keys_service.h"
-#include "features/usage/usage_service.h"
 
 namespace kvorum::api {
 namespace {
@@ -72,11 +66,8 @@ class GrpcFrontImpl final : public GrpcFront {
                  .messages = &message_budget_,
                  .memory = options.memory,
                  .compressor = &compressor_,
-                 .recorder = &recorder_,
                  .tracer = tracer,
-                 .max_request_bytes = server->config().max_request_bytes + kGrpcOverheadBytes},
-        diagnostics_(context_, options.certificates) {
-    for (Service* const service : services_) service->AddTo(&routes_);
+                 .max_request_bytes = server->config().max_request_bytes + kGrpcOverheadBytes} {
     GrpcConnection::Settings settings;
     settings.routes = &routes_;
     settings.session = {.max_message_bytes = context_.max_request_bytes,
@@ -89,12 +80,13 @@ class GrpcFrontImpl final : public GrpcFront {
     settings.keepalive_timeout = options.keepalive_timeout;
     for (ServiceLoop& rpcs : rpcs_)
       parts_.emplace_back(&rpcs, &context_, settings, options.stall_timeout);
-    for (const ServiceFactory& factory : options.services) {
-      added_services_.push_back(factory(context_, &parts_.front()));
-      added_services_.back()->AddTo(&routes_);
-    }
+    AddEtcdServices();
+    registry_.local_caller = &parts_.front();
+    if (options.extend) options.extend(registry_);
+    for (const auto& service : registry_.services()) service->AddTo(&routes_);
   }
 
+  const Registry& registry() const override { return registry_; }
   GrpcLoop& loop(size_t index) override { return parts_[index]; }
   size_t max_request_bytes() const override { return context_.max_request_bytes; }
 
@@ -130,6 +122,19 @@ class GrpcFrontImpl final : public GrpcFront {
   }
 
  private:
+  void AddEtcdServices() {
+    auto health = std::make_unique<HealthService>(context_);
+    const auto set_serving = std::bind_front(&HealthService::SetServing, health.get());
+    registry_.Add(std::move(health));
+    registry_.Add(std::make_unique<KvService>(context_));
+    registry_.Add(std::make_unique<WatchService>(context_));
+    registry_.Add(std::make_unique<LeaseService>(context_));
+    registry_.Add(std::make_unique<ClusterService>(context_));
+    registry_.Add(std::make_unique<MaintenanceService>(context_, set_serving));
+    registry_.Add(std::make_unique<AuthService>(context_));
+    registry_.Add(std::make_unique<LockService>(&waiter_queues_));
+    registry_.Add(std::make_unique<ElectionService>(&waiter_queues_));
+  }
   void StopStreams(StreamRegistry::Finite finite) {
     for (ServiceLoop& rpcs : rpcs_) rpcs.registry.StopAll(server::Error::kStopped, finite);
   }
@@ -156,27 +161,9 @@ class GrpcFrontImpl final : public GrpcFront {
   Authenticator authenticator_;
   AdmissionBudgets budgets_;
   ResponseCompressor compressor_;
-  activity::ActivityRecorder recorder_{&authenticator_};
   const ServiceContext context_;
-  KvService kv_{context_};
-  WatchService watch_{context_};
-  LeaseService lease_{context_};
-  lease_keys::LeaseKeysService lease_keys_{context_};
-  ClusterService cluster_{context_};
-  HealthService health_{context_};
-  MaintenanceService maintenance_{context_, [this](bool serving) { health_.SetServing(serving); }};
-  AuthService auth_{context_};
-  audit::AuditService audit_{context_};
   WaiterQueueState waiter_queues_{context_};
-  LockService lock_{&waiter_queues_};
-  ElectionService election_{&waiter_queues_};
-  usage::UsageService usage_{context_};
-  health::DiagnosticsService diagnostics_;
-  activity::ActivityService activity_{context_, &rpcs_};
-  const std::vector<Service*> services_ = {
-      &kv_,    &watch_, &lease_,    &cluster_, &maintenance_, &health_,   &auth_,
-      &audit_, &lock_,  &election_, &usage_,   &diagnostics_, &activity_, &lease_keys_};
-  std::vector<std::unique_ptr<Service>> added_services_;
+  Registry registry_{context_, rpcs_};
   Routes routes_;
   std::deque<GrpcLoop> parts_;  // One for each event loop.
   bool drained_ = false;

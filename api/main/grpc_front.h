@@ -11,6 +11,7 @@
 #include "api/api.h"
 #include "api/async/event_loops.h"
 #include "api/main/grpc_loop.h"
+#include "api/rpc/registry.h"
 
 namespace kvorum::api {
 
@@ -28,6 +29,7 @@ class GrpcFront {
 
   // Returns the part that runs on the event loop with this index.
   virtual GrpcLoop& loop(size_t index) = 0;
+  virtual const Registry& registry() const = 0;
   // Returns the maximum size of one client message.
   virtual size_t max_request_bytes() const = 0;
   // Sends GOAWAY to all clients and waits briefly for the calls that were already in flight.

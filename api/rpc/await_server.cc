@@ -1,15 +1,11 @@
 #include "api/rpc/await_server.h"
 
-#include <string>
 #include <type_traits>
 #include <utility>
 #include <variant>
 
 #include "api/tracing/operation_spans.h"
 #include "base/check.h"
-#include "features/activity/activity_recorder.h"
-#include "features/audit/call_audit.h"
-#include "features/prefix_quota/prefix_quota_check.h"
 
 namespace kvorum::api {
 
@@ -81,15 +77,15 @@ class PoolSwitch {
 
 Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, UnaryCall& call,
                     RaftRequest request) {
-  if (prefix_quota::MayExceedPrefixQuota(server, *request)) {
-    std::string detail;
-    const Error error = co_await prefix_quota::CheckPrefixQuotas(
-        server, call.loop(), call.deadline(), *request, &detail);
-    if (error == Error::kPrefixQuota) co_return prefix_quota::PrefixQuotaStatus(detail);
+  for (const std::unique_ptr<WriteCheck>& check : interceptors.write_checks()) {
+    if (check->SurelyPasses(*request)) continue;
+    grpc::Status refusal;
+    const Error error = co_await check->Check(call.loop(), call.deadline(), *request, &refusal);
+    if (error == Error::kRefused) co_return refusal;
     if (error != Error::kOk) co_return error;
   }
   WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = audit::CallerOf(call);
+  wait.caller = call.observed.CallerForProposal();
   const TimePoint deadline = call.deadline();
   const std::unique_ptr<WriteSpan> span = WriteSpan::Open(call.trace.get(), *request);
   if (span != nullptr) wait.times = &span->times;
@@ -97,7 +93,7 @@ Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, Un
   if (wait.error != Error::kOk) co_return wait.error;
   // The write is applied, so a full pool must not fail it: the response is then encoded here.
   if (IsLarge(wait.response)) co_await EnterReadPool(server);
-  if (activity::IsSampled(call)) call.recorder->RecordWrite(call, wait.response);
+  call.observed.Notify(&RpcObserver::OnWriteDone, call, wait.response);
   co_return ToReply(interceptors, wait.response);
 }
 

@@ -20,6 +20,7 @@
 #include "api/async/task.h"
 #include "api/rpc/call_metrics.h"
 #include "api/rpc/request_stats.h"
+#include "api/rpc/rpc_observer.h"
 #include "api/rpc/watch_backlog.h"
 #include "api/tracing/call_trace.h"
 #include "api/transport/inflate.h"
@@ -30,8 +31,6 @@
 
 namespace kvorum::api {
 
-class ActivityRecorder;
-class CallAudit;
 class ResponseCompressor;
 
 // The result of a unary handler: a serialized response or an error status.
@@ -72,9 +71,8 @@ class UnaryCall {
   ByteBuffer request;
   std::unique_ptr<PutSummary> put;  // Set for a large put, which releases `request` early.
   std::optional<CancellationObserver> client;  // Set for methods that may wait long.
-  CallAudit* audit = nullptr;                  // Null without --audit-log.
-  std::unique_ptr<CallTrace> trace;            // null: not sampled
-  ActivityRecorder* recorder = nullptr;        // Null for an internal call.
+  ObservedCall observed{context};
+  std::unique_ptr<CallTrace> trace;  // null: not sampled
 
  private:
   EventLoop* const loop_;
@@ -140,13 +138,12 @@ class StreamCall {
   // Called when users or roles change, because a waiting RPC may have lost its permission. May be
   // null.
   std::function<void()> on_users_changed;
-  // Set by a watch stream, so that an activity sample can find slow watchers.
+  // Set by a watch stream, so that slow watchers can be found.
   std::function<WatchBacklog()> watch_backlog;
-  ActivityRecorder* recorder = nullptr;
   bool is_finite = false;  // see StreamMethod::is_finite
   bool requires_leader = false;
-  const MethodMetrics* counts = nullptr;     // Counts messages once it is set.
-  CallAudit* audit = nullptr;                // Null without --audit-log.
+  const MethodMetrics* counts = nullptr;  // Counts messages once it is set.
+  ObservedCall observed{context};
   std::unique_ptr<CallTrace> trace;          // null: not sampled
   ResponseCompressor* compressor = nullptr;  // null: responses are not compressed
 

@@ -7,8 +7,13 @@
 // header.go.
 
 #include <atomic>
+#include <memory>
+#include <utility>
+#include <vector>
 
 #include "api/rpc/call_metrics.h"
+#include "api/rpc/rpc_observer.h"
+#include "api/rpc/write_check.h"
 #include "api/transport/call_context.h"
 #include "proto/rpc.pb.h"
 #include "server/server.h"
@@ -36,6 +41,12 @@ class Interceptors {
   // For responses without a revision: Cluster RPCs and watches cancelled by compaction.
   void FillHeaderWithoutRevision(etcdserverpb::ResponseHeader* header) const;
 
+  // These must precede the first RPC; see Registry.
+  void Add(std::unique_ptr<RpcObserver> observer) { observers_.push_back(std::move(observer)); }
+  void Add(std::unique_ptr<WriteCheck> check) { write_checks_.push_back(std::move(check)); }
+  RpcObservers observers() const { return observers_; }
+  const std::vector<std::unique_ptr<WriteCheck>>& write_checks() const { return write_checks_; }
+
  private:
   bool Capable();
 
@@ -43,6 +54,8 @@ class Interceptors {
   const bool traces_headers_;
   // Cached, because the cluster version is never unset once it is decided.
   std::atomic<bool> capable_{false};
+  std::vector<std::unique_ptr<RpcObserver>> observers_;
+  std::vector<std::unique_ptr<WriteCheck>> write_checks_;
 };
 
 // Returns true if the client requests that the RPC fail while there is no leader.

@@ -10,7 +10,6 @@
 #include "api/tracing/tracer.h"
 #include "api/transport/grpc_headers.h"
 #include "api/wire/message_budget.h"
-#include "features/audit/call_audit.h"
 
 namespace kvorum::api {
 namespace {
@@ -59,12 +58,6 @@ void Service::AddTo(Routes* routes) {
   }
 }
 
-std::unique_ptr<audit::CallAudit> Service::NewAudit(const CallContext& context,
-                                                    const std::string& method) const {
-  if (server().audit_log() == nullptr) return nullptr;
-  return std::make_unique<audit::CallAudit>(&server(), &context, full_name_, method);
-}
-
 Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<ServerStream> stream,
                              ReceivedMessage request) {
   const RunningCall running(home);
@@ -73,9 +66,7 @@ Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<S
   const grpc::Status received = request.refusal;
   UnaryCall call(loop, &stream->context(), std::move(request));
   call.stream = stream.get();
-  const std::unique_ptr<audit::CallAudit> call_audit = NewAudit(call.context, unary_[method].name);
-  call.audit = call_audit.get();
-  call.recorder = context_.recorder;
+  call.observed.Begin(interceptors().observers(), full_name_, unary_[method].name);
   const WholeMessage message(context_.messages, call.request.size());
   if (unary_[method].may_wait_long) {
     stream->Bind(loop);
@@ -88,7 +79,7 @@ Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<S
     call.trace = context_.tracer->Begin(call.context, path, /*is_stream=*/false);
   }
   Reply reply = co_await Serve(method, call, received);
-  if (call.audit != nullptr) call.audit->OnEnd(reply.status, call.request);
+  call.observed.Notify(&RpcObserver::OnEnd, reply.status, call.request);
   const TimePoint responded = SystemClock().Now();
   LogIfSlow(method, call, reply, responded - begin);
   if (!reply.charged && reply.bytes.size() > size_t{kUnchargedBytes}) {
@@ -178,10 +169,8 @@ Detached Service::ServeStream(ServiceLoop* home, size_t method,
   const EventLoop::Hold hold(own);
   if (host != home) co_await own->Switch();
   StreamCall call(own, std::move(stream), context_.max_request_bytes);
-  const std::unique_ptr<audit::CallAudit> call_audit = NewAudit(call.context, served.name);
-  call.audit = call_audit.get();
+  call.observed.Begin(interceptors().observers(), full_name_, served.name);
   if (RespondsWithGzip(call.context)) call.compressor = context_.compressor;
-  call.recorder = context_.recorder;
   call.StopAtDeadline();
   if (context_.tracer != nullptr) {
     const std::string path = PathOf(served.name);
@@ -208,7 +197,7 @@ Detached Service::ServeStream(ServiceLoop* home, size_t method,
     }
     if (served.kind == CallKind::kUnary && !status.ok()) call.counts->OnSent(0);
   }
-  if (call.audit != nullptr) call.audit->OnEnd(call.FinalStatus(status));
+  call.observed.Notify(&RpcObserver::OnEnd, call.FinalStatus(status), ByteBuffer());
   co_await call.End(status);
   if (call.counts != nullptr) call.counts->OnHandled(call.Outcome(status), began);
   if (call.trace != nullptr)

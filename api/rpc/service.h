@@ -58,7 +58,6 @@ struct ServiceContext {
   MessageBudget* messages = nullptr;      // Memory budget for requests.
   server::MemoryLimit* memory = nullptr;  // Memory limit of the process.
   ResponseCompressor* compressor = nullptr;
-  ActivityRecorder* recorder = nullptr;
   Tracer* tracer = nullptr;  // Null if tracing is disabled.
   // Maximum size of a client message. As in etcd, it is --max-request-bytes plus 512 KiB.
   size_t max_request_bytes = 0;
@@ -96,6 +95,7 @@ class Service {
   Service(const ServiceContext& context, std::string full_name);
   virtual ~Service() = default;
 
+  const std::string& full_name() const { return full_name_; }
   void AddTo(Routes* routes);
 
   // These serve one RPC. `method` is the index in the method's Route. Called on the thread of
@@ -134,8 +134,6 @@ class Service {
   // Records the authenticated user in the request's header, and then proposes the request.
   Task<Reply> ProposeAsUser(UnaryCall& call, RaftRequest request);
   std::string PathOf(const std::string& method) const { return "/" + full_name_ + "/" + method; }
-  // Returns null without --audit-log.
-  std::unique_ptr<CallAudit> NewAudit(const CallContext& context, const std::string& method) const;
   Task<Reply> Serve(size_t method, UnaryCall& call, const grpc::Status& received);
   const MethodMetrics& MetricsOf(const std::string& method, LazyMetrics* lazy);
   void LogIfSlow(size_t method, const UnaryCall& call, const Reply& reply, Duration spent) const;

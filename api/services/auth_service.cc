@@ -9,7 +9,6 @@
 
 #include "base/log/log.h"
 #include "base/threads/cpu_budget.h"
-#include "features/audit/call_audit.h"
 #include "server/apply/divergence.h"
 #include "server/auth/ineffective_grant.h"
 #include "server/auth/password.h"
@@ -248,7 +247,7 @@ Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
   }
   if (divergence != server::Divergence::kNone) co_return Rejection(divergence);
   WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = audit::CallerOf(call);
+  wait.caller = call.observed.CallerForProposal();
   const TimePoint deadline = call.deadline();
   co_await wait.Until([&] { server().Propose(std::move(request), deadline, &wait); });
   if (wait.error != Error::kOk) co_return wait.error;

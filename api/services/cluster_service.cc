@@ -4,7 +4,6 @@
 
 #include "base/clock.h"
 #include "base/go/urls.h"
-#include "features/audit/call_audit.h"
 #include "server/auth/forwarded_credential.h"
 
 namespace kvorum::api {
@@ -65,7 +64,7 @@ void ClusterService::ListMembers(Response* response) {
 template <typename Response>
 Task<Reply> ClusterService::Change(UnaryCall& call, const server::MemberChange& change) {
   WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = audit::CallerOf(call);
+  wait.caller = call.observed.CallerForProposal();
   const TimePoint deadline = call.deadline();
   co_await wait.Until([&] { server().ChangeMember(change, deadline, &wait); });
   if (wait.error != Error::kOk) co_return wait.error;
@@ -86,7 +85,7 @@ Task<Reply> ClusterService::MemberAdd(UnaryCall& call) {
   change.peer_urls = UrlTexts(*urls);
   change.id = server::ComputeMemberId(change.peer_urls, "", SystemClock().WallNow());
   WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = audit::CallerOf(call);
+  wait.caller = call.observed.CallerForProposal();
   const TimePoint deadline = call.deadline();
   co_await wait.Until([&] { server().ChangeMember(change, deadline, &wait); });
   if (wait.error != Error::kOk) co_return wait.error;

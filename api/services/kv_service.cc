@@ -7,9 +7,6 @@
 #include "api/rpc/read_size.h"
 #include "api/tracing/operation_spans.h"
 #include "api/wire/validate.h"
-#include "features/activity/accesses.h"
-#include "features/activity/activity_recorder.h"
-#include "features/audit/call_audit.h"
 #include "server/auth/permissions.h"
 
 namespace kvorum::api {
@@ -63,6 +60,14 @@ Reply Charged(Reply reply, Admission& admission) {
   return reply;
 }
 
+void ReportRead(ObservedCall& call, const etcdserverpb::RangeRequest& range) {
+  call.Notify(&RpcObserver::OnRead, range.key(), range.range_end());
+}
+
+void ReportRead(ObservedCall& call, const etcdserverpb::TxnRequest& txn) {
+  call.Notify(&RpcObserver::OnReadTxn, txn);
+}
+
 }  // namespace
 
 KvService::KvService(const ServiceContext& context)
@@ -112,7 +117,7 @@ Task<Error> KvService::AdmitRead(Call& call, const Request& request, SpanId pare
     if (error == Error::kOk) error = CheckReadPermission(server(), *user, request);
     if (error != Error::kOk) co_return error;
   }
-  if (call.audit != nullptr) call.audit->OnRead(request);
+  ReportRead(call.observed, request);
   co_return Error::kOk;
 }
 
@@ -137,8 +142,9 @@ Task<Reply> KvService::Range(UnaryCall& call) {
       reply = outdated;
   }
   if (reply.status.ok()) meter.Succeeded();
-  if (activity::IsSampled(call) && reply.status.ok()) {
-    call.recorder->RecordRead(call.context, request.key(), /*reads=*/1, reply.bytes.size());
+  if (reply.status.ok()) {
+    call.observed.Notify(&RpcObserver::OnRangeDone, request.key(), reply.bytes.size(),
+                         /*last=*/true);
   }
   WarnIfSlowRange(request, reply, interceptors(), TimeOf(meter));
   co_return reply;
@@ -153,7 +159,7 @@ Task<grpc::Status> KvService::RangeStream(StreamCall& call) {
   if (status.ok()) status = ToStatus(CheckRange(request));
   if (status.ok()) status = CheckRangeStream(request);
   if (!status.ok()) co_return status;
-  if (call.audit != nullptr) call.audit->SetKeys(request.key(), request.range_end());
+  call.observed.SetKeys(request.key(), request.range_end());
   const OpenSpan span = OpenRangeStream(call.trace.get(), request);
   server::AuthInfo user;
   const Error error = co_await AdmitRead(call, request, span.id(), &user);
@@ -169,7 +175,7 @@ Task<Reply> KvService::Put(UnaryCall& call) {
   if (!parsed.ok()) co_return parsed;
   if (request->put().value().size() >= kLargeValueBytes) {
     call.put = std::make_unique<PutSummary>(Summarize(request->put(), call.request.size()));
-    if (call.audit != nullptr) call.audit->SetKeys(request->put().key(), {}, /*writes=*/true);
+    call.observed.SetKeys(request->put().key(), {}, /*is_write=*/true);
     call.request = ByteBuffer();
   }
   const Error error = CheckPut(request->put());
@@ -266,8 +272,7 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
   if (outdated != Error::kOk) error = outdated;
   if (*error != Error::kOk) co_return *error;
   meter.Succeeded();
-  if (activity::IsSampled(call))
-    call.recorder->Record(call.context, activity::AccessesOf(request, response));
+  call.observed.Notify(&RpcObserver::OnReadTxnDone, request, response);
   interceptors().FillHeader(response.mutable_header());
   if (!reserved) co_return response;
   co_return Charged(response, admission);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "api/tracing/operation_spans.h"
-#include "features/audit/call_audit.h"
 
 namespace kvorum::api {
 
@@ -56,7 +55,7 @@ Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
   if (request.keys()) {
     const Error entered = co_await EnterReadPool(server());
     if (entered != Error::kOk) co_return entered;
-    if (call.audit != nullptr) call.audit->SetLease(request.id());
+    call.observed.lease = request.id();
     const LeaseId lease(request.id());
     const Error denied = co_await access_.AdmitRead(call, std::span(&lease, 1));
     if (denied != Error::kOk) co_return denied;
@@ -116,7 +115,7 @@ Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
     }
 
     if (authenticator().enabled()) {
-      if (call.audit != nullptr) call.audit->SetLease(request.id());
+      call.observed.lease = request.id();
       co_await call.loop().Switch();  // Other streams get a turn before the check, not after it.
       const Error denied = co_await access_.AdmitRenewal(call, LeaseId(request.id()));
       if (denied != Error::kOk) co_return ToStatus(denied);

@@ -7,7 +7,6 @@
 #include "api/services/downgrade_target.h"
 #include "api/services/snapshot_stream.h"
 #include "base/log/log.h"
-#include "features/audit/call_audit.h"
 #include "server/version.h"
 
 namespace kvorum::api {
@@ -218,7 +217,7 @@ Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   request->mutable_cluster_version_set();
   WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = audit::CallerOf(call);
+  wait.caller = call.observed.CallerForProposal();
   co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
   co_return wait.error;
 }
@@ -233,7 +232,7 @@ Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::str
   request->mutable_downgrade_info_set()->set_enabled(!target.empty());
   request->mutable_downgrade_info_set()->set_ver(target);
   WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = audit::CallerOf(call);
+  wait.caller = call.observed.CallerForProposal();
   co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
   co_return wait.error;
 }
@@ -250,8 +249,8 @@ Task<grpc::Status> MaintenanceService::Snapshot(StreamCall& call) {
     if (snapshots_ == kMaxSnapshots) co_return ToStatus(Error::kTooManyRequests);
     ++snapshots_;
   }
-  SnapshotStream backup(&server(), &authenticator(), &call);
-  const grpc::Status status = co_await backup.Run();
+  SnapshotStream snapshot(&server(), &authenticator(), &call);
+  const grpc::Status status = co_await snapshot.Run();
   absl::MutexLock lock(&mutex_);
   --snapshots_;
   co_return status;

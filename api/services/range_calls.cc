@@ -7,7 +7,6 @@
 
 #include "api/rpc/await_server.h"
 #include "base/serialize.h"
-#include "features/activity/activity_recorder.h"
 
 namespace kvorum::api {
 
@@ -272,9 +271,7 @@ Task<grpc::Status> RangeCalls::RangeStream(StreamCall& call, RangeRequest reques
     if (const Error denied = recheck(); denied != Error::kOk) co_return ToStatus(denied);
     ByteBuffer chunk = reader.Take();
     const bool last = reader.done();
-    if (activity::IsSampled(call)) {
-      call.recorder->RecordRead(call.context, request.key(), /*reads=*/last ? 1 : 0, chunk.size());
-    }
+    call.observed.Notify(&RpcObserver::OnRangeDone, request.key(), chunk.size(), last);
     if (!last) reader.Start();
     const bool written = co_await call.Write(&chunk);
     if (written && !last) continue;

@@ -8,7 +8,6 @@
 #include "api/wire/splice.h"
 #include "base/go/human_bytes.h"
 #include "base/log/log.h"
-#include "features/audit/call_audit.h"
 #include "mvcc/boltfile/export.h"
 #include "server/auth/auth_store.h"
 
@@ -91,7 +90,7 @@ Task<Error> SnapshotStream::SendFile() {
   LOG_INFO("sending database snapshot to client", {"total-bytes", total_bytes_}, {"size", size},
            {"storage-version", file_->storage_version()});
   // This precedes the transfer, because a client can take the data and never finish the RPC.
-  if (call_.audit != nullptr) call_.audit->OnBackup(file_->revision());
+  call_.observed.Notify(&RpcObserver::OnSnapshot, file_->revision());
   WarnWhileSlow();
   Error error = co_await SendBatches();
   if (error == Error::kOk) {

@@ -1,5 +1,5 @@
 #pragma once
-// SnapshotStream serves one Maintenance.Snapshot RPC. It streams this member's state as a bbolt file,
+// SnapshotStream serves one Maintenance.Snapshot RPC. It sends the member's state as a bbolt file,
 // followed by the file's SHA-256 as the last message.
 //
 // The file is generated one batch of messages ahead of the client. At most two batches are in

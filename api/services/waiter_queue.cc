@@ -9,9 +9,6 @@
 #include "api/wire/errors.h"
 #include "api/wire/validate.h"
 #include "base/serialize.h"
-#include "features/activity/activity_recorder.h"
-#include "features/audit/call_audit.h"
-#include "features/prefix_quota/prefix_quota_check.h"
 #include "server/lease/lessor.h"
 
 namespace kvorum::api {
@@ -76,7 +73,7 @@ bool IsTimeout(Error error) {
 bool IsTransient(Error error) {
   return IsTimeout(error) || error == Error::kTooManyRequests || error == Error::kNoLeader ||
          error == Error::kLeaderChanged || error == Error::kProposalDropped ||
-         error == Error::kRebuilding || error == Error::kAuditUnavailable;
+         error == Error::kRebuilding || error == Error::kNotRecorded;
 }
 
 Task<bool> RetryDelay::Wait() {
@@ -90,7 +87,7 @@ WaiterQueue::WaiterQueue(StreamCall* call, WaiterQueueState* state, std::string_
       authenticator_(*state->services.authenticator),
       prefix_(std::string(name) + "/"),
       prefix_end_(std::string(name) + "0") {  // '0' follows '/'.
-  if (call_.audit != nullptr && !name.empty()) call_.audit->SetKeys(prefix_, prefix_end_);
+  if (!name.empty()) call_.observed.SetKeys(prefix_, prefix_end_);
 }
 
 // Formats the lease ID as signed hexadecimal, as Go does.
@@ -118,8 +115,7 @@ etcdserverpb::ResponseHeader WaiterQueue::HeaderAt(int64_t revision) const {
 }
 
 grpc::Status WaiterQueue::StatusOfWrite(Error error) const {
-  return error == Error::kPrefixQuota ? prefix_quota::PrefixQuotaStatus(quota_detail_)
-                                      : WaiterQueueStatus(error);
+  return error == Error::kRefused ? refusal_ : WaiterQueueStatus(error);
 }
 
 // ---- Authentication -----------------------------------------------------------------------------
@@ -171,21 +167,21 @@ Task<Error> WaiterQueue::ProposeAsClient(RaftRequest request, server::ApplyRespo
   if (call_.over()) co_return Error::kContextCanceled;
   request->mutable_header()->set_username(user_.username);
   request->mutable_header()->set_auth_revision(user_.revision);
-  if (prefix_quota::MayExceedPrefixQuota(server_, *request)) {
-    const Error error = co_await prefix_quota::CheckPrefixQuotas(
-        server_, call_.loop(), call_.deadline(), *request, &quota_detail_);
+  for (const std::unique_ptr<WriteCheck>& check : state_.services.interceptors->write_checks()) {
+    if (check->SurelyPasses(*request)) continue;
+    const Error error = co_await check->Check(call_.loop(), call_.deadline(), *request, &refusal_);
     co_await call_.loop().Switch();
     if (error != Error::kOk) co_return error;
     if (call_.over()) co_return Error::kContextCanceled;
   }
   WaitFor<server::ProposalWaiter> wait(call_.executor());
-  wait.caller = audit::CallerOf(call_);
+  wait.caller = call_.observed.CallerForProposal();
   wait.receipt = receipt;
-  RaftRequest sampled;
-  if (activity::IsSampled(call_)) sampled = std::make_unique<InternalRaftRequest>(*request);
+  RaftRequest copy;
+  if (call_.observed.has_active_observer()) copy = std::make_unique<InternalRaftRequest>(*request);
   co_await wait.Until([&] { server_.Propose(std::move(request), call_.deadline(), &wait); });
-  if (sampled != nullptr && wait.error == Error::kOk) {
-    call_.recorder->RecordWrite(call_.context, *sampled, wait.response);
+  if (copy != nullptr && wait.error == Error::kOk) {
+    call_.observed.Notify(&RpcObserver::OnComposedWriteDone, *copy, wait.response);
   }
   *response = std::move(wait.response);
   co_return wait.error;
@@ -198,7 +194,7 @@ Task<Error> WaiterQueue::ProposeAsRoot(RaftRequest request) {
     request->mutable_header()->set_auth_revision(server_.auth().revision());
   }
   WaitFor<server::ProposalWaiter> wait(call_.executor());
-  wait.caller = audit::CallerOf(call_);
+  wait.caller = call_.observed.CallerForProposal();
   co_await wait.Until([&] { server_.Propose(std::move(request), TimePoint::max(), &wait); });
   co_return wait.error;
 }
@@ -268,7 +264,7 @@ Task<Error> WaiterQueue::BeginLinearizableRead() {
   if (error == Error::kOk) error = co_await Identify();
   if (error != Error::kOk || waiting_) co_return error;
   error = server_.auth().MayRead(user_, prefix_, prefix_end_);
-  if (error == Error::kOk && call_.audit != nullptr) call_.audit->OnRead(prefix_, prefix_end_);
+  if (error == Error::kOk) call_.observed.Notify(&RpcObserver::OnRead, prefix_, prefix_end_);
   co_return error;
 }
 

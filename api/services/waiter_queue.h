@@ -73,7 +73,7 @@ class WaiterQueue {
   // Returns a request for the contender that is first in `order` of creation, without its value.
   etcdserverpb::RangeRequest FirstInOrder(etcdserverpb::RangeRequest::SortOrder order) const;
   etcdserverpb::ResponseHeader HeaderAt(int64_t revision) const;
-  // Like WaiterQueueStatus, for the result of a write. A quota error keeps its code and prefix.
+  // Like WaiterQueueStatus, for the result of a write. A WriteCheck's refusal keeps its status.
   grpc::Status StatusOfWrite(server::Error error) const;
 
   // Stops checking the token, which has authorized an earlier request. From now on only the user's
@@ -131,7 +131,7 @@ class WaiterQueue {
   bool waiting_ = false;
   std::string own_key_;
   int64_t granted_lease_ = 0;
-  std::string quota_detail_;
+  grpc::Status refusal_;  // Of the last write that failed with kRefused.
   std::shared_ptr<FoundKey> shared_leader_;
 };
 

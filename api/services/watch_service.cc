@@ -9,9 +9,6 @@
 #include "api/wire/splice.h"
 #include "base/failpoint/failpoint.h"
 #include "base/metrics/metrics.h"
-#include "features/activity/accesses.h"
-#include "features/activity/activity_recorder.h"
-#include "features/audit/call_audit.h"
 
 namespace kvorum::api {
 namespace {
@@ -136,7 +133,7 @@ class WatchSession {
           co_await Admit(&create);
         } else {
           predates_auth_ = true;
-          if (call_.audit != nullptr) call_.audit->OnRead(create.key, create.range_end);
+          call_.observed.Notify(&RpcObserver::OnRead, create.key, create.range_end);
         }
         queue_.ExpectResponse();
         stream_->Create(std::move(create));
@@ -152,7 +149,7 @@ class WatchSession {
     const std::string_view key = create->key.empty() ? first_key : create->key;
     Error error = co_await authenticator_.Identify(call_, &user_);
     if (error == Error::kOk) error = auth_.MayRead(user_, key, create->range_end);
-    if (call_.audit != nullptr) call_.audit->OnWatch(key, create->range_end, error);
+    call_.observed.Notify(&RpcObserver::OnWatch, key, create->range_end, error);
     if (error != Error::kOk) create->refusal = GoErrorText(ToStatus(error));
     co_return error == Error::kOk;
   }
@@ -203,9 +200,7 @@ class WatchSession {
       alive = co_await Write(response, more);
       writing_ = nullptr;
       CountSent(response, std::chrono::steady_clock::now() - write_began_);
-      if (activity::IsSampled(call_) && alive) {
-        call_.recorder->Record(call_.context, activity::AccessesOf(response));
-      }
+      if (alive) call_.observed.Notify(&RpcObserver::OnEventsSent, response);
       if (queue_.TakeCapacityWanted()) stream_->OnCapacityAvailable();
     }
     queue_.Close();

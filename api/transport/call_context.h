@@ -25,8 +25,8 @@ struct ClientIdentity {
   // The local address that the client connected to. Empty on a Unix socket.
   std::string server_ip;
   uint16_t server_port = 0;
-  // The member that the client is connected to, if that member has relayed the RPC.
-  std::optional<MemberId> relayed_by;
+  // The member that the client is connected to, if that member has forwarded the RPC.
+  std::optional<MemberId> forwarded_by;
 };
 
 class CallContext {

@@ -175,9 +175,9 @@ ErrorEntry DescribeError(server::Error error) {
     case Error::kRebuilding:
       return {StatusCode::UNAVAILABLE,
               "etcdserver: this member is building its database from a snapshot"};
-    case Error::kPrefixQuota:
-      return {StatusCode::RESOURCE_EXHAUSTED, "etcdserver: prefix quota exceeded"};
-    case Error::kAuditUnavailable:
+    case Error::kRefused:
+      return {StatusCode::RESOURCE_EXHAUSTED, "etcdserver: the write was refused"};
+    case Error::kNotRecorded:
       return {StatusCode::UNAVAILABLE, "etcdserver: the audit log cannot be written"};
     case Error::kInternal:
       return {StatusCode::INTERNAL, "etcdserver: internal error, see the server's log"};

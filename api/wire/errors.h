@@ -2,8 +2,7 @@
 // The only mapping from a server::Error to what a client receives: a gRPC code and etcd's exact
 // text.
 //
-// Clients match on the text, so no other code may compose, prefix or translate it, except for
-// kPrefixQuota, which etcd does not have (features/prefix_quota/prefix_quota_check.h). Two errors are
+// Clients match on the text, so no other code may compose, prefix or translate it. Two errors are
 // sent as Unknown although etcd's client library assigns them another code, because the etcd server
 // sends them without a status. Follows etcd api/v3rpc/rpctypes/error.go and
 // server/etcdserver/api/v3rpc/util.go.

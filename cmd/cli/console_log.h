@@ -2,7 +2,7 @@
 // Logs a command's steps as etcdutl does. The lines are for people, so they use zap's console
 // format rather than the JSON of base/log/log.h:
 //
-//   2026-11-21T18:56:03Z<TAB>info<TAB>cmd/kvorumutl/commands/restore.cc:90<TAB>added member<TAB>{"id": "a"}
+//   2026-11-21T18:56:03Z<TAB>info<TAB>commands/restore.cc:90<TAB>added member<TAB>{"id": "a"}
 
 #include <ostream>
 #include <string>

@@ -9,6 +9,7 @@ kvorum_library(kvorum_startup
     certificate_files.cc
     check_config.cc
     cpu_report.cc
+    features.cc
     guard_directories.cc
     init_daemon.cc
     memory_lock.cc

@@ -46,7 +46,7 @@ std::vector<tls::CertificateFile> PortCertificateFiles(const server::Config& con
 
 std::vector<tls::CertificateFile> DiscoveryCertificateFiles(
     const server::discovery::Options& options) {
-  const dial::ClientOptions& service = options.service;
+  const dial::Options& service = options.service;
   std::vector<tls::CertificateFile> files;
   if (!dial::UsesTls(service)) return files;
   AddIfSet({"discovery-cert", service.cert_file}, &files);

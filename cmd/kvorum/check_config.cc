@@ -88,7 +88,7 @@ Status CheckAuditLogPath(const std::string& path) {
 
 Status CheckBootstrapSettings(const server::Config& config,
                               const server::discovery::Options& options) {
-  if (config.auto_join) return absl::OkStatus();  // The list need not name this member.
+  if (config.external_bootstrap) return absl::OkStatus();  // The list need not name this member.
   Status status = CheckForNewMember(config, options);
   if (status.ok() || !wal::Exists(PosixEnv(), server::DataPaths::Of(config).wal)) return status;
   LOG_WARN("the bootstrap settings are invalid, but a member with existing data ignores them",

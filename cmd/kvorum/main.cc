@@ -9,7 +9,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -27,11 +26,12 @@
 #include "base/random.h"
 #include "base/url_credentials.h"
 #include "cmd/kvorum/auto_tls.h"
-#include "cmd/kvorum/backup_bootstrap.h"
 #include "cmd/kvorum/certificate_files.h"
 #include "cmd/kvorum/check_config.h"
 #include "cmd/kvorum/cpu_report.h"
+#include "cmd/kvorum/features.h"
 #include "cmd/kvorum/flags/flags.h"
+#include "cmd/kvorum/flags/passwords.h"
 #include "cmd/kvorum/guard_directories.h"
 #include "cmd/kvorum/init_daemon.h"
 #include "cmd/kvorum/memory_lock.h"
@@ -39,12 +39,6 @@
 #include "cmd/kvorum/release_pages.h"
 #include "cmd/kvorum/signals.h"
 #include "cmd/kvorum/thread_limit.h"
-#include "features/backup/open_target.h"
-#include "features/join/open_member.h"
-#include "features/join/settings.h"
-#include "features/join/waiting_port.h"
-#include "features/relay/relay.h"
-#include "features/traffic/traffic_service.h"
 #include "mvcc/backend/corruption.h"
 #include "net/http/proxy_selector.h"
 #include "net/tls/expiry_monitor.h"
@@ -53,7 +47,6 @@
 #include "server/auth/token_provider.h"
 #include "server/bootstrap/cluster_exists.h"
 #include "server/bootstrap/data_lock.h"
-#include "server/bootstrap/has_member.h"
 #include "server/bootstrap/member_directories.h"
 #include "server/discovery/find_cluster.h"
 #include "server/exit_on_corruption.h"
@@ -69,8 +62,6 @@
 
 namespace kvorum {
 namespace {
-
-using StopSignals;
 
 // File descriptors reserved for files and threads. The limit must be higher to serve any client.
 constexpr rlim_t kReservedDescriptors = 150;
@@ -130,7 +121,6 @@ StatusOr<T> NamingFlags(StatusOr<T> port, const tls::Options& tls, std::string_v
 api::FrontEndOptions FrontEndOptionsOf(const server::Config& config, const flags::Outcome& flags) {
   api::FrontEndOptions options;
   options.profiles = flags.profiles;
-  options.console = flags.console;
   options.client_urls = config.listen_client_urls;
   options.metrics_urls = config.listen_metrics_urls;
   options.cors_origins = config.cors;
@@ -154,7 +144,7 @@ std::shared_ptr<http::ProxySelector> ProxiesOf(const flags::Outcome& flags) {
                                                flags.use_proxy_environment);
 }
 
-// Validates the settings that are parsed outside cmd/kvorum/flags. Returns the compaction retention.
+// Validates the settings that are parsed outside flags/. Returns the compaction retention.
 StatusOr<server::CompactionRetention> CheckMemberSettings(const server::Config& config) {
   ASSIGN_OR_RETURN(const server::CompactionRetention retention,
                    server::ParseCompactionRetention(config.auto_compaction_mode,
@@ -191,9 +181,7 @@ Status CheckConfig(server::Config config, const flags::Outcome& flags) {
   urls.insert(urls.begin(), config.listen_peer_urls.begin(), config.listen_peer_urls.end());
   if (!config.socket_reuse_port) RETURN_IF_ERROR(CheckAddressConflicts(urls));
   RETURN_IF_ERROR(CheckMemberSettings(config).status());
-  RETURN_IF_ERROR(join::CheckSettings(config, discovery));
-  RETURN_IF_ERROR(backup::OpenBackupTarget(flags.backup, {}).status());
-  RETURN_IF_ERROR(CheckAuditLogPath(config.audit.path));
+  RETURN_IF_ERROR(CheckFeatureSettings(config, flags));
   RETURN_IF_ERROR(CheckCertificateDates(PortCertificateFiles(config)));
   WarnOfCertificateDifferences(config);
   return CheckBootstrapSettings(config, discovery);
@@ -242,58 +230,15 @@ int ReportPreflight(const flags::Outcome& outcome) {
   return EXIT_SUCCESS;
 }
 
-// Lets a supervisor recognize a removed member's directory. The server does not read the file.
-void MarkRemoved(const server::Config& config, Env& env) {
-  const std::string member = server::DataPaths::Of(config).member;
-  Status status = env.WriteFile(JoinPath(member, "REMOVED"), "");
-  if (status.ok()) status = env.SyncDir(member);
-  if (!status.ok()) LOG_WARN("auto-join failed to record the removal", {"error", status});
-}
-
-// If --auto-join has to wait, a WaitingPort takes the place of `*front`, which is then left null.
-StatusOr<std::unique_ptr<server::EtcdServer>> OpenServer(
-    const server::Config& config, const server::Dependencies& dependencies,
-    const server::discovery::Options& discovery, const backup::Options& backup,
-    std::unique_ptr<api::FrontEnd>* front) {
-  std::optional<join::WaitingPort> waiting;
-  join::Hooks hooks;
-  hooks.on_wait = [&](const std::string& reason) {
-    if (waiting) return waiting->SetReason(reason);
-    front->reset();
-    waiting.emplace(config, reason);
-  };
-  hooks.on_removed = [&] { MarkRemoved(config, *dependencies.env); };
-  if (!discovery.domain.empty()) {
-    hooks.discover = [&] { return server::discovery::LookUpCluster(discovery, config); };
-  }
-  std::optional<BackupBootstrap> bootstrap;
-  if (dependencies.backup != nullptr) {
-    hooks.backup = &bootstrap.emplace(backup.bootstrap, dependencies.backup, dependencies.env,
-                                      dependencies.clock, config.memory_limit_bytes);
-  }
-  return join::OpenMember(config, dependencies, hooks);
-}
-
-// The next start may not read the damaged block, so it needs a record to replace the member.
-void RecordDamageBeforeExit(const server::Config& config, Env* env) {
-  server::SetDamageListener([config, env](server::DamageKind kind) {
-    static std::once_flag once;
-    std::call_once(once, [&] {
-      const Status status = join::RecordDamage(config, *env, *NewSystemRandom(), kind);
-      if (!status.ok()) LOG_WARN("auto-join failed to record the damage", {"error", status});
-    });
-  });
-}
-
 // Serves clients once the member is ready, and returns like Serve. A member that loses a directory
 // before then serves them too, so that its data can be saved.
-StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, relay::Relay& relay,
+StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, Features& features,
                            const server::DirectoryGuard& guard, StopSignals& signals) {
   const bool ready = member.WaitReady();
   if (!ready && !guard.lost()) return 0;
   RETURN_IF_ERROR(front.Start(&member));
-  relay.Start();
-  const absl::Cleanup stop_relay = [&relay] { relay.Stop(); };
+  features.OnServing();
+  const absl::Cleanup stopping = [&features] { features.OnStopping(); };
   signals.SetReady();
   if (ready) {
     LOG_INFO("ready to serve client requests");
@@ -309,9 +254,9 @@ StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, relay::
 }
 
 // Serves until a signal arrives and returns its number. Returns 0 if the member stops by itself.
-StatusOr<int> Serve(server::Config config, const flags::Outcome& flags, StopSignals& signals) {
+StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
+                    const std::vector<std::string>& args, StopSignals& signals) {
   const server::discovery::Options& discovery = flags.discovery;
-  const backup::Options& backup = flags.backup;
   // This comes first, because automatic TLS writes to the data directory.
   RETURN_IF_ERROR(server::CheckClusterExists(config, PosixEnv()));
   RETURN_IF_ERROR(PreparePeerTls(&config));
@@ -322,23 +267,18 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags, StopSign
   tls::ExpiryMonitor expiry(AllCertificateFiles(config, discovery), &SystemClock());
   front_options.collectors.emplace_back(
       [&expiry](metrics::Samples* samples) { expiry.Collect(samples); });
-  front_options.certificates = [&expiry] { return expiry.Certificates(); };
+  front_options.command_line = flags::WithoutPasswords(args);
   // Bind the peer port before the client port, and both before any member data is written.
   ASSIGN_OR_RETURN(const auto peers,
                    NamingFlags(server::peer::Transport::Listen(config, ProxiesOf(flags)),
                                config.peer_tls, "peer-"));
-  relay::Relay relay(peers.get());
-  front_options.services = {relay.NewService(), traffic::NewTrafficService};
+  Features features(flags, peers.get(), [&expiry] { return expiry.Certificates(); });
+  front_options.extend = [&features](api::Registry& registry) { features.Register(registry); };
   ASSIGN_OR_RETURN(std::unique_ptr<api::FrontEnd> front,
                    NamingFlags(api::FrontEnd::Listen(front_options), config.client_tls, ""));
   // Invalid settings must fail the start before any member data is written.
   ASSIGN_OR_RETURN(const server::CompactionRetention retention, CheckMemberSettings(config));
-  RETURN_IF_ERROR(join::CheckSettings(config, discovery));
-  // A secret that is missing for a moment must not keep a member with data out of its cluster.
-  const backup::StoreAccess access = {
-      .use_proxy_environment = flags.use_proxy_environment,
-      .defer_local_errors = !backup.url.empty() && server::HasMember(config, PosixEnv())};
-  ASSIGN_OR_RETURN(const auto backup_target, backup::OpenBackupTarget(backup, access));
+  RETURN_IF_ERROR(features.Prepare(config));
   LogStart(config, retention);
   ReportCpuBudget();
   server::LogQuota(config.quota_backend_bytes);
@@ -361,27 +301,25 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags, StopSign
                                              .new_random = [] { return NewSystemRandom(); },
                                              .memory = &memory,
                                              .peers = peers.get(),
-                                             .backup = backup_target.get(),
                                              .on_end = on_removed};
   ASSIGN_OR_RETURN(const std::unique_ptr<server::EtcdServer> opened,
-                   OpenServer(config, dependencies, discovery, backup, &front));
+                   features.OpenMember(config, dependencies, [&front] { front.reset(); }));
   if (front == nullptr) {
     ASSIGN_OR_RETURN(front, api::FrontEnd::Listen(front_options));
   }
-  if (config.auto_join) RecordDamageBeforeExit(config, &env);
   // Before this point, corruption fails the start with an error instead.
   mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
   AttachToGuard(*guard, *opened);
   server::Server& member = *opened;
   member.Start();
   front->ServeMetrics(&member);
-  StatusOr<int> signal = ServeClients(member, *front, relay, *guard, signals);
+  StatusOr<int> signal = ServeClients(member, *front, features, *guard, signals);
   LOG_INFO("closing etcd server", {"name", config.name}, {"data-dir", config.data_dir});
   front->Shutdown(config.request_timeout());
   if (!guard->Stop()) ExitFenced(*opened, signal);
   member.Stop();
   front->Join();
-  if (removed && config.auto_join) MarkRemoved(config, env);
+  if (removed) features.OnRemoved(config, env);
   LOG_INFO("closed etcd server", {"name", config.name}, {"data-dir", config.data_dir});
   return signal;
 }
@@ -393,7 +331,8 @@ int Main(int argc, char** argv) {
   // that enabled, but in the server it would slow down every request.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   RaiseDescriptorLimit();
-  const flags::Outcome outcome = flags::Parse(std::vector<std::string>(argv, argv + argc));
+  const std::vector<std::string> args(argv, argv + argc);
+  const flags::Outcome outcome = flags::Parse(args);
   std::fputs(outcome.out.c_str(), stdout);
   std::fputs(ForTerminal(outcome.err).c_str(), stderr);
   if (outcome.preflight) return ReportPreflight(outcome);
@@ -415,7 +354,7 @@ int Main(int argc, char** argv) {
   StatusOr<int> ended = EXIT_FAILURE;
   {
     StopSignals signals;
-    ended = Serve(config, outcome, signals);
+    ended = Serve(config, outcome, args, signals);
   }
   if (!ended.ok()) return FailStart(ended.status());
   if (*ended != 0) StopSignals::EndBy(*ended);

@@ -7,8 +7,7 @@
 
 namespace kvorum::activity {
 
-void ActivityRecorder::Record(const api::CallContext& context,
-                              std::span<const activity::Access> accesses) {
+void ActivityRecorder::Record(const api::CallContext& context, std::span<const Access> accesses) {
   if (accesses.empty()) return;
   const std::string host = authenticator_.HostOf(context);
   monitor_.Record({.user = context.user,
@@ -17,31 +16,40 @@ void ActivityRecorder::Record(const api::CallContext& context,
                   accesses);
 }
 
-void ActivityRecorder::RecordRead(const api::CallContext& context, std::string_view key,
-                                  int64_t reads, size_t bytes) {
-  const activity::Access read = {key, {.reads = reads, .read_bytes = static_cast<int64_t>(bytes)}};
-  Record(context, {&read, 1});
+void ActivityRecorder::OnRangeDone(api::ObservedCall& call, std::string_view key, size_t bytes,
+                                   bool last) {
+  const Access read = {key, {.reads = last ? 1 : 0, .read_bytes = static_cast<int64_t>(bytes)}};
+  Record(call.context, {&read, 1});
 }
 
-void ActivityRecorder::RecordWrite(const api::CallContext& context,
-                                   const etcdserverpb::InternalRaftRequest& request,
-                                   const server::ApplyResponse& response) {
-  activity::Accesses accesses;
+void ActivityRecorder::OnReadTxnDone(api::ObservedCall& call, const etcdserverpb::TxnRequest& txn,
+                                     const etcdserverpb::TxnResponse& response) {
+  Record(call.context, AccessesOf(txn, response));
+}
+
+void ActivityRecorder::OnEventsSent(api::ObservedCall& call, const mvcc::WatchResponse& response) {
+  Record(call.context, AccessesOf(response));
+}
+
+void ActivityRecorder::OnComposedWriteDone(api::ObservedCall& call,
+                                           const etcdserverpb::InternalRaftRequest& request,
+                                           const server::ApplyResponse& response) {
+  Accesses accesses;
   if (request.has_put()) {
-    accesses.push_back(activity::AccessOf(request.put()));
+    accesses.push_back(AccessOf(request.put()));
   } else if (request.has_delete_range()) {
-    accesses.push_back(activity::AccessOf(request.delete_range()));
+    accesses.push_back(AccessOf(request.delete_range()));
   } else if (const auto* txn = std::get_if<etcdserverpb::TxnResponse>(&response)) {
-    accesses = activity::AccessesOf(request.txn(), *txn);
+    accesses = AccessesOf(request.txn(), *txn);
   }
-  Record(context, accesses);
+  Record(call.context, accesses);
 }
 
-void ActivityRecorder::RecordWrite(const api::UnaryCall& call,
+void ActivityRecorder::OnWriteDone(api::ObservedCall& call, const api::UnaryCall& unary,
                                    const server::ApplyResponse& response) {
-  if (call.put != nullptr) {
-    const int64_t bytes = std::ssize(call.put->key) + call.put->value_size;
-    const activity::Access put = {call.put->key, {.writes = 1, .write_bytes = bytes}};
+  if (unary.put != nullptr) {
+    const int64_t bytes = std::ssize(unary.put->key) + unary.put->value_size;
+    const Access put = {unary.put->key, {.writes = 1, .write_bytes = bytes}};
     return Record(call.context, {&put, 1});
   }
   etcdserverpb::InternalRaftRequest request;
@@ -53,7 +61,7 @@ void ActivityRecorder::RecordWrite(const api::UnaryCall& call,
   } else if (std::holds_alternative<etcdserverpb::TxnResponse>(response)) {
     body = request.mutable_txn();
   }
-  if (body != nullptr && call.Parse(body).ok()) RecordWrite(call.context, request, response);
+  if (body != nullptr && unary.Parse(body).ok()) OnComposedWriteDone(call, request, response);
 }
 
 }  // namespace kvorum::activity

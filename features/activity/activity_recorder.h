@@ -1,47 +1,42 @@
 #pragma once
-// ActivityRecorder counts the completed operations of RPCs in the running activity samples
-// (features/activity/monitor.h). Handlers call it only if IsSampled(call). Thread-safe.
+// ActivityRecorder counts the completed operations of RPCs in the running samples (monitor.h).
+// It is active only while a sample runs.
 
-#include <cstdint>
 #include <span>
 #include <string_view>
 
 #include "api/rpc/authenticator.h"
 #include "api/rpc/call.h"
+#include "api/rpc/rpc_observer.h"
 #include "features/activity/monitor.h"
-#include "server/server.h"
 
 namespace kvorum::activity {
 
-class ActivityRecorder {
+class ActivityRecorder final : public api::RpcObserver {
  public:
-  // `authenticator` must outlive this object.
+  // `authenticator` must outlive the last RPC.
   explicit ActivityRecorder(const api::Authenticator* authenticator)
       : authenticator_(*authenticator) {}
 
-  activity::Monitor& monitor() { return monitor_; }
+  Monitor& monitor() { return monitor_; }
 
-  void Record(const api::CallContext& context, std::span<const activity::Access> accesses);
-  // `reads` is 0 for the further chunks of a streamed response.
-  void RecordRead(const api::CallContext& context, std::string_view key, int64_t reads,
-                  size_t bytes);
-  // These count an applied Put, DeleteRange or Txn, and ignore other proposals. The second one
-  // decodes the RPC's request again, so that writes need not keep their keys in case a sample
-  // starts.
-  void RecordWrite(const api::CallContext& context,
-                   const etcdserverpb::InternalRaftRequest& request,
-                   const server::ApplyResponse& response);
-  void RecordWrite(const api::UnaryCall& call, const server::ApplyResponse& response);
+  bool active() const override { return monitor_.sampling(); }
+  void OnRangeDone(api::ObservedCall& call, std::string_view key, size_t bytes, bool last) override;
+  void OnReadTxnDone(api::ObservedCall& call, const etcdserverpb::TxnRequest& txn,
+                     const etcdserverpb::TxnResponse& response) override;
+  void OnEventsSent(api::ObservedCall& call, const mvcc::WatchResponse& response) override;
+  // These count a Put, DeleteRange or Txn, and ignore other proposals.
+  void OnWriteDone(api::ObservedCall& call, const api::UnaryCall& unary,
+                   const server::ApplyResponse& response) override;
+  void OnComposedWriteDone(api::ObservedCall& call,
+                           const etcdserverpb::InternalRaftRequest& request,
+                           const server::ApplyResponse& response) override;
 
  private:
-  activity::Monitor monitor_;
+  void Record(const api::CallContext& context, std::span<const Access> accesses);
+
+  Monitor monitor_;
   const api::Authenticator& authenticator_;
 };
-
-// Returns true if an activity sample is running. `Call` is a UnaryCall or a StreamCall.
-template <typename Call>
-bool IsSampled(const Call& call) {
-  return call.recorder != nullptr && call.recorder->monitor().sampling();
-}
 
 }  // namespace kvorum::activity

@@ -34,9 +34,9 @@ void AddSlowWatchers(api::StreamRegistry& streams, int64_t limit, SlowWatchers* 
     const api::CallContext& context = stream.context;
     kvorumpb::SlowWatcher watcher;
     *watcher.mutable_client() =
-        activity::ToMessage({context.user, context.certificate_name(), context.client_address()});
+        ToMessage({context.user, context.certificate_name(), context.client_address()});
     watcher.set_watch_id(backlog.watch_id);
-    watcher.set_key(std::string(event->key.substr(0, activity::kMaxKeyBytes)));
+    watcher.set_key(std::string(event->key.substr(0, kMaxKeyBytes)));
     watcher.set_queued_bytes(backlog.bytes);
     watcher.set_blocked_milliseconds(backlog.blocked / std::chrono::milliseconds(1));
     slowest->emplace(event->mod_revision, std::move(watcher));
@@ -56,8 +56,8 @@ api::Task<bool> SleepWhileOpen(api::StreamCall& call, TimePoint end) {
 }  // namespace
 
 ActivityService::ActivityService(const api::ServiceContext& context,
-                                 std::deque<api::ServiceLoop>* loops)
-    : api::Service(context, "kvorumpb.Activity"), loops_(*loops) {
+                                 std::deque<api::ServiceLoop>* loops, Monitor* monitor)
+    : api::Service(context, "kvorumpb.Activity"), loops_(*loops), monitor_(*monitor) {
   // As a stream, the RPC does not delay a shutdown, and is not logged as a slow request.
   Add(api::StreamMethod{.name = "Sample",
                         .handle = Handler(&ActivityService::Sample),
@@ -70,20 +70,19 @@ api::Task<grpc::Status> ActivityService::Sample(api::StreamCall& call) {
   kvorumpb::ActivityRequest request;
   const grpc::Status read = co_await api::ReadRequest(call, &request);
   if (!read.ok()) co_return read;
-  if (const Status valid = activity::Normalize(&request); !valid.ok()) {
+  if (const Status valid = Normalize(&request); !valid.ok()) {
     co_return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT, std::string(valid.message()));
   }
 
   activity::Sample sample(request);
-  activity::Monitor& monitor = call.recorder->monitor();
-  if (!monitor.Start(&sample)) {
+  if (!monitor_.Start(&sample)) {
     co_return grpc::Status(grpc::StatusCode::RESOURCE_EXHAUSTED,
                            "etcdserver: too many activity samples are running");
   }
   const TimePoint begin = SystemClock().Now();
   const TimePoint end = begin + std::chrono::milliseconds(request.duration_milliseconds());
   const bool completed = co_await SleepWhileOpen(call, end);
-  monitor.Stop(&sample);
+  monitor_.Stop(&sample);
   if (!completed) co_return api::ToStatus(server::Error::kContextCanceled);
   kvorumpb::ActivityResponse response;
   response.set_elapsed_microseconds((SystemClock().Now() - begin) / std::chrono::microseconds(1));
@@ -107,6 +106,13 @@ api::Task<grpc::Status> ActivityService::Sample(api::StreamCall& call) {
   const server::Error denied = co_await authenticator().Admit(call, api::RequiredRole::kRoot);
   if (denied != server::Error::kOk) co_return api::ToStatus(denied);
   co_return co_await api::Respond(call, response);
+}
+
+void Register(api::Registry& registry) {
+  auto recorder = std::make_unique<ActivityRecorder>(registry.context.authenticator);
+  registry.Add(
+      std::make_unique<ActivityService>(registry.context, &registry.loops, &recorder->monitor()));
+  registry.Add(std::move(recorder));
 }
 
 }  // namespace kvorum::activity

@@ -10,6 +10,7 @@
 #include "features/audit/key_filter.h"
 #include "features/audit/search.h"
 #include "features/audit/subject.h"
+#include "server/apply/applier.h"
 
 namespace kvorum::audit {
 namespace {
@@ -28,8 +29,7 @@ bool IsKeyRequest(const etcdserverpb::InternalRaftRequest& request) {
 }
 
 // Returns true if the request can make an audited change. In strict mode, it then has an intent.
-bool MayChange(const server::AuditOptions& options,
-               const etcdserverpb::InternalRaftRequest& request) {
+bool MayChange(const Options& options, const etcdserverpb::InternalRaftRequest& request) {
   const auto is_write = [&options](const KeyOp& op) {
     return op.kind != KeyOp::Kind::kRead && IsAudited(options, op);
   };
@@ -66,29 +66,29 @@ Status CannotOpen(const Status& status) {
 
 // ---- Lifecycle ----------------------------------------------------------------------------------
 
-AuditLog::AuditLog(const server::Config& config, Deps deps)
-    : options_(config.audit),
+AuditLog::AuditLog(const server::Config& config, Options options, Deps deps)
+    : options_(std::move(options)),
       deps_(std::move(deps)),
       writer_(*deps_.env, *deps_.clock, options_, config.MemoryFor(kQueueBytes, kMemoryParts)),
       pending_(config.MemoryFor(kPendingBytes, kMemoryParts)),
       applied_revision_(deps_.revision()) {}
 
-StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(const server::Config& config, Deps deps) {
-  const bool to_stream = AuditStreamOf(config.audit.path).has_value();
+StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(const server::Config& config,
+                                                   const Options& options, Deps deps) {
+  const bool to_stream = AuditStreamOf(options.path).has_value();
   StatusOr<std::optional<StartupGap>> found = std::optional<StartupGap>();
   if (!to_stream) {
-    found = FindStartupGap(*deps.env, config.audit.path, deps.committed, deps.clock->WallNow());
+    found = FindStartupGap(*deps.env, options.path, deps.committed, deps.clock->WallNow());
   }
   if (!found.ok()) return CannotOpen(found.status());
   Subject start;
   AppendNameField(&start.fields, "name", config.name);
   AppendNameField(&start.fields, "member", HexId(deps.member));
   AppendNameField(&start.fields, "cluster", HexId(deps.cluster));
-  StrAppend(&start.fields, R"(,"strict":)", config.audit.strict ? "true" : "false");
-  AppendBytesField(&start.fields, "exclude_prefixes",
-                   absl::StrJoin(config.audit.exclude_prefixes, ","));
-  AppendBytesField(&start.fields, "read_prefixes", absl::StrJoin(config.audit.read_prefixes, ","));
-  std::unique_ptr<AuditLog> audit(new AuditLog(config, std::move(deps)));
+  StrAppend(&start.fields, R"(,"strict":)", options.strict ? "true" : "false");
+  AppendBytesField(&start.fields, "exclude_prefixes", absl::StrJoin(options.exclude_prefixes, ","));
+  AppendBytesField(&start.fields, "read_prefixes", absl::StrJoin(options.read_prefixes, ","));
+  std::unique_ptr<AuditLog> audit(new AuditLog(config, options, std::move(deps)));
   // The gap is written now, without its end, because the member may never catch up.
   audit->startup_gap_ = *found;
   if (*found) audit->writer_.AddGap((*found)->reason, (*found)->gap);
@@ -117,7 +117,7 @@ void AuditLog::OnCaughtUp() {
   startup_gap_.reset();
 }
 
-void AuditLog::OnSnapshot() {
+void AuditLog::OnSnapshot(Index, Term) {
   const Revision before = std::exchange(applied_revision_, deps_.revision());
   const std::optional<TimePoint> oldest = pending_.oldest();
   if (!oldest) return;
@@ -189,12 +189,12 @@ void AuditLog::ProposeAfterIntent(const Record& intent, size_t bytes, TimePoint 
   };
   const bool queued = writer_.AppendDurably(intent, bytes, [this, deadline, finish](bool durable) {
     finish(durable && deps_.clock->Now() < deadline ? server::Error::kOk
-                                                    : server::Error::kAuditUnavailable);
+                                                    : server::Error::kNotRecorded);
   });
   if (!queued) finish(server::Error::kTooManyRequests);
 }
 
-void AuditLog::OnApplied(const etcdserverpb::InternalRaftRequest& request,
+void AuditLog::OnRequest(const etcdserverpb::InternalRaftRequest& request,
                          const server::ApplyResult& result) {
   applied_revision_ = deps_.revision();
   const uint64_t id = request.header().id();
@@ -220,7 +220,7 @@ void AuditLog::OnApplied(const etcdserverpb::InternalRaftRequest& request,
   writer_.Append(record);
 }
 
-void AuditLog::OnApplied(const raftpb::ConfChange& change, server::Error error) {
+void AuditLog::OnConfChange(const raftpb::ConfChange& change, server::Error error) {
   const std::optional<PendingProposals::Taken> own = pending_.Take(change.id());
   if (!own) return;
   const bool changed = error == server::Error::kOk;

@@ -17,12 +17,14 @@
 #include <optional>
 #include <string_view>
 
+#include "features/audit/options.h"
 #include "features/audit/pending_proposals.h"
 #include "features/audit/record.h"
 #include "features/audit/startup_gap.h"
 #include "features/audit/writer.h"
-#include "server/apply/apply_observer.h"
 #include "server/config.h"
+#include "server/extension/apply_observer.h"
+#include "server/extension/proposal_gate.h"
 
 namespace kvorumpb {
 class AuditSearchRequest;
@@ -31,7 +33,7 @@ class AuditSearchResponse;
 
 namespace kvorum::audit {
 
-class AuditLog final : public server::ApplyObserver {
+class AuditLog final : public server::ApplyObserver, public server::ProposalGate {
  public:
   // The pointers must outlive the log.
   struct Deps {
@@ -42,35 +44,30 @@ class AuditLog final : public server::ApplyObserver {
     Index committed;                     // The commit index at startup.
     std::function<Revision()> revision;  // Returns the store's current revision.
   };
-  // Receives kOk if the proposal may go to Raft, and otherwise the error for its client. Returns
-  // whether Raft has received the proposal. It runs on the caller's or the writer's thread.
-  using Proceed = std::function<bool(server::Error)>;
 
   // Records the start, and a gap if the last run left one. Fails if the file cannot be written,
   // unless the reason is a full disk. The reader of a stream cannot fail the start.
-  static StatusOr<std::unique_ptr<AuditLog>> Open(const server::Config& config, Deps deps);
+  static StatusOr<std::unique_ptr<AuditLog>> Open(const server::Config& config,
+                                                  const Options& options, Deps deps);
   // Records a clean stop. REQUIRES: all stages have stopped, including the writer.
   void Close(Index committed);
 
-  // These announce a proposal and call `proceed`, which holds `bytes` of memory, once. `caller` is
-  // null for the member's own requests. An intent that is not durable by `deadline` has failed.
+  // In strict mode, an intent that is not durable by `deadline` has failed.
   void OnPropose(const etcdserverpb::InternalRaftRequest& request,
                  const std::shared_ptr<const server::Caller>& caller, size_t bytes,
-                 TimePoint deadline, Proceed proceed);
+                 TimePoint deadline, Proceed proceed) override;
   void OnPropose(const raftpb::ConfChange& change,
                  const std::shared_ptr<const server::Caller>& caller, TimePoint deadline,
-                 Proceed proceed);
+                 Proceed proceed) override;
   // Records the client of a change that the leader will propose and record.
-  void OnForward(const raftpb::ConfChange& change, const server::Caller* caller);
+  void OnForward(const raftpb::ConfChange& change, const server::Caller* caller) override;
 
-  // These four are for the apply stage.
-  void OnApplied(const etcdserverpb::InternalRaftRequest& request,
+  void OnRequest(const etcdserverpb::InternalRaftRequest& request,
                  const server::ApplyResult& result) override;
-  void OnApplied(const raftpb::ConfChange& change, server::Error error) override;
+  void OnConfChange(const raftpb::ConfChange& change, server::Error error) override;
   // A snapshot has replaced the store, and may contain proposals of this member.
-  void OnSnapshot();
-  // A proposal of this process has been applied, so none of an earlier process can follow.
-  void OnCaughtUp();
+  void OnSnapshot(Index index, Term term) override;
+  void OnCaughtUp() override;
 
   // Records a permitted read. REQUIRES: IsAudited is true for each operation (key_filter.h).
   void RecordRead(const server::Caller* caller, Subject subject);
@@ -84,18 +81,18 @@ class AuditLog final : public server::ApplyObserver {
   Status Search(const kvorumpb::AuditSearchRequest& request,
                 kvorumpb::AuditSearchResponse* response);
 
-  const server::AuditOptions& options() const { return options_; }
+  const Options& options() const { return options_; }
   Writer& writer() { return writer_; }
 
  private:
-  AuditLog(const server::Config& config, Deps deps);
+  AuditLog(const server::Config& config, Options options, Deps deps);
   Record NewRecord(std::string_view type, const server::Caller* caller, uint64_t id,
                    Subject subject) const;
   void ProposeAfterIntent(const Record& intent, size_t bytes, TimePoint deadline, Proceed proceed);
   // Removes the operations that are not audited, and moves the reads to the result.
   std::vector<KeyOp> SplitOffReads(Subject* subject) const;
 
-  const server::AuditOptions options_;
+  const Options options_;
   const Deps deps_;
   Writer writer_;
   PendingProposals pending_;

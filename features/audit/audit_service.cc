@@ -6,9 +6,9 @@
 
 namespace kvorum::audit {
 
-AuditService::AuditService(const api::ServiceContext& context)
-    : api::Service(context, "kvorumpb.Audit") {
-  if (server().audit_log() != nullptr) searches_.Start(1);
+AuditService::AuditService(const api::ServiceContext& context, AuditLog* log)
+    : api::Service(context, "kvorumpb.Audit"), log_(log) {
+  if (log_ != nullptr) searches_.Start(1);
   Add(api::UnaryMethod{.name = "Search",
                        .handle = Handler(&AuditService::Search),
                        .on_learner = api::OnLearner::kServed,
@@ -31,12 +31,12 @@ api::Task<api::Reply> AuditService::Search(api::UnaryCall& call) {
   kvorumpb::AuditSearchResponse response;
   response.set_supports_filters(true);
   interceptors().FillHeader(response.mutable_header());
-  if (server().audit_log() == nullptr) co_return response;
+  if (log_ == nullptr) co_return response;
   server::Error error = co_await api::EnterPool(searches_);
   if (error == server::Error::kOk) error = call.client->reason();
   if (error == server::Error::kOk) error = authenticator().CheckRootNow(call.context);
   if (error != server::Error::kOk) co_return error;
-  const Status searched = server().audit_log()->Search(request, &response);
+  const Status searched = log_->Search(request, &response);
   if (searched.ok()) co_return response;
   co_return grpc::Status(absl::IsInvalidArgument(searched) ? grpc::StatusCode::INVALID_ARGUMENT
                                                            : grpc::StatusCode::INTERNAL,

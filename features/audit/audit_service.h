@@ -7,15 +7,19 @@
 
 namespace kvorum::audit {
 
+class AuditLog;
+
 class AuditService final : public api::Service {
  public:
-  explicit AuditService(const api::ServiceContext& context);
+  // `log` is null without --audit-log.
+  AuditService(const api::ServiceContext& context, AuditLog* log);
 
  private:
   static constexpr size_t kMaxQueuedSearches = 16;
 
   api::Task<api::Reply> Search(api::UnaryCall& call);
 
+  AuditLog* const log_;
   // One thread runs all searches, so they cannot occupy the read pool or more than one CPU.
   WorkerPool searches_{kMaxQueuedSearches};
 };

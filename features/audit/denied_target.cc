@@ -46,18 +46,17 @@ void AppendTarget(const google::protobuf::Message& request, const TargetField& t
   const google::protobuf::Reflection& values = *request.GetReflection();
   if (field->is_repeated()) {
     std::string urls;
-    for (int i = 0; i < values.FieldSize(request, field) && urls.size() <= audit::kMaxNameBytes;
-         ++i) {
+    for (int i = 0; i < values.FieldSize(request, field) && urls.size() <= kMaxNameBytes; ++i) {
       StrAppend(&urls, i == 0 ? "" : ",",
                 MaskUrlCredentials(values.GetRepeatedString(request, field, i)));
     }
-    audit::AppendNameField(out, target.name, urls);
+    AppendNameField(out, target.name, urls);
   } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_UINT64) {
-    audit::AppendNameField(out, target.name, HexId(values.GetUInt64(request, field)));
+    AppendNameField(out, target.name, HexId(values.GetUInt64(request, field)));
   } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_INT64) {
-    audit::AppendLeaseField(out, values.GetInt64(request, field));
+    AppendLeaseField(out, values.GetInt64(request, field));
   } else {
-    audit::AppendNameField(out, target.name, values.GetString(request, field));
+    AppendNameField(out, target.name, values.GetString(request, field));
   }
 }
 

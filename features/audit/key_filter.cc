@@ -19,14 +19,13 @@ bool IsWithin(const mvcc::KeyRange& range, std::string_view prefix) {
 
 }  // namespace
 
-bool IsExcluded(const server::AuditOptions& options, std::string_view key,
-                std::string_view range_end) {
+bool IsExcluded(const Options& options, std::string_view key, std::string_view range_end) {
   return std::ranges::any_of(options.exclude_prefixes, [&](const std::string& prefix) {
     return IsWithin({.key = key, .end = range_end}, prefix);
   });
 }
 
-bool IsAudited(const server::AuditOptions& options, const KeyOp& op) {
+bool IsAudited(const Options& options, const KeyOp& op) {
   const mvcc::KeyRange range{.key = op.key, .end = op.range_end};
   const auto overlaps = [&range](const std::string& prefix) {
     return range.key.starts_with(prefix) || range.Contains(prefix);

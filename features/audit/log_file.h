@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/files/env.h"
-#include "server/config.h"
+#include "features/audit/options.h"
 
 namespace kvorum::audit {
 
@@ -30,7 +30,7 @@ StatusOr<std::vector<uint64_t>> ListFileNumbers(Env& env, const std::string& pat
 class LogFile {
  public:
   // Both arguments must outlive this object.
-  LogFile(Env& env, const server::AuditOptions& options) : env_(env), options_(options) {}
+  LogFile(Env& env, const Options& options) : env_(env), options_(options) {}
 
   // Closes the file if another process has moved, removed or resized it, so that the next Append
   // continues at the path. Returns true, once, if the path has lost lines in that way.
@@ -50,7 +50,7 @@ class LogFile {
   Status WriteWithLink(std::string_view lines);
 
   Env& env_;
-  const server::AuditOptions& options_;
+  const Options& options_;
   std::unique_ptr<File> file_;
   // These two stay valid while the file is closed after an error.
   uint64_t size_ = 0;

@@ -26,8 +26,7 @@ Gap GapAfterLastRecord(Env& env, const std::string& path, LogPosition position) 
   return {.from = WallTime(), .first_revision = Revision(1)};
 }
 
-StatusOr<std::optional<LogPosition>> FindLossBeforeFile(Env& env,
-                                                        const server::AuditOptions& options,
+StatusOr<std::optional<LogPosition>> FindLossBeforeFile(Env& env, const Options& options,
                                                         uint64_t number,
                                                         std::string_view first_line) {
   using Loss = std::optional<LogPosition>;

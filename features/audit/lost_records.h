@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
+#include "features/audit/options.h"
 #include "features/audit/record.h"
 #include "features/audit/reverse_reader.h"
-#include "server/config.h"
 
 namespace kvorum::audit {
 
@@ -25,8 +25,7 @@ Gap GapAfterLastRecord(Env& env, const std::string& path, LogPosition position);
 // Compares the file before the one with `number` to what `first_line` of the latter says about it.
 // Returns the position up to which the log is unaffected, or nullopt if nothing is missing except
 // the files that rotation has removed.
-StatusOr<std::optional<LogPosition>> FindLossBeforeFile(Env& env,
-                                                        const server::AuditOptions& options,
+StatusOr<std::optional<LogPosition>> FindLossBeforeFile(Env& env, const Options& options,
                                                         uint64_t number,
                                                         std::string_view first_line);
 

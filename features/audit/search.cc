@@ -104,9 +104,8 @@ AuditGap GapFromTheStart(std::string_view reason, int64_t last_revision = 0) {
 // Builds one response from lines that arrive newest first.
 class LogSearch {
  public:
-  LogSearch(Env& env, const server::AuditOptions& options,
-            const kvorumpb::AuditSearchRequest& request, SearchCursor cursor,
-            kvorumpb::AuditSearchResponse* response)
+  LogSearch(Env& env, const Options& options, const kvorumpb::AuditSearchRequest& request,
+            SearchCursor cursor, kvorumpb::AuditSearchResponse* response)
       : env_(env),
         options_(options),
         request_(request),
@@ -279,7 +278,7 @@ class LogSearch {
   }
 
   Env& env_;
-  const server::AuditOptions& options_;
+  const Options& options_;
   const kvorumpb::AuditSearchRequest& request_;
   const ChangeFilter filter_;
   const int64_t limit_;
@@ -292,8 +291,7 @@ class LogSearch {
   bool after_gap_ = false;  // Set if the previous line was a gap or has caused one.
 };
 
-void ReportExclusions(const server::AuditOptions& options,
-                      const kvorumpb::AuditSearchRequest& request,
+void ReportExclusions(const Options& options, const kvorumpb::AuditSearchRequest& request,
                       kvorumpb::AuditSearchResponse* response) {
   const std::string& key = request.key();
   response->set_excluded(IsExcluded(options, key, request.prefix() ? mvcc::PrefixEnd(key) : ""));
@@ -305,7 +303,7 @@ void ReportExclusions(const server::AuditOptions& options,
 
 }  // namespace
 
-Status SearchLog(Env& env, const server::AuditOptions& options, const Gaps& unwritten,
+Status SearchLog(Env& env, const Options& options, const Gaps& unwritten,
                  const kvorumpb::AuditSearchRequest& request, const std::function<bool()>& expired,
                  kvorumpb::AuditSearchResponse* response) {
   ASSIGN_OR_RETURN(SearchCursor cursor, ParseCursor(request.cursor()));

@@ -7,16 +7,16 @@
 #include <functional>
 
 #include "base/files/env.h"
+#include "features/audit/options.h"
 #include "features/audit/record.h"
 #include "proto/audit.pb.h"
-#include "server/config.h"
 
 namespace kvorum::audit {
 
 // Fills in `excluded`, the changes, the gaps and the next cursor. `unwritten` are the gaps that the
 // files do not show yet. It reads at least one line, and stops when `expired` returns true or the
 // response has reached its limit or 1 MiB. Returns InvalidArgument for a malformed cursor.
-Status SearchLog(Env& env, const server::AuditOptions& options, const Gaps& unwritten,
+Status SearchLog(Env& env, const Options& options, const Gaps& unwritten,
                  const kvorumpb::AuditSearchRequest& request, const std::function<bool()>& expired,
                  kvorumpb::AuditSearchResponse* response);
 

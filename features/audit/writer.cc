@@ -25,8 +25,7 @@ void MergeIfAny(std::string_view reason, const Gap& gap, Gaps* gaps) {
 
 }  // namespace
 
-Writer::Writer(Env& env, const Clock& clock, const server::AuditOptions& options,
-               size_t queue_bytes)
+Writer::Writer(Env& env, const Clock& clock, const Options& options, size_t queue_bytes)
     : env_(env), clock_(clock), options_(options), queue_bytes_(queue_bytes), file_(env, options) {
   if (const std::optional<int> fd = AuditStreamOf(options.path)) stream_.emplace(*fd);
 }

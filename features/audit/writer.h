@@ -19,6 +19,7 @@
 #include "base/threads/cond_var.h"
 #include "features/audit/log_file.h"
 #include "features/audit/log_stream.h"
+#include "features/audit/options.h"
 #include "features/audit/record.h"
 #include "server/io_activity.h"
 #include "server/stages/stage.h"
@@ -38,7 +39,7 @@ class Writer final : public server::Stage {
   using OnDurable = std::function<void(bool durable)>;
 
   // The first three arguments must outlive this object.
-  Writer(Env& env, const Clock& clock, const server::AuditOptions& options, size_t queue_bytes);
+  Writer(Env& env, const Clock& clock, const Options& options, size_t queue_bytes);
 
   void Append(const Record& record, Priority priority = Priority::kHigh);
   // Syncs `record` without delay, and then calls `done`, which holds `held_bytes` of memory.
@@ -87,7 +88,7 @@ class Writer final : public server::Stage {
 
   Env& env_;
   const Clock& clock_;
-  const server::AuditOptions& options_;
+  const Options& options_;
   const size_t queue_bytes_;
   server::IoActivity activity_;
 

@@ -13,33 +13,33 @@
 namespace kvorum::backup {
 namespace {
 
-StatusOr<backup::KeyRing> LoadBackupKeys(const std::string& path) {
-  if (!tls::IsPipe(path)) return backup::KeyRing::Load(PosixEnv(), path);
+StatusOr<KeyRing> LoadBackupKeys(const std::string& path) {
+  if (!tls::IsPipe(path)) return KeyRing::Load(PosixEnv(), path);
   ASSIGN_OR_RETURN(const std::string text, tls::ReadWholeFile(path));
-  return backup::KeyRing::Parse(text);
+  return KeyRing::Parse(text);
 }
 
 }  // namespace
 
-StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options& options,
-                                                           const backup::StoreAccess& access) {
+StatusOr<std::unique_ptr<Target>> OpenBackupTarget(const Options& options,
+                                                   const StoreAccess& access) {
   if (options.url.empty()) return nullptr;
   const std::string& timeline = options.bootstrap.timeline;
-  if (!timeline.empty() && timeline != backup::Options::Bootstrap::kLatestTimeline &&
-      !backup::TimelineStart(timeline)) {
+  if (!timeline.empty() && timeline != Options::Bootstrap::kLatestTimeline &&
+      !TimelineStart(timeline)) {
     return absl::InvalidArgumentError(
         StrCat("--backup-restore-timeline: ", GoQuote(timeline),
                " is neither 'latest' nor a name from `kvorumutl backup list`"));
   }
-  auto target = std::make_unique<backup::Target>();
+  auto target = std::make_unique<Target>();
   target->schedule = options.schedule;
   target->retired_keys = options.retired_keys;
-  auto store = backup::OpenObjectStore(options.url, access);
+  auto store = OpenObjectStore(options.url, access);
   RETURN_IF_ERROR(store.status(), "--backup-url");
   target->store = *std::move(store);
   if (options.key_file.empty()) return target;
   const auto load_keys = [path = options.key_file, keys = &target->keys]() -> Status {
-    StatusOr<backup::KeyRing> loaded = LoadBackupKeys(path);
+    StatusOr<KeyRing> loaded = LoadBackupKeys(path);
     RETURN_IF_ERROR(loaded.status(), "--backup-key-file");
     *keys = *std::move(loaded);
     return absl::OkStatus();
@@ -47,7 +47,7 @@ StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options
   if (const Status status = load_keys(); !status.ok()) {
     if (!access.defer_local_errors) return status;
     // Without its keys, the member must neither read nor write the backup.
-    target->store = backup::NewGatedStore(std::move(target->store), load_keys);
+    target->store = NewGatedStore(std::move(target->store), load_keys);
   }
   return target;
 }

@@ -12,7 +12,7 @@ namespace kvorum::backup {
 
 // Returns null without --backup-url. It reads only local files, so an unreachable target is not an
 // error. With `access.defer_local_errors`, an unusable key file only suspends the backup.
-StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options& options,
-                                                           const backup::StoreAccess& access);
+StatusOr<std::unique_ptr<Target>> OpenBackupTarget(const Options& options,
+                                                   const StoreAccess& access);
 
 }  // namespace kvorum::backup

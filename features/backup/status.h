@@ -7,6 +7,10 @@
 #include "base/clock.h"
 #include "base/types.h"
 
+namespace kvorumpb {
+class Backup;
+}
+
 namespace kvorum::backup {
 
 // The faults that a member has found in the target. An empty field means that there is none.
@@ -40,5 +44,7 @@ struct BackupStatus {
   std::optional<DrillStatus> last_drill;
   std::optional<DrillStatus> last_verified_drill;
 };
+
+void DescribeBackup(const BackupStatus& status, kvorumpb::Backup* out);
 
 }  // namespace kvorum::backup

@@ -13,7 +13,7 @@ namespace {
 
 http::Reply ConsoleBusy() {
   http::Reply reply = {.status = 503,
-                       .headers = console::SecurityHeaders(),
+                       .headers = SecurityHeaders(),
                        .body = "the console has too many requests in progress\n"};
   reply.headers.emplace_back("Content-Type", "text/plain; charset=utf-8");
   return reply;
@@ -29,19 +29,19 @@ std::string BrowsableAddress(const std::string& address) {
 }  // namespace
 
 ConsoleEndpoint::ConsoleEndpoint(server::Server* server)
-    : site_(console::HostMember{server->cluster_id(), server->member_id()}) {
+    : site_(HostMember{server->cluster_id(), server->member_id()}) {
   thread_.Start(1);
 }
 
 void ConsoleEndpoint::Mount(api::HttpRouter* router, api::EventLoop* loop) {
   const auto handle = [this, loop](std::shared_ptr<http::Exchange> exchange) {
-    if (console::NeedsBody(exchange->request())) {
+    if (NeedsBody(exchange->request())) {
       ServeWithBody(std::move(exchange), loop);
     } else {
       Respond(*exchange, site_.Handle(exchange->request()));
     }
   };
-  router->MountSameOrigin(std::string(console::kPathPrefix), handle);
+  router->MountSameOrigin(std::string(kPathPrefix), handle);
 }
 
 api::Detached ConsoleEndpoint::ServeWithBody(std::shared_ptr<http::Exchange> exchange,
@@ -50,7 +50,7 @@ api::Detached ConsoleEndpoint::ServeWithBody(std::shared_ptr<http::Exchange> exc
   co_await loop->Switch();
   const http::Request& request = exchange->request();
   const std::shared_ptr<const void> charge =
-      Charge(request.remote_host, console::kMaxBodyBytes + http::kChunkBytes);
+      Charge(request.remote_host, kMaxBodyBytes + http::kChunkBytes);
   if (charge == nullptr) {
     exchange->Respond(ConsoleBusy());
     co_return;
@@ -61,7 +61,7 @@ api::Detached ConsoleEndpoint::ServeWithBody(std::shared_ptr<http::Exchange> exc
   do {
     chunk = co_await api::BodyRead(exchange.get(), loop);
     body += chunk.bytes;
-  } while (chunk.state == http::BodyChunk::State::kMore && body.size() <= console::kMaxBodyBytes);
+  } while (chunk.state == http::BodyChunk::State::kMore && body.size() <= kMaxBodyBytes);
 
   api::KeyedLock::Guard turn(hosts_, request.remote_host, *loop);
   co_await turn.Lock();
@@ -97,14 +97,14 @@ std::shared_ptr<const void> ConsoleEndpoint::Charge(const std::string& host, siz
   return {held_.get(), release};
 }
 
-void LogConsoleUrls(const std::vector<api::Endpoint>& endpoints,
-                    const std::vector<std::string>& addresses) {
+void ConsoleEndpoint::OnServing(const std::vector<api::Endpoint>& endpoints,
+                                const std::vector<std::string>& addresses) {
   for (size_t i = 0; i < endpoints.size(); ++i) {
     const api::Endpoint& endpoint = endpoints[i];
     if (!endpoint.http || !endpoint.url.starts_with("http:")) continue;
     LOG_INFO("serving the web console",
              {"url", StrCat(endpoint.secure ? "https://" : "http://",
-                            BrowsableAddress(addresses[i]), console::kPathPrefix)});
+                            BrowsableAddress(addresses[i]), kPathPrefix)});
   }
 }
 

@@ -21,6 +21,7 @@
 #include "api/async/task.h"
 #include "api/http/router.h"
 #include "api/listener/endpoints.h"
+#include "api/rpc/registry.h"
 #include "base/threads/worker_pool.h"
 #include "features/console/site.h"
 #include "server/server.h"
@@ -28,15 +29,17 @@
 namespace kvorum::console {
 
 // Thread-safe.
-class ConsoleEndpoint {
+class ConsoleEndpoint final : public api::HttpRoutes {
  public:
   static constexpr size_t kMaxHeldBytesPerHost = 8 << 20;
   static constexpr size_t kMaxHeldBytes = 32 << 20;
 
   explicit ConsoleEndpoint(server::Server* server);
 
-  // `router` handles the requests of `loop`, which must finish before this object is destroyed.
-  void Mount(api::HttpRouter* router, api::EventLoop* loop);
+  void Mount(api::HttpRouter* router, api::EventLoop* loop) override;
+  // Logs the console's URL on each endpoint that a browser can reach.
+  void OnServing(const std::vector<api::Endpoint>& endpoints,
+                 const std::vector<std::string>& addresses) override;
 
  private:
   struct HeldBytes {
@@ -51,16 +54,11 @@ class ConsoleEndpoint {
   // Counts `bytes` until the result is released. Returns null if they exceed a limit.
   std::shared_ptr<const void> Charge(const std::string& host, size_t bytes);
 
-  const console::Site site_;
+  const Site site_;
   // Shared, because a connection can release its response after this object is destroyed.
   const std::shared_ptr<HeldBytes> held_ = std::make_shared<HeldBytes>();
   api::KeyedLock hosts_;  // Admits one request of each host to the thread.
   WorkerPool thread_{/*queue_length=*/SIZE_MAX};
 };
-
-// Logs the console's URL on each endpoint that a browser can reach. `addresses` holds the bound
-// address of each endpoint.
-void LogConsoleUrls(const std::vector<api::Endpoint>& endpoints,
-                    const std::vector<std::string>& addresses);
 
 }  // namespace kvorum::console

@@ -2,20 +2,29 @@
 // DiagnosticsService implements kvorumpb.Diagnostics, which etcd does not have. It responds from
 // local state, so it works without a quorum.
 
-#include "api/api.h"
+#include <functional>
+#include <vector>
+
 #include "api/rpc/service.h"
+#include "net/tls/expiry.h"
+#include "server/extension/extensions.h"
 
 namespace kvorum::health {
 
+// Returns the member's certificates. It runs on any event loop and must not block.
+using CertificateSource = std::function<std::vector<tls::CertificateInUse>()>;
+
 class DiagnosticsService final : public api::Service {
  public:
-  // `certificates` may be empty.
-  DiagnosticsService(const api::ServiceContext& context, api::CertificateSource certificates);
+  // `extensions` must outlive this object. `certificates` may be empty.
+  DiagnosticsService(const api::ServiceContext& context, const server::Extensions& extensions,
+                     CertificateSource certificates);
 
  private:
   api::Task<api::Reply> Describe(api::UnaryCall& call);
 
-  const api::CertificateSource certificates_;
+  const server::Extensions& extensions_;
+  const CertificateSource certificates_;
   const TimePoint started_ = std::chrono::steady_clock::now();
 };
 

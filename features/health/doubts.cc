@@ -1,29 +1,31 @@
 #include "features/health/doubts.h"
 
-#include <algorithm>
-#include <iterator>
+#include "base/url_credentials.h"
+#include "base/utf8.h"
+#include "proto/kvorum.pb.h"
 
 namespace kvorum::health {
-namespace {
 
-// Bounds the size of a DescribeResponse.
-constexpr size_t kMaxIneffectiveSettings = 8;
-
-Doubts& ProcessDoubts() {
-  static auto* const doubts = new Doubts;
-  return *doubts;
+IneffectiveSettings::IneffectiveSettings(const Doubts& doubts) {
+  constexpr size_t kMaxSettings = 8;  // Bounds the size of a DescribeResponse.
+  for (const Doubt& doubt : doubts) {
+    if (doubt.ineffective && settings_.size() < kMaxSettings) settings_.push_back(doubt);
+  }
 }
 
-}  // namespace
-
-void SetProcessDoubts(const Doubts& doubts) {
-  Doubts& kept = ProcessDoubts();
-  kept.clear();
-  std::copy_if(doubts.begin(), doubts.end(), std::back_inserter(kept),
-               [](const Doubt& doubt) { return doubt.ineffective; });
-  if (kept.size() > kMaxIneffectiveSettings) kept.resize(kMaxIneffectiveSettings);
+void IneffectiveSettings::CollectMetrics(metrics::Samples* samples) const {
+  samples->AddGauge("kvorum_ineffective_settings",
+                    "The number of settings that leave a protection without effect.",
+                    static_cast<double>(settings_.size()));
 }
 
-const Doubts& IneffectiveSettings() { return ProcessDoubts(); }
+void IneffectiveSettings::Describe(kvorumpb::DescribeResponse* response) const {
+  for (const Doubt& doubt : settings_) {
+    kvorumpb::Condition* const out = response->add_conditions();
+    out->set_type("setting_ineffective");
+    out->set_subject(doubt.flag);
+    out->set_detail(Utf8OrEscaped(MaskUrlCredentials(doubt.text)));
+  }
+}
 
 }  // namespace kvorum::health

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "server/extension/extension.h"
+
 namespace kvorum::health {
 
 struct Doubt {
@@ -16,9 +18,16 @@ struct Doubt {
 };
 using Doubts = std::vector<Doubt>;
 
-// Sets the doubts about the settings of this process. Call it before any other thread reads them.
-void SetProcessDoubts(const Doubts& doubts);
-// Returns those of them that are `ineffective`.
-const Doubts& IneffectiveSettings();
+// Reports the doubts that are `ineffective`.
+class IneffectiveSettings final : public server::Extension {
+ public:
+  explicit IneffectiveSettings(const Doubts& doubts);
+
+  void CollectMetrics(metrics::Samples* samples) const override;
+  void Describe(kvorumpb::DescribeResponse* response) const override;
+
+ private:
+  Doubts settings_;
+};
 
 }  // namespace kvorum::health

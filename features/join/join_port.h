@@ -1,5 +1,5 @@
 #pragma once
-// JoinPort carries the requests of --auto-join (features/join/) over the peer port. It treats them as
+// JoinPort carries the requests of --auto-join   over the peer port. It treats them as
 // bytes. Unlike the rest of the transport, it works before the member has an identity.
 //
 // Thread-safe.

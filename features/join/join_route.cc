@@ -16,9 +16,11 @@ http::Reply JoinReply(StatusOr<std::string> response) {
 
 }  // namespace
 
-bool JoinRoute::Handle(const std::shared_ptr<http::Exchange>& exchange) {
-  if (!handlers_.on_request || exchange->request().path != kJoinPath) return false;
-  if (!server::peer::AllowMethod(exchange, "POST")) return true;
+void JoinRoute::Handle(const std::shared_ptr<http::Exchange>& exchange) {
+  if (!handlers_.on_request || exchange->request().path != kJoinPath) {
+    return exchange->Respond(http::TextReply(404, "404 page not found"));
+  }
+  if (!server::peer::AllowMethod(exchange, "POST")) return;
   bodies_.Read(exchange, kMaxJoinMessageBytes, [this, exchange](StatusOr<std::string> body) {
     if (absl::IsResourceExhausted(body.status())) {
       return exchange->Respond(http::TextReply(413, "request body too large"));
@@ -32,7 +34,6 @@ bool JoinRoute::Handle(const std::shared_ptr<http::Exchange>& exchange) {
       });
     });
   });
-  return true;
 }
 
 void JoinRoute::Reject(const std::shared_ptr<http::Exchange>& exchange) const {

@@ -15,16 +15,18 @@ namespace kvorum::join {
 
 class JoinRoute {
  public:
-  explicit JoinRoute(std::shared_ptr<http::IoLoop> loop) : loop_(std::move(loop)) {}
-
-  void SetHandlers(JoinPort::Handlers handlers) { handlers_ = std::move(handlers); }
-  // Serves `exchange` and returns true if it is a join request and handlers are set.
-  bool Handle(const std::shared_ptr<http::Exchange>& exchange);
+  // `loop` is the accept loop. This must precede the first request.
+  void SetHandlers(std::shared_ptr<http::IoLoop> loop, JoinPort::Handlers handlers) {
+    loop_ = std::move(loop);
+    handlers_ = std::move(handlers);
+  }
+  // Serves a request whose path begins with kJoinPath.
+  void Handle(const std::shared_ptr<http::Exchange>& exchange);
   // Rejects any other request to a member that does not run yet.
   void Reject(const std::shared_ptr<http::Exchange>& exchange) const;
 
  private:
-  const std::shared_ptr<http::IoLoop> loop_;
+  std::shared_ptr<http::IoLoop> loop_;
   JoinPort::Handlers handlers_;
   http::BodyReader bodies_;
 };

@@ -93,8 +93,8 @@ Joiner::Joiner(Deps deps)
       directory_(deps_.env, server::DataPaths::Of(config_)),
       responder_(std::make_shared<Responder>(Digest(config_.initial_cluster_token))) {
   view_.list_has_names = !deps_.hooks.discover;
-  view_.expected_size = config_.auto_join_expect;
-  view_.may_found_alone = config_.auto_join_bootstrap;
+  view_.expected_size = deps_.options.expect;
+  view_.may_found_alone = deps_.options.bootstrap;
   if (deps_.hooks.backup != nullptr) view_.origin.reset();
 }
 

@@ -23,6 +23,7 @@
 #include "features/join/decision.h"
 #include "features/join/directory.h"
 #include "features/join/join_port.h"
+#include "features/join/options.h"
 #include "server/config.h"
 #include "server/exit_on_corruption.h"
 #include "server/peer/peers.h"
@@ -52,6 +53,7 @@ class Joiner {
   // All pointers must outlive the joiner.
   struct Deps {
     const server::Config* config = nullptr;
+    Options options;
     Env* env = nullptr;
     Clock* clock = nullptr;
     Random* random = nullptr;

@@ -1,5 +1,5 @@
 #pragma once
-// OpenMember opens a member as Server::Open does, after the steps of --auto-join if that is set.
+// OpenMember opens a member as Server::Open does,  after the steps of --auto-join.
 
 #include <memory>
 
@@ -9,10 +9,12 @@
 
 namespace kvorum::join {
 
-// With --auto-join, blocks without a time limit until the member belongs to a cluster, and replaces
-// the member if its files are damaged. REQUIRES: with --auto-join, deps.peers has a join port.
+// Blocks without a time limit until the member belongs to a cluster, and replaces the member if its
+// files are damaged. The member then serves join requests on `port`, which must outlive it.
+// REQUIRES: config.external_bootstrap is set, and deps.peers is not null.
 StatusOr<std::unique_ptr<server::EtcdServer>> OpenMember(const server::Config& config,
                                                          const server::Dependencies& deps,
-                                                         const join::Hooks& hooks);
+                                                         const Options& options, JoinPort* port,
+                                                         const Hooks& hooks);
 
 }  // namespace kvorum::join

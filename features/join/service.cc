@@ -56,7 +56,7 @@ Service::Service(const Deps& deps)
       has_data_(deps.has_data),
       replaying_(deps.raft->node().applied() < initial_commit_) {
   for (const char* const change : {"add", "remove", "promote"}) ChangesTotal(change);
-  deps_.peers->join_port()->ServeJoins({.on_request = std::bind_front(&Service::OnRequest, this)});
+  deps_.port->ServeJoins({.on_request = std::bind_front(&Service::OnRequest, this)});
 }
 
 State Service::OwnState() const {
@@ -114,7 +114,7 @@ void Service::Consider(const Request& request, const Reply& reply) {
 // Dials the member's URLs, which also shows that the request is not a delayed one.
 void Service::Verify(const Request& request, const Admission& admission, const Reply& reply) {
   const std::vector<std::string>& urls = admission.member.peer_urls;
-  Survey(*deps_.peers->join_port(), {urls.begin(), urls.end()},
+  Survey(*deps_.port, {urls.begin(), urls.end()},
          {.sender = OwnState(), .token_digest = token_digest_}, SurveyTimeout(config_),
          [this, request, admission, reply](const Responses& responses) {
            if (const Status reached = ReachesSender(request, responses); !reached.ok()) {

@@ -18,6 +18,7 @@
 #include <string_view>
 
 #include "features/join/admission.h"
+#include "features/join/join_port.h"
 #include "server/membership/membership.h"
 #include "server/peer/peers.h"
 #include "server/server.h"
@@ -38,6 +39,7 @@ class Service final : public server::Job {
     const server::Membership* membership = nullptr;
     server::RaftLoop* raft = nullptr;
     server::Peers* peers = nullptr;
+    JoinPort* port = nullptr;
     server::Server* server = nullptr;
     bool has_data = true;  // See State::has_data.
   };

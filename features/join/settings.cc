@@ -62,9 +62,10 @@ Status CheckPeerTls(const server::Config& config) {
 
 }  // namespace
 
-Status CheckSettings(const server::Config& config, const server::discovery::Options& discovery) {
-  if (!config.auto_join) {
-    if (config.auto_join_insecure || config.auto_join_bootstrap || config.auto_join_expect != 0) {
+Status CheckSettings(const Options& options, const server::Config& config,
+                     const server::discovery::Options& discovery) {
+  if (!options.enabled) {
+    if (options.insecure || options.bootstrap || options.expect != 0) {
       LOG_WARN("the --auto-join-* flags have no effect without --auto-join");
     }
     return absl::OkStatus();
@@ -74,7 +75,7 @@ Status CheckSettings(const server::Config& config, const server::discovery::Opti
         "--auto-join cannot be used with --discovery-endpoints; use --initial-cluster or "
         "--discovery-srv");
   }
-  if (!discovery.domain.empty() && config.auto_join_expect == 0) {
+  if (!discovery.domain.empty() && options.expect == 0) {
     return absl::InvalidArgumentError(
         "--auto-join with --discovery-srv requires --auto-join-expect, because DNS may list only "
         "some of the members");
@@ -84,7 +85,7 @@ Status CheckSettings(const server::Config& config, const server::discovery::Opti
   RETURN_IF_ERROR(server::MembersOf(*list, config.initial_cluster_token).status(), "--auto-join");
   if (AllOnLoopback(config, *list)) return absl::OkStatus();
   const Status secure = CheckPeerTls(config);
-  if (secure.ok() || !config.auto_join_insecure) return secure;
+  if (secure.ok() || !options.insecure) return secure;
   LOG_WARN("--auto-join-insecure is set: anyone who can connect to the peer port can join");
   return absl::OkStatus();
 }

@@ -3,12 +3,14 @@
 // read all its data, so that port must admit only peers.
 
 #include "base/status.h"
+#include "features/join/options.h"
 #include "server/config.h"
 #include "server/discovery/options.h"
 
 namespace kvorum::join {
 
 // Returns OK without --auto-join. Reads the CA files, and does not use the network.
-Status CheckSettings(const server::Config& config, const server::discovery::Options& discovery);
+Status CheckSettings(const Options& options, const server::Config& config,
+                     const server::discovery::Options& discovery);
 
 }  // namespace kvorum::join

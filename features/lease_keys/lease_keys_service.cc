@@ -7,7 +7,6 @@
 
 #include "api/rpc/admission.h"
 #include "base/strings.h"
-#include "features/audit/call_audit.h"
 #include "proto/lease_keys.pb.h"
 #include "server/lease/lessor.h"
 
@@ -103,7 +102,7 @@ api::Task<api::Reply> LeaseKeysService::Keys(api::UnaryCall& call) {
 
 api::Task<Error> LeaseKeysService::Authorize(api::UnaryCall& call, const server::AuthInfo& user,
                                              LeaseId lease) {
-  if (call.audit != nullptr) call.audit->SetLease(lease.value());
+  call.observed.lease = lease.value();
   if (server().auth().MayAdminister(user) == Error::kOk) co_return Error::kOk;
   const Error entered = co_await api::EnterReadPool(server());
   if (entered != Error::kOk) co_return entered;

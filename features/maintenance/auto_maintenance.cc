@@ -59,7 +59,7 @@ std::string_view DescribeDisarmObstacle(const DisarmVerdict& verdict) {
       return "the member is unreachable, so its size is unknown; start or remove it, or run "
              "'etcdctl alarm disarm'";
     case DisarmVerdict::Kind::kFragmented:
-      return verdict.member.response.value.auto_maintenance
+      return verdict.member.response.value.reclaims_space
                  ? "the member has not finished its defragmentation; see its server log"
                  : "the member runs without --auto-maintenance; run 'etcdctl defrag' on it";
     case DisarmVerdict::Kind::kLagging:
@@ -218,7 +218,7 @@ void AutoMaintenance::PollMembers(const SpaceState& space) {
                                .in_use_bytes = space.in_use_bytes,
                                .quota_bytes = space.quota_bytes,
                                .applied = deps_.applied(),
-                               .auto_maintenance = true}});
+                               .reclaims_space = true}});
     } else if (deps_.peers == nullptr) {
       response->Set({.error = server::Error::kNoLeader});
     } else {

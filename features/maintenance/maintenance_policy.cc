@@ -112,8 +112,8 @@ DisarmVerdict DecideDisarm(const std::vector<MemberSpace>& members, Index alarm_
   for (const MemberSpace& member : members) {
     const DisarmVerdict::Kind kind = ObstacleToDisarm(member, alarm_index);
     const bool first_with_flag = verdict.kind == DisarmVerdict::Kind::kClear &&
-                                 !verdict.member.response.value.auto_maintenance &&
-                                 member.response.value.auto_maintenance;
+                                 !verdict.member.response.value.reclaims_space &&
+                                 member.response.value.reclaims_space;
     if (kind > verdict.kind || first_with_flag) verdict = {.kind = kind, .member = member};
   }
   return verdict;

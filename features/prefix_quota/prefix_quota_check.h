@@ -1,27 +1,28 @@
 #pragma once
-// Checks a client's write against --prefix-quota before it is proposed.
+// PrefixQuotaCheck checks a client's write against --prefix-quota before it is proposed.
 
-#include <grpcpp/support/status.h>
-
-#include <string>
-
-#include "api/async/event_loop.h"
-#include "api/async/task.h"
+#include "api/rpc/write_check.h"
+#include "features/prefix_quota/prefix_quotas.h"
 #include "server/server.h"
 
 namespace kvorum::prefix_quota {
 
-// Returns false if `request` may be proposed without CheckPrefixQuotas.
-bool MayExceedPrefixQuota(server::Server& server, const etcdserverpb::InternalRaftRequest& request);
+class PrefixQuotaCheck final : public api::WriteCheck {
+ public:
+  // Both arguments must outlive the last RPC.
+  PrefixQuotaCheck(server::Server& server, PrefixQuotas& quotas)
+      : server_(server), quotas_(quotas) {}
 
-// Returns kOk if `request`, whose header names its user, may be proposed. Sets `*detail` if it
-// returns kPrefixQuota. May resume on any thread. REQUIRES: MayExceedPrefixQuota returned true.
-api::Task<server::Error> CheckPrefixQuotas(server::Server& server, api::EventLoop& loop,
-                                           TimePoint deadline,
-                                           const etcdserverpb::InternalRaftRequest& request,
-                                           std::string* detail);
+  bool SurelyPasses(const etcdserverpb::InternalRaftRequest& request) const override {
+    return quotas_.SurelyFits(request);
+  }
+  api::Task<server::Error> Check(api::EventLoop& loop, TimePoint deadline,
+                                 const etcdserverpb::InternalRaftRequest& request,
+                                 grpc::Status* refusal) override;
 
-// Returns the status of a write that failed with kPrefixQuota.
-grpc::Status PrefixQuotaStatus(const std::string& detail);
+ private:
+  server::Server& server_;
+  PrefixQuotas& quotas_;
+};
 
 }  // namespace kvorum::prefix_quota

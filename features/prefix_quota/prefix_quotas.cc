@@ -3,6 +3,7 @@
 #include <absl/container/inlined_vector.h>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 #include "features/prefix_quota/prefix_growth.h"
+#include "proto/kvorum.pb.h"
 
 namespace kvorum::prefix_quota {
 namespace {
@@ -28,8 +30,7 @@ void ForEachPutIn(const etcdserverpb::TxnRequest& txn, const Visit& visit) {
 // Returns the positions of the quotas that `request` would exceed if each of its puts created a
 // key. A nested prefix precedes those that enclose it.
 std::vector<size_t> QuotasAtRisk(const etcdserverpb::InternalRaftRequest& request,
-                                 const std::vector<server::PrefixQuota>& quotas,
-                                 const mvcc::PrefixCounters& used) {
+                                 const Quotas& quotas, const mvcc::PrefixCounters& used) {
   absl::InlinedVector<std::pair<size_t, int64_t>, 4> charges;
   const auto charge = [&](const etcdserverpb::PutRequest& put) {
     used.ForEachPrefixOf(put.key(), [&](size_t at) { charges.emplace_back(at, MaxGrowth(put)); });
@@ -58,8 +59,7 @@ bool HasRangeDelete(const etcdserverpb::TxnRequest& txn) {
          std::any_of(txn.failure().begin(), txn.failure().end(), deletes_range);
 }
 
-PrefixQuotas::PrefixQuotas(const std::vector<server::PrefixQuota>& quotas,
-                           const server::StoreSlot& store)
+PrefixQuotas::PrefixQuotas(const Quotas& quotas, const server::StoreSlot& store)
     : quotas_(quotas), store_(store), rejected_(quotas.size()) {}
 
 bool PrefixQuotas::SurelyFits(const etcdserverpb::InternalRaftRequest& request) const {
@@ -73,7 +73,7 @@ server::Error PrefixQuotas::Check(const etcdserverpb::InternalRaftRequest& reque
   const std::shared_ptr<mvcc::Store> store = store_.GetReadable();
   if (store == nullptr) return server::Error::kRebuilding;
   for (const size_t at : QuotasAtRisk(request, quotas_, store->live_bytes())) {
-    const server::PrefixQuota& quota = quotas_[at];
+    const Quota& quota = quotas_[at];
     const std::optional<int64_t> growth = request.has_put()
                                               ? PredictGrowth(*store, request.put())
                                               : PredictGrowth(*store, request.txn(), quota.prefix);
@@ -81,20 +81,27 @@ server::Error PrefixQuotas::Check(const etcdserverpb::InternalRaftRequest& reque
     rejected_[at].fetch_add(1, std::memory_order_relaxed);
     // The text omits the usage, because the user may lack read permission on the prefix.
     *detail = StrCat(GoQuote(quota.prefix), " is limited to ", quota.bytes, " bytes");
-    return server::Error::kPrefixQuota;
+    return server::Error::kRefused;
   }
   return server::Error::kOk;
 }
 
-std::vector<PrefixQuotas::Use> PrefixQuotas::Uses() const {
+void PrefixQuotas::Describe(kvorumpb::DescribeResponse* response) const {
+  constexpr size_t kMaxDescribed = 16;
   const std::shared_ptr<mvcc::Store> store = store_.GetReadable();
-  std::vector<Use> uses;
-  for (size_t at = 0; store != nullptr && at < quotas_.size(); ++at) {
-    uses.push_back({.prefix = quotas_[at].prefix,
-                    .used_bytes = store->live_bytes().bytes(at),
-                    .limit_bytes = quotas_[at].bytes});
+  if (store == nullptr) return;
+  std::vector<kvorumpb::PrefixQuotaUse> uses(quotas_.size());
+  for (size_t at = 0; at < quotas_.size(); ++at) {
+    uses[at].set_prefix(quotas_[at].prefix);
+    uses[at].set_used_bytes(store->live_bytes().bytes(at));
+    uses[at].set_limit_bytes(quotas_[at].bytes);
   }
-  return uses;
+  std::ranges::stable_sort(uses, std::greater(), [](const kvorumpb::PrefixQuotaUse& use) {
+    return static_cast<double>(use.used_bytes()) /
+           static_cast<double>(std::max<int64_t>(use.limit_bytes(), 1));
+  });
+  uses.resize(std::min(uses.size(), kMaxDescribed));
+  for (kvorumpb::PrefixQuotaUse& use : uses) *response->add_prefix_quotas() = std::move(use);
 }
 
 void PrefixQuotas::CollectMetrics(metrics::Samples* samples) const {

@@ -14,9 +14,10 @@
 #include <vector>
 
 #include "base/metrics/metrics.h"
+#include "features/prefix_quota/options.h"
 #include "proto/raft_internal.pb.h"
-#include "server/config.h"
 #include "server/errors.h"
+#include "server/extension/extension.h"
 #include "server/store_slot.h"
 
 namespace kvorum::prefix_quota {
@@ -24,29 +25,24 @@ namespace kvorum::prefix_quota {
 // Returns true if PrefixQuotas::Check may visit a whole range of keys for `txn`.
 bool HasRangeDelete(const etcdserverpb::TxnRequest& txn);
 
-class PrefixQuotas {
+class PrefixQuotas final : public server::Extension {
  public:
   // The stores in `store` must count the prefixes of `quotas`. Both arguments must outlive this.
-  PrefixQuotas(const std::vector<server::PrefixQuota>& quotas, const server::StoreSlot& store);
+  PrefixQuotas(const Quotas& quotas, const server::StoreSlot& store);
 
   // Returns true if `request` fits even if each of its puts creates a key. It does not read the
   // index, so an event loop may call it.
   bool SurelyFits(const etcdserverpb::InternalRaftRequest& request) const;
-  // Returns kOk, kRebuilding, or kPrefixQuota. In the last case, it counts the rejection and sets
+  // Returns kOk, kRebuilding, or kRefused. In the last case, it counts the rejection and sets
   // `*detail` to a text that names the prefix. REQUIRES: `request` is validated.
   server::Error Check(const etcdserverpb::InternalRaftRequest& request, std::string* detail);
 
-  struct Use {
-    std::string prefix;
-    int64_t used_bytes = 0;
-    int64_t limit_bytes = 0;
-  };
-  // Returns the use of each quota, or nothing while a snapshot replaces the store.
-  std::vector<Use> Uses() const;
-  void CollectMetrics(metrics::Samples* samples) const;
+  void CollectMetrics(metrics::Samples* samples) const override;
+  // Reports the fullest quotas, or none while a snapshot replaces the store.
+  void Describe(kvorumpb::DescribeResponse* response) const override;
 
  private:
-  const std::vector<server::PrefixQuota>& quotas_;
+  const Quotas& quotas_;
   const server::StoreSlot& store_;
   std::vector<std::atomic<int64_t>> rejected_;  // One counter for each quota.
 };

@@ -55,7 +55,7 @@ void DescribeCall(const Forwarded& forwarded, MemberId relayed_by, api::CallCont
   const Caller& caller = forwarded.caller;
   auto client = std::make_shared<api::ClientIdentity>();
   client->remote_address = caller.address;
-  client->relayed_by = relayed_by;
+  client->forwarded_by = relayed_by;
   if (caller.is_certificate_user) {
     client->certificate.verified = true;
     client->certificate.common_name = caller.certificate_name;

@@ -22,19 +22,18 @@ Relay::Relay(server::peer::Transport* transport) : transport_(*transport) {
                    });
 }
 
-api::ServiceFactory Relay::NewService() {
-  return [this](const api::ServiceContext& context, api::LocalCaller* services) {
-    io_.loop().PostAndWait([&] {
-      environment_.emplace(MemberEnvironment::Options{.server = context.server,
-                                                      .io = io_.shared_loop(),
-                                                      .dial = transport_.dial_options(),
-                                                      .dial_timeout = transport_.dial_timeout(),
-                                                      .loop = &context.shared_loop->loop,
-                                                      .services = services});
-      sender_.emplace(&*environment_);
-    });
-    return std::make_unique<RelayService>(context, this);
-  };
+void Relay::Register(api::Registry& registry) {
+  const api::ServiceContext& context = registry.context;
+  io_.loop().PostAndWait([&] {
+    environment_.emplace(MemberEnvironment::Options{.server = context.server,
+                                                    .io = io_.shared_loop(),
+                                                    .dial = transport_.dial_options(),
+                                                    .dial_timeout = transport_.dial_timeout(),
+                                                    .loop = &context.shared_loop->loop,
+                                                    .services = registry.local_caller});
+    sender_.emplace(&*environment_);
+  });
+  registry.Add(std::make_unique<RelayService>(context, this));
 }
 
 void Relay::Start() {

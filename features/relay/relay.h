@@ -4,8 +4,7 @@
 //
 // main must call these in order:
 //   1. The constructor, before the transport serves requests. Peers get 503 until Start.
-//   2. The function that NewService returns, through FrontEnd::Start. Clients can then send
-//      requests.
+//   2. Register, through FrontEndOptions::extend. Clients can then send requests.
 //   3. Start, after FrontEnd::Start. The member then serves the requests of other members.
 //   4. Stop, before FrontEnd::Shutdown. It fails all pending and future requests.
 //
@@ -16,7 +15,7 @@
 #include <memory>
 #include <optional>
 
-#include "api/api.h"
+#include "api/rpc/registry.h"
 #include "features/relay/member_environment.h"
 #include "features/relay/receiver.h"
 #include "features/relay/sender.h"
@@ -32,7 +31,7 @@ class Relay {
   explicit Relay(server::peer::Transport* transport);
   ~Relay() { Stop(); }
 
-  api::ServiceFactory NewService();
+  void Register(api::Registry& registry);
   void Start();
   void Stop();
 

@@ -68,9 +68,4 @@ api::Task<api::Reply> TrafficService::Report(api::UnaryCall& call) {
   co_return response;
 }
 
-std::unique_ptr<api::Service> NewTrafficService(const api::ServiceContext& context,
-                                                api::LocalCaller* /*services*/) {
-  return std::make_unique<TrafficService>(context);
-}
-
 }  // namespace kvorum::traffic

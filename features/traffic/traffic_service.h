@@ -9,7 +9,6 @@
 #include <thread>
 
 #include "api/rpc/service.h"
-#include "api/transport/local_call.h"
 #include "base/threads/notification.h"
 #include "features/traffic/history.h"
 
@@ -29,9 +28,5 @@ class TrafficService final : public api::Service {
   Notification stop_;
   std::thread thread_;
 };
-
-// A ServiceFactory (api/api.h).
-std::unique_ptr<api::Service> NewTrafficService(const api::ServiceContext& context,
-                                                api::LocalCaller* services);
 
 }  // namespace kvorum::traffic

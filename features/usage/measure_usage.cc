@@ -9,8 +9,7 @@
 
 namespace kvorum::usage {
 
-server::Error MeasureStoreUsage(const mvcc::Store& store,
-                                const std::vector<server::PrefixQuota>& quotas,
+server::Error MeasureStoreUsage(const mvcc::Store& store, const prefix_quota::Quotas& quotas,
                                 const kvorumpb::UsageRequest& request,
                                 const std::function<server::Error()>& interrupted,
                                 kvorumpb::UsageResponse* response) {

@@ -5,6 +5,7 @@
 
 #include "api/rpc/admission.h"
 #include "base/strings.h"
+#include "features/usage/measure_usage.h"
 #include "mvcc/prefix_end.h"
 #include "mvcc/usage/usage_report.h"
 #include "proto/usage.pb.h"
@@ -17,16 +18,16 @@ namespace {
 
 // Returns the size of a response in which every name has the maximum length.
 mvcc::RangeSize MaxUsageResponse(const kvorumpb::UsageRequest& request,
-                                 const server::Config& config) {
-  const int64_t rows =
-      1 + request.limit() + 2 * request.top_keys() + std::ssize(config.prefix_quotas);
+                                 const prefix_quota::Quotas& quotas) {
+  const int64_t rows = 1 + request.limit() + 2 * request.top_keys() + std::ssize(quotas);
   return {.rows = rows, .bytes = rows * int64_t{mvcc::kMaxUsageNameBytes}};
 }
 
 }  // namespace
 
-UsageService::UsageService(const api::ServiceContext& context)
-    : api::Service(context, "kvorumpb.Usage") {
+UsageService::UsageService(const api::ServiceContext& context, const server::StoreSlot& store,
+                           const prefix_quota::Quotas& quotas)
+    : api::Service(context, "kvorumpb.Usage"), store_(store), quotas_(quotas) {
   Add(api::UnaryMethod{.name = "Measure",
                        .handle = Handler(&UsageService::Measure),
                        .on_learner = api::OnLearner::kHandlerDecides,
@@ -48,7 +49,7 @@ api::Task<api::Reply> UsageService::Measure(api::UnaryCall& call) {
 
   api::Admission admission(&server(), &budgets(), &call);
   const api::Admission::Measure measure = [&](int64_t) {
-    return MaxUsageResponse(request, server().config());
+    return MaxUsageResponse(request, quotas_);
   };
   error = co_await admission.Reserve(measure, api::Admission::Encoding::kMessage);
   kvorumpb::UsageResponse response;
@@ -96,7 +97,9 @@ api::Task<Error> UsageService::ScanInTurn(api::UnaryCall& call, const server::Au
   const Error error = co_await api::EnterReadPool(server());
   if (error != Error::kOk) co_return error;
   const auto interrupted = [&call] { return call.client->reason(); };
-  co_return server().MeasureUsage(request, interrupted, response);
+  const std::shared_ptr<mvcc::Store> store = store_.GetReadable();
+  if (store == nullptr) co_return Error::kRebuilding;
+  co_return MeasureStoreUsage(*store, quotas_, request, interrupted, response);
 }
 
 Error UsageService::MayReadPrefix(const server::AuthInfo& user, const std::string& prefix) const {

@@ -8,12 +8,17 @@
 
 #include "api/async/keyed_lock.h"
 #include "api/rpc/service.h"
+#include "features/prefix_quota/options.h"
+#include "proto/usage.pb.h"
+#include "server/store_slot.h"
 
 namespace kvorum::usage {
 
 class UsageService final : public api::Service {
  public:
-  explicit UsageService(const api::ServiceContext& context);
+  // `store` and `quotas` must outlive this object.
+  UsageService(const api::ServiceContext& context, const server::StoreSlot& store,
+               const prefix_quota::Quotas& quotas);
 
  private:
   api::Task<api::Reply> Measure(api::UnaryCall& call);
@@ -24,6 +29,8 @@ class UsageService final : public api::Service {
                                       kvorumpb::UsageResponse* response);
   server::Error MayReadPrefix(const server::AuthInfo& user, const std::string& prefix) const;
 
+  const server::StoreSlot& store_;
+  const prefix_quota::Quotas& quotas_;
   api::KeyedLock client_turns_;  // Admits one request of each client to `scan_turn_`.
   api::KeyedLock scan_turn_;
 };

@@ -41,7 +41,7 @@ int Milliseconds(Duration duration) {
   return static_cast<int>(std::min<int64_t>(count, std::numeric_limits<int>::max()));
 }
 
-bool WantsTls(const ClientOptions& options) {
+bool WantsTls(const Options& options) {
   return !options.insecure_transport || options.skip_verification || !options.cert_file.empty() ||
          !options.key_file.empty() || !options.trusted_ca_file.empty() ||
          !options.server_name.empty();
@@ -78,7 +78,7 @@ class ChainVerifier : public grpc::experimental::ExternalCertificateVerifier {
   grpc::experimental::HostNameCertificateVerifier host_names_;
 };
 
-StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const ClientOptions& options) {
+StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const Options& options) {
   grpc::experimental::TlsChannelCredentialsOptions settings;
   settings.set_verify_server_certs(false);
   settings.set_check_call_host(false);
@@ -134,7 +134,7 @@ std::string HostsFileTarget(const std::string& authority) {
 
 }  // namespace
 
-Target TargetOf(const std::string& endpoint, const ClientOptions& options) {
+Target TargetOf(const std::string& endpoint, const Options& options) {
   const size_t colon = endpoint.find(':');
   const std::string scheme = absl::AsciiStrToLower(endpoint.substr(0, colon));
   if (scheme == "unix" || scheme == "unixs") {
@@ -153,12 +153,12 @@ Target TargetOf(const std::string& endpoint, const ClientOptions& options) {
           .tls = scheme == "https" || (scheme != "http" && WantsTls(options))};
 }
 
-bool UsesTls(const ClientOptions& options) {
+bool UsesTls(const Options& options) {
   return std::any_of(options.endpoints.begin(), options.endpoints.end(),
                      [&](const std::string& endpoint) { return TargetOf(endpoint, options).tls; });
 }
 
-Status CheckTlsFiles(const ClientOptions& options) {
+Status CheckTlsFiles(const Options& options) {
   const Status status =
       tls::CheckClientFiles({.cert_file = options.cert_file,
                              .key_file = options.key_file,
@@ -169,7 +169,7 @@ Status CheckTlsFiles(const ClientOptions& options) {
 }
 
 StatusOr<std::shared_ptr<grpc::Channel>> OpenChannel(const std::string& endpoint,
-                                                     const ClientOptions& options,
+                                                     const Options& options,
                                                      grpc::ChannelArguments arguments) {
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS,
                    Milliseconds(std::max(options.keepalive_time, kKeepaliveTimeMin)));
@@ -198,7 +198,7 @@ StatusOr<std::shared_ptr<grpc::Channel>> OpenChannel(const std::string& endpoint
   return grpc::CreateCustomChannel(target.address, credentials, arguments);
 }
 
-StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const ClientOptions& options) {
+StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const Options& options) {
   if (UsesTls(options)) RETURN_IF_ERROR(CheckTlsFiles(options));
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   for (const std::string& endpoint : options.endpoints) {

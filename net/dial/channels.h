@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "net/dial/client_options.h"
+#include "net/dial/options.h"
 
 namespace kvorum::dial {
 
@@ -21,23 +21,23 @@ struct Target {
   std::string address;
   bool tls = false;
 };
-Target TargetOf(const std::string& endpoint, const ClientOptions& options);
+Target TargetOf(const std::string& endpoint, const Options& options);
 
 // Returns true if at least one endpoint is reached with TLS.
-bool UsesTls(const ClientOptions& options);
+bool UsesTls(const Options& options);
 
 // Validates the TLS files, with Go's messages. gRPC would merely fail every handshake.
-Status CheckTlsFiles(const ClientOptions& options);
+Status CheckTlsFiles(const Options& options);
 
 // Returns an unconnected channel, with `arguments` in addition to the settings of `options`.
 // REQUIRES: the TLS files have been validated.
 StatusOr<std::shared_ptr<grpc::Channel>> OpenChannel(const std::string& endpoint,
-                                                     const ClientOptions& options,
+                                                     const Options& options,
                                                      grpc::ChannelArguments arguments = {});
 
 // Returns one unconnected channel per endpoint, in order. Returns InvalidArgument or NotFound, with
 // Go's message, if a TLS file is unusable.
-StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const ClientOptions& options);
+StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const Options& options);
 
 // Runs gRPC's I/O for `time`; connections make progress only while a thread polls. Unlike
 // Channel::WaitForStateChange(), this does not rely on gRPC's timers (see rpc_timeout.h).

@@ -14,6 +14,10 @@
 
 namespace kvorum::http {
 
+// With this header, status 403 replaces 401. The web console sends it, because a browser that
+// receives 401 forgets its password for the Basic authentication of a reverse proxy.
+inline constexpr char kAvoid401Header[] = "x-console-avoid-401";
+
 // Returns the HTTP status for a gRPC status code. Abseil's codes have the same values as gRPC's.
 inline int HttpStatusOfRpc(absl::StatusCode code) {
   using absl::StatusCode;

@@ -62,7 +62,7 @@ void EntryApplier::ApplyNormal(const LogEntry& entry, mvcc::Batch& batch, Applie
   ObserveApply(OperationOf(context.kind),
                result.error == Error::kOk || result.error == Error::kCompacted,
                std::chrono::steady_clock::now() - begin);
-  if (observer_ != nullptr) observer_->OnApplied(request, result);
+  if (observers_ != nullptr) observers_->Notify(&ApplyObserver::OnRequest, request, result);
   if (older_ != nullptr && result.error != Error::kOk) {
     older_->OnRejected(entry.index, request, result.error);
   } else if (older_ != nullptr && request.has_alarm() && !result.alarms_unchanged) {
@@ -105,7 +105,7 @@ void EntryApplier::ApplyConfChange(const LogEntry& entry, mvcc::Batch& batch, Ap
     Fatal("failed to apply a membership change",
           {{"index", entry.index.value()}, {"error", error.status()}});
   }
-  if (observer_ != nullptr) observer_->OnApplied(change, *error);
+  if (observers_ != nullptr) observers_->Notify(&ApplyObserver::OnConfChange, change, *error);
   if (older_ != nullptr && *error == Error::kOk) older_->OnMemberChanged(entry.index, change);
   if (*error != Error::kOk) change.set_node_id(0);
   if (change.id() != 0) out->results.push_back({.id = change.id(), .error = *error});

@@ -17,7 +17,7 @@
 #include "proto/raft.pb.h"
 #include "proto/raft_internal.pb.h"
 #include "server/apply/applier.h"
-#include "server/apply/apply_observer.h"
+#include "server/extension/apply_observer.h"
 #include "server/membership/membership.h"
 #include "server/wait/wait_list.h"
 
@@ -44,13 +44,13 @@ struct AppliedBatch {
 
 class EntryApplier {
  public:
-  // All must outlive this. `observer` and `older` may be null.
+  // All must outlive this. `observers` and `older` may be null.
   EntryApplier(Applier& applier, Membership& membership, const WaitList& wait_list,
-               ApplyObserver* observer = nullptr, OlderEntries* older = nullptr)
+               const ApplyObservers* observers = nullptr, OlderEntries* older = nullptr)
       : applier_(applier),
         membership_(membership),
         wait_list_(wait_list),
-        observer_(observer),
+        observers_(observers),
         older_(older) {}
 
   // Applies `entry` to `batch` and the store, and adds the follow-up work to `out`.
@@ -65,7 +65,7 @@ class EntryApplier {
   Applier& applier_;
   Membership& membership_;
   const WaitList& wait_list_;
-  ApplyObserver* const observer_;
+  const ApplyObservers* const observers_;
   OlderEntries* const older_;
   // True if the member was converted from etcd 3.4 (server/auth/logged_password.h).
   const bool hashes_passwords_ = membership_.cluster_version().starts_with("3.4.");

@@ -75,7 +75,7 @@ Status WriteLog(Env& env, const DataPaths& paths, const wal::Options& options,
 Status CreateLog(const Config& config, Env& env, const DataPaths& paths,
                  const wal::Options& options, const PlanDeps& deps,
                  std::vector<MemberInfo>* remotes) {
-  if (config.auto_join) {
+  if (config.external_bootstrap) {
     return absl::FailedPreconditionError(StrCat("there is no WAL in ", paths.wal));
   }
   WarnOfNearbyData(env, paths.data);
@@ -213,7 +213,7 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
                                                   ", but no entries in the WAL in ", paths.wal,
                                                   ". ", kRestoreCutShort));
     }
-    if (!has_database && !config.auto_join) {
+    if (!has_database && !config.external_bootstrap) {
       RETURN_IF_ERROR(FinishLog(config, *opened.wal, deps, &replay));
       RETURN_IF_ERROR(opened.wal->Close());
       opened.wal.reset();

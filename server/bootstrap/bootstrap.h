@@ -58,8 +58,8 @@ using CatchUp =
 StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers = nullptr,
                               const CatchUp& catch_up = {});
 
-// Creates the WAL of `plan`, for a member that has determined its identity itself (features/join/).
-// With --auto-join, Bootstrap requires a WAL and never completes one.
+// Creates the WAL of `plan`, for a member that has determined its identity itself.
+// With Config::external_bootstrap, Bootstrap requires a WAL and never completes one.
 Status CreateMemberLog(const Config& config, Env& env, Clock& clock, const ClusterPlan& plan);
 
 }  // namespace kvorum::server

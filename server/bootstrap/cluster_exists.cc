@@ -10,8 +10,8 @@
 namespace kvorum::server {
 
 Status CheckClusterExists(const Config& config, Env& env) {
-  if (!config.cluster_exists || config.auto_join || config.initial_cluster_state == "existing" ||
-      HasMember(config, env)) {
+  if (!config.cluster_exists || config.external_bootstrap ||
+      config.initial_cluster_state == "existing" || HasMember(config, env)) {
     return absl::OkStatus();
   }
   const DataPaths paths = DataPaths::Of(config);

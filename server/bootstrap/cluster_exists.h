@@ -2,8 +2,8 @@
 // --cluster-exists: a member without data never founds a cluster. Such a member usually runs on a
 // mount point whose volume is missing, and a new cluster would serve an empty key space.
 //
-// PlanCluster and --auto-join enforce the flag. This file has the check that precedes every write
-// of a start.
+// PlanCluster and an external bootstrap enforce the flag. This file has the check that precedes
+// every write of a start.
 
 #include "base/files/env.h"
 #include "base/status.h"

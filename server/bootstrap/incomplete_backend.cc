@@ -65,7 +65,7 @@ StatusOr<raft::EntryId> HighestInSnapFiles(Env& env, const DataPaths& paths) {
 // lowers it. This checks the WAL against the files that are left instead.
 Status CheckWalIsNotOlder(Env& env, const DataPaths& paths, const std::string& dir,
                           const wal::Inspection& log) {
-  // Such a WAL may be a copy from before the member's first run (features/join/directory.h).
+  // Such a WAL may be a copy from before the member's first run .
   if (log.last_term() <= Term(1)) {
     return absl::FailedPreconditionError("the WAL has no entry from a leader");
   }

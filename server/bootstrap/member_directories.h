@@ -2,7 +2,7 @@
 // MemberDirectories gives a member its Env, which pins the data, WAL, snapshot and backend
 // directories (base/files/pinned_env.h), and detects their loss.
 //
-// Other paths are resolved anew at each use. The directory of the audit log, for example, may be
+// Other paths are resolved anew at each use. The directory of a log file, for example, may be
 // re-created or remounted while the member runs, and is never reported as lost. Thread-safe.
 
 #include <optional>

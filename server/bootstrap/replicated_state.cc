@@ -23,12 +23,6 @@ bool SupportsRemainingTtl(const std::string& cluster_version) {
   return release && *release >= Release{.major = 3, .minor = 6};
 }
 
-std::vector<std::string> QuotaPrefixesOf(const Config& config) {
-  std::vector<std::string> prefixes;
-  for (const PrefixQuota& quota : config.prefix_quotas) prefixes.push_back(quota.prefix);
-  return prefixes;
-}
-
 }  // namespace
 
 ReplicatedState::ReplicatedState(const Config& config, const Clock& clock,
@@ -36,7 +30,7 @@ ReplicatedState::ReplicatedState(const Config& config, const Clock& clock,
                                  std::unique_ptr<TokenProvider> tokens)
     : row_cache_bytes_(config.store_bounds.value_cache_bytes.value_or(
           config.MemoryFor(mvcc::StoreOptions().value_cache_bytes, 16))),
-      quota_prefixes_(QuotaPrefixesOf(config)),
+      counted_prefixes_(config.counted_prefixes),
       random_(std::move(random)),
       auth_(std::move(tokens)),
       lessor_(&clock, LeaseOptions(config)) {}
@@ -85,14 +79,14 @@ Status ReplicatedState::OpenStore(std::unique_ptr<mvcc::Backend> backend) {
   RETURN_IF_ERROR(alarms_.Load(*backend), "alarms");
   RETURN_IF_ERROR(auth_.Load(*backend), "failed to load users and roles");
   RETURN_IF_ERROR(lessor_.Recover(*backend), "leases");
-  backend->SetFlushListener([relay = flush_relay_] {
-    absl::MutexLock lock(&relay->mutex);
-    if (relay->listener) relay->listener();
+  backend->SetFlushListener([slot = flush_slot_] {
+    absl::MutexLock lock(&slot->mutex);
+    if (slot->listener) slot->listener();
   });
   const mvcc::StoreOptions options{.value_cache_bytes = row_cache_bytes_,
                                    .leases = &lessor_,
                                    .events = watches_.get(),
-                                   .counted_prefixes = quota_prefixes_};
+                                   .counted_prefixes = counted_prefixes_};
   ASSIGN_OR_RETURN(std::shared_ptr<mvcc::Store> store,
                    mvcc::Store::Open(std::move(backend), options));
   store_.Set(store);
@@ -101,8 +95,8 @@ Status ReplicatedState::OpenStore(std::unique_ptr<mvcc::Backend> backend) {
 }
 
 void ReplicatedState::SetFlushListener(std::function<void()> listener) {
-  absl::MutexLock lock(&flush_relay_->mutex);
-  flush_relay_->listener = std::move(listener);
+  absl::MutexLock lock(&flush_slot_->mutex);
+  flush_slot_->listener = std::move(listener);
 }
 
 }  // namespace kvorum::server

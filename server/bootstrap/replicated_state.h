@@ -57,7 +57,7 @@ class ReplicatedState {
 
  private:
   // Shared with the backend's flush callback, which may outlive ReplicatedState.
-  struct FlushRelay {
+  struct FlushSlot {
     absl::Mutex mutex;
     std::function<void()> listener ABSL_GUARDED_BY(mutex);
   };
@@ -69,9 +69,9 @@ class ReplicatedState {
   Status OpenStore(std::unique_ptr<mvcc::Backend> backend);
 
   const int64_t row_cache_bytes_;
-  const std::vector<std::string> quota_prefixes_;
+  const std::vector<std::string> counted_prefixes_;
   const std::unique_ptr<Random> random_;  // Used by the watch stage.
-  const std::shared_ptr<FlushRelay> flush_relay_ = std::make_shared<FlushRelay>();
+  const std::shared_ptr<FlushSlot> flush_slot_ = std::make_shared<FlushSlot>();
   std::unique_ptr<Membership> membership_;
   AlarmStore alarms_;
   AuthStore auth_;

@@ -7,7 +7,6 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
-#include "features/audit/audit_log.h"
 #include "server/apply/older_requests.h"
 #include "server/membership/same_machine.h"
 #include "server/wait/internal_call.h"
@@ -205,8 +204,8 @@ void MemberCalls::PromoteApplied(const raft::RawNode& node, const MemberChange& 
 void MemberCalls::PassOnPromotion(const MemberChange& change, ProposalWaiter* waiter) {
   const std::optional<MemberInfo> leader = deps_.membership->Find(deps_.raft->leader());
   if (deps_.peers == nullptr || !leader) return ResumeOne(waiter, Error::kNoLeader);
-  if (deps_.audit_log != nullptr) {
-    deps_.audit_log->OnForward(ToConfChange(change), waiter->caller.get());
+  if (ProposalGate* const gate = deps_.extensions->gate()) {
+    gate->OnForward(ToConfChange(change), waiter->caller.get());
   }
   deps_.peers->PromoteMember(leader->peer_urls, change.id, change.token,
                              [waiter](const auto& response) { ResumeOne(waiter, response.error); });
@@ -249,9 +248,9 @@ void MemberCalls::Propose(const MemberChange& change, TimePoint deadline, Propos
   if (!deps_.wait_list->Add(proposal.id(), deadline, waiter)) {
     return ResumeOne(waiter, Error::kStopped);
   }
-  if (deps_.audit_log == nullptr)
-    return deps_.raft->ProposeConfChange(std::move(proposal), deadline);
-  deps_.audit_log->OnPropose(proposal, caller, deadline, [this, proposal, deadline](Error error) {
+  ProposalGate* const gate = deps_.extensions->gate();
+  if (gate == nullptr) return deps_.raft->ProposeConfChange(std::move(proposal), deadline);
+  gate->OnPropose(proposal, caller, deadline, [this, proposal, deadline](Error error) {
     if (error == Error::kOk) {
       deps_.raft->ProposeConfChange(proposal, deadline);
     } else {

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "proto/raft.pb.h"
 #include "server/config.h"
+#include "server/extension/extensions.h"
 #include "server/membership/membership.h"
 #include "server/membership/strict_reconfig.h"
 #include "server/peer/peers.h"
@@ -37,8 +38,8 @@ class MemberCalls {
     WaitList* wait_list = nullptr;
     RaftLoop* raft = nullptr;
     std::function<void(TimePoint deadline, Waiter* waiter)> wait_read_index;
-    Peers* peers = nullptr;                // Null if there are no peers.
-    audit::AuditLog* audit_log = nullptr;  // Null without --audit-log.
+    Peers* peers = nullptr;  // Null if there are no peers.
+    const Extensions* extensions = nullptr;
   };
   explicit MemberCalls(Deps deps) : deps_(std::move(deps)) {}
 

@@ -355,7 +355,7 @@ peer::SpaceReport PeerService::GetSpace() {
           .in_use_bytes = status.db_size_in_use_bytes,
           .quota_bytes = status.db_size_quota_bytes,
           .applied = status.raft_applied_index,
-          .auto_maintenance = deps_.config->auto_maintenance};
+          .reclaims_space = deps_.config->reclaims_space};
 }
 
 void PeerService::DowngradeEnabled(peer::Completion<bool> done) {

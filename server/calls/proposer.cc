@@ -7,7 +7,6 @@
 
 #include "base/log/log.h"
 #include "base/serialize.h"
-#include "features/audit/audit_log.h"
 #include "server/apply/compaction_claim.h"
 #include "server/apply/divergence.h"
 #include "server/apply/older_requests.h"
@@ -54,7 +53,7 @@ bool Proposer::RefusedForSpace(const etcdserverpb::InternalRaftRequest& request,
 }
 
 bool Proposer::TakeClaimExemption(const etcdserverpb::InternalRaftRequest& request) {
-  if (!deps_.config->auto_maintenance || !IsCompactionClaim(request)) return false;
+  if (!deps_.config->reclaims_space || !IsCompactionClaim(request)) return false;
   const TimePoint now = deps_.clock->Now();
   TimePoint next = next_claim_exemption_.load();
   return now >= next &&
@@ -142,16 +141,17 @@ void Proposer::Submit(etcdserverpb::InternalRaftRequest& request, RequestKind ki
                     .deadline = deadline,
                     .data = SharedBytes(*std::move(data)),
                     .required_leader_term = how.required_leader_term};
-  if (deps_.audit_log == nullptr) {
+  ProposalGate* const gate = deps_.extensions->gate();
+  if (gate == nullptr) {
     Enqueue(std::move(proposal), how);
     return;
   }
-  deps_.audit_log->OnPropose(request, caller, bytes, deadline,
-                             [this, how, proposal = std::move(proposal)](Error error) {
-                               if (error == Error::kOk) return Enqueue(proposal, how);
-                               deps_.wait_list->Fail(proposal.request_id, error);
-                               return false;
-                             });
+  gate->OnPropose(request, caller, bytes, deadline,
+                  [this, how, proposal = std::move(proposal)](Error error) {
+                    if (error == Error::kOk) return Enqueue(proposal, how);
+                    deps_.wait_list->Fail(proposal.request_id, error);
+                    return false;
+                  });
 }
 
 bool Proposer::Enqueue(Proposal proposal, const SubmitOptions& how) {
@@ -166,10 +166,10 @@ bool Proposer::EnqueueWithoutAlarm(Proposal proposal) {
   std::vector<etcdserverpb::AlarmMember> alarms = deps_.alarms->Get(etcdserverpb::NOSPACE);
   if (alarms.size() > kMaxSuspendedAlarms) alarms.clear();
   if (!alarms.empty()) {
-    LOG_INFO("auto-maintenance is admitting the API server's compaction during the NOSPACE alarm");
+    LOG_INFO("admitting the API server's compaction during the NOSPACE alarm");
   }
   std::vector<Proposal> sequence;
-  // Nothing waits for these entries, and together they change nothing that an audit would record.
+  // Nothing waits for these entries, and together they change nothing, so they bypass the gate.
   const auto add_for_each_alarm = [&, deadline = proposal.deadline](auto action) {
     for (const etcdserverpb::AlarmMember& alarm : alarms) {
       auto request = NoSpaceRequest(action, MemberId(alarm.memberid()));

@@ -3,7 +3,7 @@
 // quota, request kind, disk space, apply backlog, memory and request size. An admitted request gets
 // an ID, is serialized once, is registered in the wait list and is queued for the raft loop.
 //
-// With --auto-maintenance, a Kubernetes compaction claim (server/apply/compaction_claim.h) is
+// With Config::reclaims_space, a Kubernetes compaction claim (server/apply/compaction_claim.h) is
 // exempt from the quota, the NOSPACE alarm, the disk space reserve and the memory limit, like the
 // compaction that the API server sends only after it.
 //
@@ -20,6 +20,7 @@
 #include "server/apply/quota.h"
 #include "server/auth/auth_store.h"
 #include "server/config.h"
+#include "server/extension/extensions.h"
 #include "server/lease/lessor.h"
 #include "server/memory_limit.h"
 #include "server/stages/apply_stage.h"
@@ -61,7 +62,7 @@ class Proposer {
     ApplyStage* apply = nullptr;
     DiskSpaceGuard* space_guard = nullptr;
     MemoryLimit* memory = nullptr;
-    audit::AuditLog* audit_log = nullptr;  // Null without --audit-log.
+    const Extensions* extensions = nullptr;
     ReplicatedState* state = nullptr;
   };
   explicit Proposer(const Deps& deps) : deps_(deps) {}

@@ -69,12 +69,12 @@ StatusOr<std::string> LookUpCluster(const Options& options, const Config& config
       .name = config.name,
       .advertised_urls = config.initial_advertise_peer_urls,
       .by_system_cas = peers.trusted_ca_file.empty() && !peers.skip_server_verification,
-      .requires_self = !config.auto_join};
+      .requires_self = !config.external_bootstrap};
   return ClusterOfDomain(query, NameService());
 }
 
 Status FindCluster(const Options& options, Env& env, Config* config) {
-  if (!IsConfigured(options) || config->auto_join) return absl::OkStatus();
+  if (!IsConfigured(options) || config->external_bootstrap) return absl::OkStatus();
   const bool by_token = !options.service.endpoints.empty();
   if (!HasMember(*config, env)) {
     if (by_token) return FindByToken(options, config);

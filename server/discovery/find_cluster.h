@@ -17,7 +17,7 @@ namespace kvorum::server::discovery {
 
 // Stores the members in config->initial_cluster, and the discovery token, if any, in
 // config->initial_cluster_token. Does nothing if discovery is not configured, the member already
-// has data, or it runs with --auto-join. Blocks during the lookups and, with a token, until all
+// has data, or its bootstrap is external. Blocks during the lookups and, with a token, until all
 // members have registered. Errors are written for the operator and use etcd's messages.
 // REQUIRES: the data directory is locked.
 Status FindCluster(const Options& options, Env& env, Config* config);

@@ -31,7 +31,7 @@ RegistryRow RowOf(const mvccpb::KeyValue& kv) {
 
 class GrpcRegistry final : public Registry {
  public:
-  GrpcRegistry(const dial::ClientOptions& options, std::vector<ChannelPtr> channels)
+  GrpcRegistry(const dial::Options& options, std::vector<ChannelPtr> channels)
       : options_(options), channels_(std::move(channels)), auth_token_(options.auth_token) {}
 
   StatusOr<Listing> Get(const std::string& key) override { return Range(key, ""); }
@@ -175,7 +175,7 @@ class GrpcRegistry final : public Registry {
   // Called after a failure, because tokens expire. A token from the options is kept.
   void ForgetToken() { auth_token_ = options_.auth_token; }
 
-  const dial::ClientOptions options_;
+  const dial::Options options_;
   const std::vector<ChannelPtr> channels_;
   size_t turn_ = 0;  // The round-robin counter, used modulo the number of channels.
   std::string auth_token_;
@@ -183,7 +183,7 @@ class GrpcRegistry final : public Registry {
 
 }  // namespace
 
-StatusOr<std::unique_ptr<Registry>> OpenRegistry(const dial::ClientOptions& options) {
+StatusOr<std::unique_ptr<Registry>> OpenRegistry(const dial::Options& options) {
   // Silence gRPC, which writes unstructured lines to stderr. The RPCs report the same errors.
   gpr_set_log_function([](gpr_log_func_args*) {});
   ASSIGN_OR_RETURN(auto channels, dial::OpenChannels(options));

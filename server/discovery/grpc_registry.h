@@ -13,6 +13,6 @@ namespace kvorum::server::discovery {
 // fails over to another if the connection breaks. Its methods return FailedPrecondition if the
 // service rejects the credentials. OpenRegistry itself returns InvalidArgument or NotFound if a TLS
 // file is unusable. REQUIRES: options.endpoints is not empty.
-StatusOr<std::unique_ptr<Registry>> OpenRegistry(const dial::ClientOptions& options);
+StatusOr<std::unique_ptr<Registry>> OpenRegistry(const dial::Options& options);
 
 }  // namespace kvorum::server::discovery

@@ -1,7 +1,7 @@
 #pragma once
 // DirectoryGuard decides what the process does when its data or WAL directory is lost.
 //
-//   1. If the member has no data open yet, as while it waits for the lock or for --auto-join, the
+//   1. If the member has no data open yet, as while it waits for the lock or for its cluster, the
 //      process exits. The next start uses the directory that is now at the path.
 //   2. A running member is fenced (EtcdServer::Fence). Its open files may be the only copy of the
 //      data, so it stays up and serves snapshots.

@@ -9,8 +9,6 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "base/threads/notification.h"
-#include "features/audit/audit_log.h"
-#include "features/backup/upload/service.h"
 #include "server/bootstrap/directory_ids.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/verify_directory.h"
@@ -63,25 +61,10 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
 // it wrote the directory ID. Such a member has not seen an election yet.
 bool NeedsDirectoryId(const Recovered& recovered, const Config& config, Env& env) {
   if (recovered.fresh) return true;
-  if (config.auto_join || recovered.snapshot_index > Index(0)) return false;
+  if (config.external_bootstrap || recovered.snapshot_index > Index(0)) return false;
   if (recovered.written.term > Term(1)) return false;
   const StatusOr<DirectoryIds> ids = ReadDirectoryIds(env, DataPaths::Of(config).member);
   return ids.ok() && ids->empty();
-}
-
-// Returns null without --audit-log.
-StatusOr<std::unique_ptr<audit::AuditLog>> OpenAuditLog(const Recovered& recovered,
-                                                        const StoreSlot& store,
-                                                        const Config& config,
-                                                        const Dependencies& deps) {
-  if (config.audit.path.empty()) return std::unique_ptr<audit::AuditLog>();
-  return audit::AuditLog::Open(config,
-                               {.env = deps.env,
-                                .clock = deps.clock,
-                                .member = recovered.identity.member,
-                                .cluster = recovered.identity.cluster,
-                                .committed = std::max(recovered.written.commit, recovered.applied),
-                                .revision = [&store] { return store->current_revision(); }});
 }
 
 }  // namespace
@@ -128,20 +111,17 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
   auto state = ReplicatedState::Open(recovered, config, *deps.clock, deps.new_random());
   RETURN_IF_ERROR(WithNextStep(state.status(), DataPaths::Of(config)));
   ASSIGN_OR_RETURN(RaftLoop::Options raft, MakeRaft(recovered, config, deps));
-  ASSIGN_OR_RETURN(auto audit_log, OpenAuditLog(recovered, (*state)->store(), config, deps));
-  return std::unique_ptr<EtcdServer>(new EtcdServer(config, deps, std::move(recovered),
-                                                    *std::move(state), std::move(raft),
-                                                    std::move(audit_log)));
+  return std::unique_ptr<EtcdServer>(
+      new EtcdServer(config, deps, std::move(recovered), *std::move(state), std::move(raft)));
 }
 
 EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered recovered,
-                       std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft,
-                       std::unique_ptr<audit::AuditLog> audit_log)
+                       std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft)
     : config_(config),
       deps_(deps),
       identity_(recovered.identity),
+      recovered_commit_(std::max(recovered.written.commit, recovered.applied)),
       state_(std::move(state)),
-      audit_log_(std::move(audit_log)),
       request_ids_(identity_.member, deps.clock->WallNow()),
       digests_(*state_, *raft.storage),
       wait_list_(*deps.clock, /*has_timeline=*/config.tracing.enabled),
@@ -183,7 +163,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
           [this] { return join_check_.passed() && release_check_.passed(); },
           [this] {
             state_->auth().tokens().InvalidateAll();
-            if (audit_log_) audit_log_->OnCaughtUp();
+            extensions_.observers().Notify(&ApplyObserver::OnCaughtUp);
           }),
       versions_(VersionMonitorDeps()),
       downgrade_files_(DowngradeFilesDeps()),
@@ -205,8 +185,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
           },
           [this] { space_guard_.ReclaimSpace(); }),
       defragmenter_(DefragmenterOptions()),
-      exchange_(StoreExchangeDeps()),
-      backup_(NewBackup()) {
+      exchange_(StoreExchangeDeps()) {
   AddJobs();
   AddIdleMetrics();
   state_->SetFlushListener([this] {
@@ -222,6 +201,24 @@ EtcdServer::~EtcdServer() {
   peers_.Stop();
   EndCalls();
   state_->SetFlushListener({});
+  extensions_.Clear();  // They refer to the stages.
+}
+
+ExtensionHost EtcdServer::host() {
+  return {.extensions = extensions_,
+          .timers = timers_,
+          .maintenance = maintenance_,
+          .server = *this,
+          .deps = deps_,
+          .state = *state_,
+          .raft = raft_,
+          .apply = apply_,
+          .proposer = proposer_,
+          .peers = peers_,
+          .conditions = conditions_,
+          .compactor = compactor_,
+          .recovered_commit = recovered_commit_,
+          .ready = [this] { return ready(); }};
 }
 
 void EtcdServer::EndCalls() {
@@ -285,14 +282,13 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
       .on_applied =
           [this](Index index) {
             raft_.OnApplied(index);
-            if (backup_) backup_->history().OnApplied(index, revision());
+            extensions_.observers().Notify(&ApplyObserver::OnBatch, index);
           },
       .on_term_started = [this](Term term) { OnTermStarted(term); },
       .on_term_changed =
           [this](Index index, Term term) {
-            if (!backup_) return;
             const bool leads = raft_.is_leader() && raft_.term() == term;
-            backup_->history().OnTermChanged(index, term, leads);
+            extensions_.observers().Notify(&ApplyObserver::OnTermChanged, index, term, leads);
           },
       .on_compaction = [this] { compactions_.RunSoon(); },
       .install = [this](const raft::SnapshotPtr& snapshot) { return Install(*snapshot); },
@@ -319,8 +315,7 @@ bool EtcdServer::StepStage(size_t stage) {
 bool EtcdServer::Step() {
   bool any = false;
   for (size_t stage = 0; stage < kStages; ++stage) any |= StepStage(stage);
-  if (audit_log_) any |= audit_log_->writer().Step(Wait::kNo);
-  return any;
+  return extensions_.Step() || any;
 }
 
 void EtcdServer::Start() {
@@ -330,6 +325,7 @@ void EtcdServer::Start() {
     threads_.push_back(std::make_unique<StageThread>(stage, name));
   };
   health_.Start(timers_);
+  extensions_.Start();
   start(timers_, "timers");
   start(maintenance_, "maintenance");
   static_assert(kRaftThread == 2);
@@ -338,8 +334,6 @@ void EtcdServer::Start() {
   start(apply_, "apply");
   start(watch_, "watch");
   start(log_reads_, "log-reads");
-  if (audit_log_) start(audit_log_->writer(), "audit");
-  if (backup_) backup_->Start();
 }
 
 // Returns the voter that has been connected the longest, or nullopt if none is connected.
@@ -400,9 +394,8 @@ void EtcdServer::Stop() {
   }
   threads_.clear();
   health_.Stop();
-  if (backup_) backup_->Stop();
   read_pool_.Stop();
-  if (audit_log_) audit_log_->Close(raft_.committed());
+  extensions_.Stop();
   state_->lessor().Demote();  // Fails renewals that wait for a revocation.
   // The flush only saves the next start a WAL replay; the data is already durable.
   const Status flushed = state_->store()->backend().Flush();

@@ -15,7 +15,6 @@
 #include <utility>
 #include <vector>
 
-#include "features/prefix_quota/prefix_quotas.h"
 #include "server/apply/digest_recorder.h"
 #include "server/apply/older_entries.h"
 #include "server/apply/uber_applier.h"
@@ -29,6 +28,7 @@
 #include "server/conditions.h"
 #include "server/corruption/corruption_checks.h"
 #include "server/etcdserver/store_exchange.h"
+#include "server/extension/host.h"
 #include "server/health/health_monitor.h"
 #include "server/jobs/compaction_runner.h"
 #include "server/jobs/defragmenter.h"
@@ -58,9 +58,6 @@
 namespace kvorum::server {
 
 class AutoCompactor;
-namespace backup {
-class Service;
-}
 
 class EtcdServer final : public Server {
  public:
@@ -74,14 +71,12 @@ class EtcdServer final : public Server {
   // Steps every stage once, as an alternative to Start(). Returns false if no stage had work. Time
   // advances only through `deps.clock`.
   bool Step();
-  // StepStage steps a single stage, identified by a number below kStages. The audit log's
-  // writer has no number.
+  // StepStage steps a single stage, identified by a number below kStages. Extensions have none.
   static constexpr size_t kStages = 7;
   static constexpr size_t kWalStage = 2;
   bool StepStage(size_t stage);
-  // Serves join requests from now on; see join::Outcome for the arguments. OpenMember calls this.
-  // REQUIRES: no stage has been started or stepped.
-  void EnableAutoJoin(bool has_data, const std::vector<MemberInfo>& remotes);
+  // Returns the view through which features attach to this member; see server/extension/host.h.
+  ExtensionHost host();
   // Reacts to the loss of a directory: the member raises the condition, leaves every quorum and
   // fails all writes with kStopped, permanently. It still serves reads and snapshots. WaitReady
   // returns false if the member was not ready yet.
@@ -108,9 +103,6 @@ class EtcdServer final : public Server {
               ProposalWaiter* waiter) override;
   bool Abandon(ProposalWaiter* waiter) override { return wait_list_.Abandon(waiter); }
   void WaitCompacted(Waiter* waiter) override { compactions_.Wait(waiter); }
-  prefix_quota::PrefixQuotas* prefix_quotas() override {
-    return config_.prefix_quotas.empty() ? nullptr : &prefix_quotas_;
-  }
 
   bool ReadIndexNow() override;
   void ReadIndex(TimePoint deadline, Waiter* waiter) override;
@@ -129,9 +121,6 @@ class EtcdServer final : public Server {
                                            etcdserverpb::TxnResponse* response) override;
   Error HashKv(Revision revision, etcdserverpb::HashKVResponse* response) override;
   Error Hash(etcdserverpb::HashResponse* response) override;
-  Error MeasureUsage(const kvorumpb::UsageRequest& request,
-                     const std::function<Error()>& interrupted,
-                     kvorumpb::UsageResponse* response) override;
   bool RunOnReadPool(std::function<void()> work) override {
     return read_pool_.Run(std::move(work));
   }
@@ -166,7 +155,6 @@ class EtcdServer final : public Server {
   std::vector<etcdserverpb::AlarmMember> Alarms() override;
   const AuthStore& auth() const override { return state_->auth(); }
   const Lessor& lessor() const override { return state_->lessor(); }
-  audit::AuditLog* audit_log() override { return audit_log_.get(); }
 
   ServerStatus status() override;
   const Conditions& conditions() const override { return conditions_; }
@@ -199,8 +187,7 @@ class EtcdServer final : public Server {
   static StatusOr<std::unique_ptr<EtcdServer>> Recover(const Config& config,
                                                        const Dependencies& deps, bool* fresh);
   EtcdServer(const Config& config, const Dependencies& deps, Recovered recovered,
-             std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft,
-             std::unique_ptr<audit::AuditLog> audit_log);
+             std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft);
 
   // These return the dependencies of one component each. They run during construction, so they
   // must not use a member that is declared after that component, except to take its address.
@@ -227,12 +214,8 @@ class EtcdServer final : public Server {
   WalStage::Output WalOutput();
   ApplyStage::Output ApplyOutput();
   void AddJobs();
-  // Returns null unless the member has a backup target.
-  std::shared_ptr<backup::Service> NewBackup();
   void CollectIdentity(metrics::Samples* samples);
-  // Returns the compactor, which timers_ owns, or null if auto-compaction is off.
-  AutoCompactor* AddAutoCompaction();
-  void AddAutoMaintenance(const AutoCompactor* compactor);
+  void AddAutoCompaction();
   // Fails all pending requests with kStopped.
   void EndCalls();
   void OnTermStarted(Term term);
@@ -262,11 +245,12 @@ class EtcdServer final : public Server {
   const Config config_;
   const Dependencies deps_;
   const mvcc::StoreIdentity identity_;
+  const Index recovered_commit_;
 
   // These are thread-safe and shared by the stages.
   Conditions conditions_;
   const std::unique_ptr<ReplicatedState> state_;
-  const std::unique_ptr<audit::AuditLog> audit_log_;  // May be null.
+  Extensions extensions_;
   RequestIdGenerator request_ids_;
   DigestRecorder digests_;
   WaitList wait_list_;
@@ -288,7 +272,7 @@ class EtcdServer final : public Server {
   DiskSpaceGuard space_guard_;
   HealthMonitor health_{HealthMonitorDeps()};  // It runs only after Start().
   Job* flush_job_ = nullptr;                   // Runs FlushStore. Owned by maintenance_.
-  prefix_quota::PrefixQuotas prefix_quotas_{config_.prefix_quotas, state_->store()};
+  const AutoCompactor* compactor_ = nullptr;   // Owned by timers_. May be null.
   Proposer proposer_;
   Publisher publisher_;
   VersionMonitor versions_;
@@ -308,7 +292,6 @@ class EtcdServer final : public Server {
   Defragmenter defragmenter_;
   StoreExchange exchange_;
   ReadPool read_pool_;
-  std::shared_ptr<backup::Service> backup_;  // May be null. It runs only after Start().
 
   std::atomic<bool> stopped_ = false;
   // In shutdown order. Empty if the stages are stepped.

@@ -5,8 +5,6 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "features/backup/upload/service.h"
-#include "features/usage/measure_usage.h"
 #include "server/apply/range.h"
 #include "server/apply/txn.h"
 #include "server/etcdserver/etcd_server.h"
@@ -157,14 +155,6 @@ Error EtcdServer::Hash(etcdserverpb::HashResponse* response) {
   return Error::kOk;
 }
 
-Error EtcdServer::MeasureUsage(const kvorumpb::UsageRequest& request,
-                               const std::function<Error()>& interrupted,
-                               kvorumpb::UsageResponse* response) {
-  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
-  if (store == nullptr) return Error::kRebuilding;
-  return usage::MeasureStoreUsage(*store, config_.prefix_quotas, request, interrupted, response);
-}
-
 std::unique_ptr<DatabaseExport> EtcdServer::NewDatabaseExport() {
   return exchange_.databases().New(state_->store().GetReadable(),
                                    state_->membership().storage_version());
@@ -224,7 +214,6 @@ ServerStatus EtcdServer::status() {
   status.disk_free_inodes = space_guard_.usage().free_inodes();
   status.storage_version = downgrade_files_.storage_version();
   status.downgrade_target = state_->membership().downgrade().target_version;
-  if (backup_) status.backup = std::make_shared<backup::BackupStatus>(backup_->status());
   return status;
 }
 

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "features/audit/audit_log.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/membership/initial_cluster.h"
@@ -24,7 +23,7 @@ ApplyStage::Options EtcdServer::ApplyOptions() {
           .read_index = &read_index_,
           .clock = deps_.clock,
           .expected_duration = config_.warning_apply_duration,
-          .observer = audit_log_.get(),
+          .observers = &extensions_.observers(),
           .digests = &digests_,
           .older = &older_entries_};
 }
@@ -45,7 +44,6 @@ HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {
           .self = identity_.member,
           .conditions = &conditions_,
           .wal = &wal_.activity(),
-          .audit = audit_log_ ? &audit_log_->writer() : nullptr,
           .links =
               [this] {
                 LinkCheck::Links links;
@@ -86,7 +84,7 @@ Proposer::Deps EtcdServer::ProposerDeps() {
           .apply = &apply_,
           .space_guard = &space_guard_,
           .memory = deps_.memory,
-          .audit_log = audit_log_.get(),
+          .extensions = &extensions_,
           .state = state_.get()};
 }
 
@@ -115,7 +113,7 @@ MemberCalls::Deps EtcdServer::MemberCallsDeps() {
           .wait_read_index = [this](TimePoint deadline,
                                     Waiter* waiter) { ReadIndex(deadline, waiter); },
           .peers = deps_.peers,
-          .audit_log = audit_log_.get()};
+          .extensions = &extensions_};
 }
 
 PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {

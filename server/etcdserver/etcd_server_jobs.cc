@@ -1,17 +1,12 @@
 // EtcdServer's background work: timer and maintenance jobs, and the handling of a new leader, a
 // received snapshot and this member's removal.
 
-#include <functional>
 #include <memory>
 #include <utility>
 
 #include "base/check.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
-#include "base/threads/notification.h"
-#include "features/audit/audit_log.h"
-#include "features/backup/upload/service.h"
-#include "features/maintenance/auto_maintenance.h"
 #include "mvcc/backend/store_rollback.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
@@ -64,8 +59,7 @@ void EtcdServer::AddJobs() {
     if (!raft_.active(now)) read_index_.Expire(now);
     return now + kExpireInterval;
   });
-  const AutoCompactor* const compactor = AddAutoCompaction();
-  if (config_.auto_maintenance) AddAutoMaintenance(compactor);
+  AddAutoCompaction();
   corruption_.AddJobs();
   maintenance_.Add(join_check_);
   maintenance_.Add(compactions_);
@@ -82,42 +76,7 @@ void EtcdServer::AddJobs() {
   flush_job_ = &maintenance_.Add([this](TimePoint now) { return FlushStore(now); });
 }
 
-std::shared_ptr<backup::Service> EtcdServer::NewBackup() {
-  const DataPaths paths = DataPaths::Of(config_);
-  if (config_.force_new_cluster) backup::LeaveTimeline(*deps_.env, paths, deps_.backup != nullptr);
-  if (deps_.backup == nullptr) return nullptr;
-  const auto catch_up = [this] {
-    Notification done;
-    Error error = Error::kOk;
-    ReadIndex(deps_.clock->Now() + config_.request_timeout(), NewInternalWait([&](Error outcome) {
-                error = outcome;
-                done.Notify();
-              }));
-    done.Wait();
-    return error;
-  };
-  return std::make_shared<backup::Service>(
-      backup::LocalMember{.target = deps_.backup,
-                          .config = &config_,
-                          .env = deps_.env,
-                          .clock = deps_.clock,
-                          .audit_log = audit_log_.get(),
-                          .paths = paths,
-                          .id = identity_.member,
-                          .start = apply_.applied(),
-                          .start_term = apply_.term(),
-                          .forked = config_.force_new_cluster,
-                          .ready = [this] { return ready(); },
-                          .leader = [this] { return raft_.leader(); },
-                          .catch_up = catch_up,
-                          .revision = [this] { return revision(); },
-                          .database_bytes = [this] { return state_->store()->size_in_use_bytes(); },
-                          .export_database = [this] { return NewDatabaseExport(); },
-                          .hash = std::bind_front(&EtcdServer::HashKv, this, Revision(0))},
-      deps_.new_random);
-}
-
-AutoCompactor* EtcdServer::AddAutoCompaction() {
+void EtcdServer::AddAutoCompaction() {
   const auto retention =
       ParseCompactionRetention(config_.auto_compaction_mode, config_.auto_compaction_retention);
   CHECK(retention.ok()) << retention.status();  // Already validated by OpenStepped.
@@ -130,24 +89,8 @@ AutoCompactor* EtcdServer::AddAutoCompaction() {
                          request.mutable_compaction()->set_revision(revision.value());
                          proposer_.ProposeInternal(std::move(request), std::move(done));
                        }});
-  AutoCompactor* const added = compactor.get();
+  compactor_ = compactor.get();
   if (compactor != nullptr) timers_.Add(std::move(compactor));
-  return added;
-}
-
-void EtcdServer::AddAutoMaintenance(const AutoCompactor* compactor) {
-  timers_.Add(std::make_unique<maintenance::AutoMaintenance>(maintenance::AutoMaintenance::Deps{
-      .config = &config_,
-      .store = &state_->store(),
-      .membership = &state_->membership(),
-      .alarms = &state_->alarms(),
-      .compactor = compactor,
-      .peers = deps_.peers,
-      .ready = [this] { return ready(); },
-      .leads = [this] { return raft_.is_leader(); },
-      .applied = [this] { return applied(); },
-      .defragment = [this](OnDone done) { defragmenter_.Wait(NewInternalWait(std::move(done))); },
-      .propose = std::bind_front(&Proposer::ProposeInternal, &proposer_)}));
 }
 
 // A new leader knows all leases only at this point, when it has applied everything that its
@@ -159,7 +102,7 @@ void EtcdServer::OnTermStarted(Term term) {
   if (!raft_.is_leader()) state_->lessor().Demote();
   lease_scheduler_.RunSoon();  // Spreads out the expiry times if there are many leases.
   versions_.RunSoon();
-  if (backup_) backup_->OnElected();
+  extensions_.observers().Notify(&ApplyObserver::OnElected);
 }
 
 Status EtcdServer::Install(const raft::Snapshot& snapshot) {
@@ -178,8 +121,7 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
     Fatal("failed to build the RocksDB backend from a received snapshot", {{"error", installed}});
   }
   peers_.OnMembersReplaced();
-  if (audit_log_) audit_log_->OnSnapshot();
-  if (backup_) backup_->history().OnSnapshot(index, snapshot.metadata.term);
+  extensions_.observers().Notify(&ApplyObserver::OnSnapshot, index, snapshot.metadata.term);
   compactions_.RunSoon();
   exchange_.RunSoon();
   directory_ids_.RunSoon();

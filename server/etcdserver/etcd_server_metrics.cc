@@ -3,9 +3,6 @@
 
 #include <algorithm>
 
-#include "features/audit/audit_log.h"
-#include "features/backup/upload/service.h"
-#include "features/health/doubts.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/health/health_metrics.h"
 #include "server/version.h"
@@ -66,16 +63,7 @@ void CollectWatches(const mvcc::WatchableStore& watches, metrics::Samples* sampl
 }  // namespace
 
 void EtcdServer::CollectMetrics(metrics::Samples* samples) {
-  prefix_quotas_.CollectMetrics(samples);
-  if (backup_) backup_->CollectMetrics(samples);
-  if (audit_log_) {
-    audit_log_->writer().CollectMetrics(samples);
-    samples->AddGauge("kvorum_audit_strict", "1 if the member runs with --audit-log-strict.",
-                      Flag(config_.audit.strict));
-  }
-  samples->AddGauge("kvorum_ineffective_settings",
-                    "The number of settings that leave a protection without effect.",
-                    static_cast<double>(health::IneffectiveSettings().size()));
+  extensions_.CollectMetrics(samples);
   CollectHealth(conditions_, identity_.member, Members(), samples);
   samples->AddGauge("etcd_server_has_leader",
                     "Whether or not a leader exists. 1 is existence, 0 is not.",

@@ -6,7 +6,7 @@
 // If there is enough disk space, the new store is built beside the old one. The old store serves
 // reads until the switch, and reads in progress finish on it. Otherwise the old store is removed
 // first, so that a member never needs more than two copies of the data. In that case the old store
-// is disowned, client backups of it are cancelled, running reads finish, watches wait, and new
+// is disowned, client snapshots of it are cancelled, running reads finish, watches wait, and new
 // reads fail with a retryable error. Once it has no references, its files are removed and the new
 // store is built. If space is still insufficient, the member waits for more.
 //
@@ -54,7 +54,7 @@ class StoreExchange final : public Job {
   };
   explicit StoreExchange(Deps deps) : deps_(std::move(deps)), databases_(deps_.on_read_fault) {}
 
-  // Returns the registry of client backups of the current store.
+  // Returns the registry of client snapshots of the current store.
   MemberDatabases& databases() { return databases_; }
 
   // Installs the received snapshot at `index`. The caller must retry after Unavailable (the old

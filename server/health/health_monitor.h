@@ -1,9 +1,6 @@
 #pragma once
-// HealthMonitor checks a member's disks, its audit log and its peer links, and raises the
-// conditions kDiskStalled, kDiskFailing, kAuditFailing and kPeerUnreachable (docs/health.md).
-//
-// Each disk has a `disk-probe` thread, which does the I/O and may block forever. The verdicts are
-// made on the `timers` stage, from atomics, so they do not depend on the disk that they judge.
+// HealthMonitor checks a member's disks and its peer links, and raises the conditions kDiskStalled,
+// kDiskFailing and kPeerUnreachable (docs/health.md). It is a job of the `timers` stage.
 //
 // The monitor runs only on a member with threads. Start and Stop are for one thread.
 
@@ -15,7 +12,6 @@
 
 #include "base/clock.h"
 #include "base/files/env.h"
-#include "features/audit/audit_check.h"
 #include "server/conditions.h"
 #include "server/config.h"
 #include "server/health/link_check.h"
@@ -24,17 +20,8 @@
 
 namespace kvorum::server {
 
-namespace audit {
-class Writer;
-}
-
 class HealthMonitor final : public Job {
  public:
-  static constexpr Duration kSampleInterval = std::chrono::milliseconds(500);
-  // A disk has stalled after this time without progress, or after two election timeouts if that is
-  // longer. It is below the 5 s after which common clients time out.
-  static constexpr Duration kMinStall = std::chrono::seconds(4);
-
   // The pointers must outlive the monitor.
   struct Deps {
     const Config* config = nullptr;
@@ -43,7 +30,6 @@ class HealthMonitor final : public Job {
     MemberId self;
     Conditions* conditions = nullptr;
     const IoActivity* wal = nullptr;
-    const audit::Writer* audit = nullptr;  // May be null.
     std::function<LinkCheck::Links()> links;
     // Measures the free disk space. It runs once a second on a probe's thread, and may block.
     std::function<void()> measure_space;
@@ -67,20 +53,14 @@ class HealthMonitor final : public Job {
   std::unique_ptr<Disk> NewDisk(std::vector<std::string> parts, const std::string& directory,
                                 const IoActivity* writer) const;
   void AddDataDisks();
-  void AddAuditDisk();
   void CheckStall(Disk& disk);
   void CheckFailure(Disk& disk);
   // Raises the condition for each part of `disk`, or clears it if `detail` is empty.
   void SetCondition(ConditionType type, const Disk& disk, const std::string& detail);
 
   const Deps deps_;
-  const Duration stall_time_;
   std::atomic<bool> started_ = false;
-  std::atomic<uint64_t> audit_free_bytes_ = Env::kUnlimitedBytes;
-  std::atomic<bool> audit_out_of_inodes_ = false;
   std::vector<std::unique_ptr<Disk>> disks_;
-  std::unique_ptr<Disk> audit_disk_;  // May be null.
-  audit::AuditCheck audit_check_;
   LinkCheck link_check_;
 };
 

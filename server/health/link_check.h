@@ -2,8 +2,8 @@
 // LinkCheck raises kPeerUnreachable for each member to which this one has no working connection.
 //
 // Raft does not notice a broken link between two followers, but the cluster would not survive the
-// loss of its leader. A member cannot tell a broken link from a stopped peer. The diagnosis and the
-// alert can, because they also reach the peer.
+// loss of its leader. A member cannot tell a broken link from a stopped peer. The health rules and
+// the alert can, because they also reach the peer.
 //
 // Not thread-safe.
 

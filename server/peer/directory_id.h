@@ -10,7 +10,7 @@ namespace kvorum::server::peer {
 
 using DirectoryId = TypedId<struct DirectoryIdTag, uint64_t>;
 
-// The ID of a directory that was created by a restore, --auto-join, etcd or an earlier release.
+// The ID of a directory from a restore, an external bootstrap, etcd or an earlier release.
 inline constexpr DirectoryId kNoDirectoryId;
 
 }  // namespace kvorum::server::peer

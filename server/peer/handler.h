@@ -71,7 +71,9 @@ struct SpaceReport {
   int64_t in_use_bytes = 0;
   int64_t quota_bytes = 0;  // Negative if unlimited.
   Index applied;
-  bool auto_maintenance = false;  // True if the member runs with --auto-maintenance.
+  bool reclaims_space = false;  // See Config::reclaims_space.
+
+  static constexpr char kReclaimsSpaceKey[] = "autoMaintenance";  // Its name in JSON.
 
   friend bool operator==(const SpaceReport&, const SpaceReport&) = default;
 };

@@ -112,13 +112,13 @@ Error ParseSpaceReply(const http::Reply& reply, ClusterId cluster, SpaceReport* 
   if (const Error error = OwnRouteError(reply, cluster); error != Error::kOk) return error;
   const Json json = ParseJson(reply.body);
   if (!json.is_object()) return Error::kNoLeader;
-  const auto flag = json.find("autoMaintenance");
+  const auto flag = json.find(SpaceReport::kReclaimsSpaceKey);
   const int64_t applied = IntegerField(json, "raftAppliedIndex");
   *report = {.size_bytes = IntegerField(json, "dbSize"),
              .in_use_bytes = IntegerField(json, "dbSizeInUse"),
              .quota_bytes = IntegerField(json, "dbSizeQuota"),
              .applied = Index(static_cast<uint64_t>(applied)),
-             .auto_maintenance = flag != json.end() && *flag == true};
+             .reclaims_space = flag != json.end() && *flag == true};
   const bool valid = report->size_bytes > 0 && report->in_use_bytes > 0 &&
                      report->quota_bytes != 0 && applied >= 0;
   return valid ? Error::kOk : Error::kNoLeader;
@@ -389,17 +389,17 @@ void PeerClient::PromoteMember(const Urls& urls, MemberId id, const std::string&
       std::move(done));
 }
 
-void PeerClient::SendJoinRequest(const std::string& url, std::string body, Duration timeout,
-                                 join::JoinPort::Done done) {
+void PeerClient::PostJson(const std::string& url, JsonRequest json, Duration timeout,
+                          JsonDone done) {
   const Request request = {.method = "POST",
-                           .path = join::kJoinPath,
+                           .path = std::move(json.path),
                            .headers = {{"Content-Type", "application/json"}},
-                           .body = std::move(body),
-                           .max_reply_bytes = join::kMaxJoinMessageBytes};
+                           .body = std::move(json.body),
+                           .max_reply_bytes = json.max_reply_bytes};
   const auto take = [done = std::move(done)](StatusOr<http::Reply> reply) {
     if (!reply.ok()) return done(reply.status());
     if (reply->status == http::kNotFound) {
-      return done(absl::UnimplementedError("the server does not run with --auto-join"));
+      return done(absl::UnimplementedError("the server does not know the path"));
     }
     if (reply->status != http::kOk) return done(UnexpectedStatus(*reply));
     done(std::move(reply->body));

@@ -38,6 +38,12 @@
 
 namespace kvorum::server::peer {
 
+struct JsonRequest {
+  std::string path;
+  std::string body;
+  size_t max_reply_bytes = 0;
+};
+
 class PeerClient {
  public:
   struct Options {
@@ -91,9 +97,10 @@ class PeerClient {
   void LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Duration timeout,
                        Completion<LeaseTtl> done);
 
-  // See JoinPort.
-  void SendJoinRequest(const std::string& url, std::string body, Duration timeout,
-                       join::JoinPort::Done done);
+  // Calls `done` once with the response's body, within `timeout`, on any thread. The request may
+  // arrive twice. The error is Unimplemented if the server does not know the path.
+  using JsonDone = std::function<void(StatusOr<std::string> body)>;
+  void PostJson(const std::string& url, JsonRequest json, Duration timeout, JsonDone done);
 
   // Fails all pending and future requests immediately with Cancelled or kStopped. Returns after the
   // last `done` has returned. Must not be called on the client's own thread.

@@ -20,7 +20,6 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "features/join/join_port.h"
 #include "raft/types.h"
 #include "server/member.h"
 #include "server/peer/handler.h"
@@ -45,9 +44,6 @@ class Peers {
   // The blocking form of HashKv, for use between Open and Start.
   virtual peer::Response<peer::HashKvResult> QueryHashKv(const Urls& urls, Revision revision,
                                                          Duration timeout) = 0;
-
-  // Returns the channel for --auto-join, or null if this network has none.
-  virtual join::JoinPort* join_port() { return nullptr; }
 
   // -- Lifecycle ---------------------------------------------------------------------------------
   virtual Status Open(MemberId self, ClusterId cluster) = 0;

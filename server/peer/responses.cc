@@ -102,7 +102,7 @@ std::string SpaceJson(const SpaceReport& report) {
                         {"dbSizeInUse", report.in_use_bytes},
                         {"dbSizeQuota", report.quota_bytes},
                         {"raftAppliedIndex", report.applied.value()},
-                        {"autoMaintenance", report.auto_maintenance}}
+                        {SpaceReport::kReclaimsSpaceKey, report.reclaims_space}}
       .dump();
 }
 

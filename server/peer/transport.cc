@@ -112,7 +112,6 @@ void Transport::CreateAcceptor() {
   if (accept_thread_ != nullptr) return;
   accept_thread_ = std::make_unique<http::IoThread>("peer-accept");
   context_.accept_loop = accept_thread_->shared_loop();
-  join_route_ = std::make_unique<join::JoinRoute>(context_.accept_loop);
   const Duration io_timeout = context_.timing.io_timeout;
   server_ = std::make_unique<http::Server>(
       std::bind_front(&Transport::Dispatch, this),
@@ -136,19 +135,22 @@ void Transport::Mount(std::string prefix, http::Server::Handle handler) {
   mounts_.emplace(std::move(prefix), std::move(handler));
 }
 
+const std::shared_ptr<http::IoLoop>& Transport::accept_loop() {
+  CreateAcceptor();
+  return context_.accept_loop;
+}
+
 void Transport::Dispatch(const std::shared_ptr<http::Exchange>& exchange) {
   for (const auto& [prefix, handler] : mounts_) {
     if (exchange->request().path.starts_with(prefix)) return handler(exchange);
   }
-  if (join_route_->Handle(exchange)) return;
-  routes_ == nullptr ? join_route_->Reject(exchange) : routes_->Handle(exchange);
+  routes_ == nullptr ? before_start_(exchange) : routes_->Handle(exchange);
 }
 
 // Port::Take returns the sockets only once, so the acceptor may be started repeatedly.
-void Transport::ServeJoins(Handlers handlers) {
-  CreateAcceptor();
-  context_.accept_loop->PostAndWait([&] {
-    join_route_->SetHandlers(std::move(handlers));
+void Transport::ServeEarly(http::Server::Handle others) {
+  accept_loop()->PostAndWait([&] {
+    before_start_ = std::move(others);
     acceptor_->Start(port_->Take());
   });
 }
@@ -348,11 +350,6 @@ Response<HashKvResult> Transport::QueryHashKv(const Urls& urls, Revision revisio
   const auto response = client_.HashKv(urls, context_.identity.cluster(), revision, timeout);
   if (response.ok()) return *response;
   return {.error = Error::kTimeout, .value = {}};
-}
-
-void Transport::SendJoinRequest(const std::string& url, std::string request, Duration timeout,
-                                Done done) {
-  client_.SendJoinRequest(url, std::move(request), timeout, std::move(done));
 }
 
 void Transport::QueryServerVersion(const Urls& urls,

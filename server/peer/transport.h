@@ -51,7 +51,6 @@
 #include <vector>
 
 #include "base/threads/worker_pool.h"
-#include "features/join/join_route.h"
 #include "net/http/acceptor.h"
 #include "net/http/port.h"
 #include "net/http/proxy_selector.h"
@@ -69,7 +68,7 @@
 
 namespace kvorum::server::peer {
 
-class Transport final : public Peers, public join::JoinPort, private PeerRegistry {
+class Transport final : public Peers, private PeerRegistry {
  public:
   struct Options {
     // This member's advertised peer URLs, sent to members that do not know it yet.
@@ -94,8 +93,18 @@ class Transport final : public Peers, public join::JoinPort, private PeerRegistr
   const std::vector<std::string>& addresses() const { return port_->addresses(); }
 
   // Passes the requests under the path `prefix` to `handler`, which runs on the accept thread and
-  // must not block. Their senders are not checked. Call it before ServeJoins and Start.
+  // must not block. Their senders are not checked. Call it before ServeEarly and Start.
   void Mount(std::string prefix, http::Server::Handle handler);
+  // Serves the mounted paths although the member has no identity yet. Until Start, all other
+  // requests go to `others`. It may be repeated. REQUIRES: Start has not been called.
+  void ServeEarly(http::Server::Handle others);
+  // Returns the loop on which those handlers run. No Mount may follow.
+  const std::shared_ptr<http::IoLoop>& accept_loop();
+  // Sends a request for a path that a peer has mounted. It works before Open too.
+  void PostJson(const std::string& url, JsonRequest request, Duration timeout,
+                PeerClient::JsonDone done) {
+    client_.PostJson(url, std::move(request), timeout, std::move(done));
+  }
   // These return the settings for further connections to peers.
   const http::DialOptions& dial_options() const { return context_.dial; }
   Duration dial_timeout() const { return context_.timing.dial_timeout; }
@@ -104,11 +113,6 @@ class Transport final : public Peers, public join::JoinPort, private PeerRegistr
   StatusOr<Versions> QueryVersions(const Urls& urls, Duration timeout) override;
   Response<HashKvResult> QueryHashKv(const Urls& urls, Revision revision,
                                      Duration timeout) override;
-
-  join::JoinPort* join_port() override { return this; }
-  void ServeJoins(Handlers handlers) override;
-  void SendJoinRequest(const std::string& url, std::string request, Duration timeout,
-                       Done done) override;
 
   Status Open(MemberId self, ClusterId cluster) override;
   void Start(Handler* handler) override;
@@ -160,7 +164,7 @@ class Transport final : public Peers, public join::JoinPort, private PeerRegistr
   PeerContext context_;
   DuplicateReports duplicates_{&context_};
   std::unique_ptr<Routes> routes_;  // Null until Start.
-  std::unique_ptr<join::JoinRoute> join_route_;
+  http::Server::Handle before_start_;
   std::map<std::string, http::Server::Handle> mounts_;  // By path prefix.
   std::unique_ptr<http::Server> server_;
   std::unique_ptr<http::Acceptor> acceptor_;

@@ -1,8 +1,8 @@
 #pragma once
-// MemberDatabases tracks the backups that clients are streaming from this member
-// (Server::NewDatabaseExport). Each backup keeps its store, and so the store's files, alive until
+// MemberDatabases tracks the snapshots that clients are streaming from this member
+// (Server::NewDatabaseExport). Each snapshot keeps its store, and so the store's files, alive until
 // the client finishes. If those files must be removed (server/etcdserver/store_exchange.h), the
-// backups are cancelled.
+// snapshots are cancelled.
 //
 // Thread-safe. Follows etcd server/storage/backend/backend.go (Snapshot).
 

@@ -15,7 +15,7 @@ namespace kvorum::server {
 ApplyStage::ApplyStage(Options options, Output output)
     : options_(options),
       output_(std::move(output)),
-      entries_(*options_.applier, *options_.membership, *options_.wait_list, options_.observer,
+      entries_(*options_.applier, *options_.membership, *options_.wait_list, options_.observers,
                options_.older),
       inbox_(1, {.max_items = 1,
                  .needs = InlinePolicy::kAny,

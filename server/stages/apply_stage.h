@@ -50,9 +50,9 @@ class ApplyStage : public Stage {
     Clock* clock = nullptr;
     // Entries that take longer to apply are reported in the server log.
     Duration expected_duration = std::chrono::milliseconds(100);
-    ApplyObserver* observer = nullptr;  // Optional.
-    DigestRecorder* digests = nullptr;  // Optional.
-    OlderEntries* older = nullptr;      // Optional.
+    const ApplyObservers* observers = nullptr;  // Optional.
+    DigestRecorder* digests = nullptr;          // Optional.
+    OlderEntries* older = nullptr;              // Optional.
   };
   // These callbacks run on the stage's thread or on a thread that applies inline. Except for
   // `install`, they must not block.

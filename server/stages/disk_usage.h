@@ -31,7 +31,7 @@ class DiskUsage {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(10);
 
-  // With fewer free inodes, a flush or a new WAL segment may fail. features/health/ has the same limit.
+  // With fewer free inodes, a flush or a new WAL segment may fail. The health rules agree.
   static constexpr uint64_t kInodesExhausted = 16;
 
   // `env` must outlive this.

@@ -11,7 +11,7 @@ void LowPriorityPacer::OnClientRead(TimePoint now) {
   client_until_ = now + kClientGap;
 }
 
-// Sleeps accumulate, so concurrent backups together get the share of one.
+// Sleeps accumulate, so concurrent snapshots together get the share of one.
 void LowPriorityPacer::OnLowPriorityWork(TimePoint begin, TimePoint end) {
   absl::MutexLock lock(&mutex_);
   if (begin > client_until_) return;

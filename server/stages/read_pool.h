@@ -1,6 +1,6 @@
 #pragma once
-// ReadPool runs reads that need the disk or take long, and low-priority work such as backups. Short
-// reads have separate threads, so they never queue behind long ones. Before Start, work runs
+// ReadPool runs reads that need the disk or take long, and low-priority work such as snapshots.
+// Short reads have separate threads, so they never queue behind long ones. Before Start, work runs
 // inline, because a manually stepped server has only one thread.
 //
 // A low CPU priority does not affect the disk, the network or the receiver. So while the other

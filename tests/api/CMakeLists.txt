@@ -78,6 +78,11 @@ kvorum_test(api_threads_test
   DEPS kvorum_api kvorum_testing
   LABELS unit threads)
 
+# This program must not link kvorum_features.
+kvorum_test(featureless_member_test
+  SOURCES main/featureless_member_test.cc
+  DEPS kvorum_api kvorum_proto_grpc)
+
 kvorum_test(api_session_property_test
   SOURCES transport/grpc_session_property_test.cc
   DEPS kvorum_api)

@@ -92,7 +92,6 @@ class FakeServer final : public server::Server {
   }
   bool Abandon(server::ProposalWaiter*) override { return false; }
   void WaitCompacted(server::Waiter* waiter) override { HoldOrResume(waiter); }
-  server::PrefixQuotas* prefix_quotas() override { return nullptr; }
   bool ReadIndexNow() override { return read_index_now; }
   void ReadIndex(TimePoint deadline, server::Waiter* waiter) override;
   bool Abandon(server::Waiter* waiter) override;
@@ -111,10 +110,6 @@ class FakeServer final : public server::Server {
                                                    etcdserverpb::TxnResponse* response) override;
   server::Error HashKv(Revision revision, etcdserverpb::HashKVResponse* response) override;
   server::Error Hash(etcdserverpb::HashResponse* response) override;
-  server::Error MeasureUsage(const kvorumpb::UsageRequest&, const std::function<server::Error()>&,
-                             kvorumpb::UsageResponse*) override {
-    return read_error;
-  }
   std::unique_ptr<server::DatabaseExport> NewDatabaseExport() override;
   void Defragment(server::Waiter* waiter) override { HoldOrResume(waiter); }
   bool AbandonDefragment(server::Waiter* waiter) override { return Abandon(waiter); }

@@ -24,6 +24,7 @@ class FrontEndTest : public testing::Test {
   }
   void StartFrontEnd() {
     options_.client_urls = {"http://127.0.0.1:0"};
+    options_.command_line = {"kvorum", "--name=test"};
     options_.event_loops = 3;  // The limits and the isolation of clients must hold across loops.
     auto front_end = FrontEnd::Listen(options_);
     ASSERT_TRUE(front_end.ok()) << front_end.status();

@@ -16,7 +16,9 @@ kvorum_test(relay_test SOURCES relay/relay_test.cc traffic/history_test.cc DEPS 
 kvorum_test(feature_services_test PROGRAM api_tests
   SOURCES console/console_endpoint_test.cc lease_keys/lease_keys_service_test.cc
   DEPS kvorum_api_testing kvorum_features)
-kvorum_test(join_port_test PROGRAM network_tests SOURCES join/join_port_test.cc DEPS kvorum_features)
+kvorum_test(join_port_test PROGRAM network_tests
+  SOURCES join/join_port_test.cc
+  DEPS kvorum_features)
 
 foreach(part audit backup console health)
   add_subdirectory(${part})

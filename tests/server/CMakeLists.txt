@@ -127,7 +127,7 @@ kvorum_test(server_power_cut_test
   DEPS kvorum_server kvorum_testing
   TIMEOUT 900
   LABELS unit crash)
-kvorum_test(server_aging_test SOURCES aging_test.cc DEPS kvorum_server kvorum_testing)
+kvorum_test(server_aging_test SOURCES aging_test.cc DEPS kvorum_features kvorum_testing)
 # Fails each disk operation in turn; in eight ways each with KVORUM_ALL_STEPS=1.
 kvorum_test(server_io_error_sweep_test
   SOURCES io_error_sweep_test.cc

@@ -13,6 +13,7 @@
 
 #include "base/log/log.h"
 #include "features/audit/log_file.h"
+#include "features/audit/options.h"
 #include "server/auth/jwt_tokens.h"
 #include "server/auth/simple_tokens.h"
 #include "server/jobs/auto_compactor.h"
@@ -140,7 +141,7 @@ TEST_F(AgingTest, RequestIdsKeepTheirMemberWhenTheTimeWraps) {
 TEST_F(AgingTest, TheAuditLogKeepsItsNewestFilesWhenTheirNumbersGainADigit) {
   FaultEnv env;
   ASSERT_OK(env.CreateDir("/audit"));
-  const AuditOptions options{.path = "/audit/log", .max_bytes = 1, .max_files = 3};
+  const audit::Options options{.path = "/audit/log", .max_bytes = 1, .max_files = 3};
   ASSERT_OK(env.WriteFile(audit::RotatedPath(options.path, 999'997), "old\n"));
   audit::LogFile file(env, options);
   for (int i = 0; i < 5; ++i) ASSERT_OK(file.Append("record\n"));

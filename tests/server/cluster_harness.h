@@ -67,6 +67,7 @@ class ClusterHarness {
                             .peers = node.peers.get(),
                             .on_end = [&node] { node.ended = true; }};
     ASSIGN_OR_RETURN(node.server, EtcdServer::OpenStepped(node.config, deps));
+    if (attach) RETURN_IF_ERROR(attach(i, node.server->host()));
     node.server->StartPeers();
     return absl::OkStatus();
   }
@@ -195,6 +196,8 @@ class ClusterHarness {
 
   ManualClock clock;
   TestNetwork network;
+  // Optional. Open calls it with the index of the member.
+  std::function<Status(size_t, const ExtensionHost&)> attach;
   std::vector<std::unique_ptr<Node>> nodes;
 
  private:

@@ -85,7 +85,9 @@ class MemberHarness {
                             .new_random = [seed]() mutable { return NewSeededRandom(seed++); },
                             .memory = &memory};
     ASSIGN_OR_RETURN(server, EtcdServer::OpenStepped(config, deps));
-    return absl::OkStatus();
+    Status attached = attach ? attach(server->host()) : absl::OkStatus();
+    if (!attached.ok()) server.reset();
+    return attached;
   }
   void OpenAndWaitReady() {
     ASSERT_OK(Open());
@@ -195,6 +197,7 @@ class MemberHarness {
   ManualClock clock;
   FaultEnv env;
   Config config;
+  std::function<Status(const ExtensionHost&)> attach;  // Optional. Open calls it.
   // The simulated resident set size that `memory` observes.
   int64_t resident_bytes = 0;
   MemoryLimit memory{1000, &clock, [this] { return resident_bytes; }};

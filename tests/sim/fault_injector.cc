@@ -196,7 +196,7 @@ void FaultInjector::StallRaftLoop(Node& victim) {
 
 // Requests that start together reach the leader while the first of them is uncommitted.
 void FaultInjector::ChangeMembership(Node&) {
-  if (settings_.config.auto_join) return;  // See VolumeFaults.
+  if (settings_.auto_join()) return;  // See VolumeFaults.
   for (int operators = draw_.OneOf({1, 1, 2, 3}); operators > 0; --operators) {
     scheduler_.world().Post("operator", [this] { membership_.ChangeOne(); });
   }
@@ -299,7 +299,7 @@ void FaultInjector::FailDisk(Node& victim) {
 }
 
 void FaultInjector::Corrupt(Node& victim) {
-  if (settings_.config.auto_join) return;  // See VolumeFaults.
+  if (settings_.auto_join()) return;  // See VolumeFaults.
   victim.CorruptAtNextStart(true);
   draw_.OneIn(4) ? Restart(victim) : Crash(victim);
 }

@@ -36,6 +36,10 @@ server::Peers* Network::Attach(size_t node, Process* process, Tap tap) {
   return hosts_[node].endpoint = endpoints_.back().get();
 }
 
+join::JoinPort* Network::JoinPortOf(server::Peers* peers) {
+  return static_cast<PeerEndpoint*>(peers);
+}
+
 void Network::Detach(size_t node, bool host_is_up) {
   const PeerEndpoint* const ended = std::exchange(hosts_[node].endpoint, nullptr);
   if (!host_is_up) return;

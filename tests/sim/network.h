@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "features/join/join_port.h"
 #include "tests/sim/draw.h"
 #include "tests/sim/seeded_scheduler.h"
 
@@ -56,6 +57,8 @@ class Network {
 
   // Returns the transport for a new process on `node`. The network owns it.
   server::Peers* Attach(size_t node, Process* process, Tap tap);
+  // `peers` is a result of Attach.
+  static join::JoinPort* JoinPortOf(server::Peers* peers);
   // Reports that the process on `node` has ended. If the host is still up, it refuses connections,
   // from which the peers learn of the exit.
   void Detach(size_t node, bool host_is_up);

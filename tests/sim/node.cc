@@ -7,8 +7,10 @@
 #include "base/check.h"
 #include "base/files/durable_dirs.h"
 #include "base/strings.h"
+#include "features/backup/upload/attach.h"
 #include "features/join/open_member.h"
 #include "features/join/service.h"
+#include "features/maintenance/attach.h"
 #include "tests/sim/check/state_checker.h"
 #include "tests/sim/coverage.h"
 #include "wal/inspect.h"
@@ -42,7 +44,8 @@ Node::Node(size_t number, Deps deps)
              .on_commit =
                  [this](const StoreCommit& commit) {
                    // The founders' own entries differ if they have to repeat their bootstrap.
-                   if (!config_.auto_join || PositionOf(commit.backend).applied.term > Term(1)) {
+                   if (!deps_.settings->auto_join() ||
+                       PositionOf(commit.backend).applied.term > Term(1)) {
                      deps_.observer->OnStoreCommit(commit);
                    }
                    probe_->OnStoreCommit(commit);
@@ -51,7 +54,7 @@ Node::Node(size_t number, Deps deps)
   config_.name = StrCat("n", number);
   config_.initial_advertise_peer_urls = {Network::PeerUrl(number)};
   config_.advertise_client_urls = {StrCat("http://10.0.0.", number + 1, ":2379")};
-  config_.auto_join_bootstrap = number == 0 && deps_.settings->founders == 1;
+  join_options_.bootstrap = number == 0 && deps_.settings->founders == 1;
 }
 
 Node::~Node() = default;
@@ -100,21 +103,25 @@ void Node::RunMember(server::Peers* peers) {
   scheduler_.Trace("starting");
   const server::Config config = config_;  // SetInitialCluster may run while this task is blocked.
   const auto on_removed = [this] {
-    if (config_.auto_join) scheduler_.Fail(StrCat("availability: ", name(), " was removed"));
+    if (deps_.settings->auto_join())
+      scheduler_.Fail(StrCat("availability: ", name(), " was removed"));
     removed_member_exited.Hit();
     Retire();
     Terminate();
   };
   Clock* const clock = &process_->clock();
-  auto opened = join::OpenMember(config,
-                                 {.env = &disk_,
+  const server::Dependencies deps{.env = &disk_,
                                   .clock = backup_ ? backup_->ClockFor(*this, clock) : clock,
                                   .new_random = [this] { return scheduler_.NewRandom(); },
                                   .peers = peers,
-                                  .backup = backup_ ? backup_->OnStart(*this) : nullptr,
-                                  .on_end = on_removed},
-                                 {});
+                                  .on_end = on_removed};
+  const backup::Target* const target = backup_ ? backup_->OnStart(*this) : nullptr;
+  auto opened = config.external_bootstrap
+                    ? join::OpenMember(config, deps, join_options_, Network::JoinPortOf(peers), {})
+                    : server::EtcdServer::OpenStepped(config, deps);
   if (!opened.ok()) return OnRefusedToStart(opened.status());
+  backup_service_ = backup::Attach((*opened)->host(), target);
+  maintenance::Attach((*opened)->host());
   server_ = opened->release();
   OnOpened();
   server_->Start();
@@ -130,9 +137,9 @@ void Node::RunMember(server::Peers* peers) {
 
 void Node::OnOpened() {
   has_started_raft_ = true;
-  config_.auto_join_bootstrap = false;  // An operator requests it only once.
+  join_options_.bootstrap = false;  // An operator requests it only once.
   // Damage that this start has not noticed is repaired, so that it cannot strike at a worse time.
-  if (config_.auto_join) damage_reported_ = damage_.has_value();
+  if (deps_.settings->auto_join()) damage_reported_ = damage_.has_value();
   deps_.observer->OnOpened(server_->member_id(), volumes_lost_ << 8 | number_);
   deps_.observer->OnStarted(server_->raft_node().GetBasicStatus());
 }
@@ -301,8 +308,9 @@ Index Node::applied() const { return server_ == nullptr ? Index(0) : server_->ap
 
 Revision Node::revision() const { return server_ == nullptr ? Revision(0) : server_->revision(); }
 
-std::shared_ptr<const server::BackupStatus> Node::backup_status() const {
-  return server_ == nullptr ? nullptr : server_->status().backup;
+std::shared_ptr<const backup::BackupStatus> Node::backup_status() const {
+  if (server_ == nullptr || backup_service_ == nullptr) return nullptr;
+  return std::make_shared<backup::BackupStatus>(backup_service_->status());
 }
 
 std::vector<server::MemberInfo> Node::Members() const {

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "features/join/options.h"
 #include "server/config.h"
 #include "server/member.h"
 #include "tests/sim/check/observer.h"
@@ -119,7 +120,7 @@ class Node {
   bool leads() const;
   Index applied() const;
   Revision revision() const;
-  std::shared_ptr<const server::BackupStatus> backup_status() const;
+  std::shared_ptr<const backup::BackupStatus> backup_status() const;
   std::vector<server::MemberInfo> Members() const;
   bool HasRemoved(MemberId id) const;
   // Returns the state as one line, for failure reports.
@@ -158,6 +159,8 @@ class Node {
   // crash runs no destructors.
   Process* process_ = nullptr;
   server::EtcdServer* server_ = nullptr;
+  const backup::Service* backup_service_ = nullptr;  // Owned by `server_`. May be null.
+  join::Options join_options_;
   std::optional<MemberProbe> probe_;
   Duration paused_until_{0};
   bool serving_ = false;

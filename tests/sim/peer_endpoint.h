@@ -13,12 +13,13 @@
 #include <utility>
 #include <vector>
 
+#include "features/join/join_port.h"
 #include "server/peer/peers.h"
 #include "tests/sim/network.h"
 
 namespace kvorum::sim {
 
-class Network::PeerEndpoint final : public server::Peers, private join::JoinPort {
+class Network::PeerEndpoint final : public server::Peers, public join::JoinPort {
  public:
   template <typename T>
   using Completion = server::peer::Completion<T>;
@@ -34,7 +35,6 @@ class Network::PeerEndpoint final : public server::Peers, private join::JoinPort
   // See Network.
   void RepeatLastMessages(Duration time);
 
-  JoinPort* join_port() override { return this; }
   Status Open(MemberId self, ClusterId cluster) override;
   void Start(server::peer::Handler* handler) override;
   void Stop() override;

@@ -62,7 +62,7 @@ server::Config DrawConfig(Draw& draw) {
   }
   // The revision mode checks only every five minutes, which is longer than a run.
   if (draw.OneIn(5)) config.auto_compaction_retention = draw.OneOf<const char*>({"500ms", "4s"});
-  config.auto_maintenance = draw.OneIn(config.quota_backend_bytes > 0 ? 2 : 5);
+  config.reclaims_space = draw.OneIn(config.quota_backend_bytes > 0 ? 2 : 5);
   return config;
 }
 
@@ -90,7 +90,7 @@ Settings Settings::From(Draw& draw) {
   settings.fault_time = draw.OneOf<Duration>({10s, 20s, 35s});
   settings.fault_interval = draw.OneOf<Duration>({400ms, 1s, 2s});
   if (draw.OneIn(4)) {
-    settings.config.auto_join = true;
+    settings.config.external_bootstrap = true;
     // Learners join one after another, and each may need the whole Raft log. With tiny limits that
     // takes one round trip per entry, which exceeds the liveness timeout even without clients.
     const server::LogBounds defaults;
@@ -133,9 +133,10 @@ std::string Settings::ToString() const {
                 " catchup=", config.snapshot_catchup_entries, " segment=", log.segment_bytes,
                 " message=", log.message_bytes, " inflight=", log.inflight_bytes,
                 " uncommitted=", log.uncommitted_bytes, " quota=", config.quota_backend_bytes,
-                " auto-join=", config.auto_join, " auto-maintenance=", config.auto_maintenance,
-                " drift-ppm=", max_drift_ppm, " delay=", FormatSeconds(delays.max_delay),
-                " stall=1/", delays.stall_one_in, " latency=", FormatSeconds(network_latency),
+                " auto-join=", config.external_bootstrap,
+                " auto-maintenance=", config.reclaims_space, " drift-ppm=", max_drift_ppm,
+                " delay=", FormatSeconds(delays.max_delay), " stall=1/", delays.stall_one_in,
+                " latency=", FormatSeconds(network_latency),
                 " sync=", FormatSeconds(disk.sync_time), " faults=", FormatSeconds(fault_time),
                 backup ? " backup=1" : "");
 }

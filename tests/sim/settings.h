@@ -23,6 +23,7 @@ struct Settings {
   std::string ToString() const;
   // Returns true if the limits are so small that clients can write faster than a member catches up.
   bool LimitsReplication() const;
+  bool auto_join() const { return config.external_bootstrap; }
 
   size_t founders = 0;  // The members of the initial cluster.
   size_t spares = 0;    // Nodes that can be added later.

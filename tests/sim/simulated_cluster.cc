@@ -74,7 +74,7 @@ void SimulatedCluster::FollowMembership() {
     members_index_ = node->applied();
     members_ = node->Members();
   }
-  if (settings_.config.auto_join) return;
+  if (settings_.auto_join()) return;
   std::vector<Node*> listed;
   std::vector<std::string> urls;
   for (const server::MemberInfo& member : members_) {

@@ -62,7 +62,7 @@ class Simulation {
     if (!settings_.faults_during_bootstrap) AwaitAllServing();
     InjectFaults();
     checkers_.OnFaultsStopped();
-    if (settings_.config.auto_join) AwaitAllPromoted();
+    if (settings_.auto_join()) AwaitAllPromoted();
     AwaitStableMembership();
     const std::vector<MemberId> voters = FinishClients();
     Await("the members have not reached the same index", [this] { return Converged(); });
@@ -76,7 +76,7 @@ class Simulation {
 
   void InjectFaults() {
     if (backup_) backup_->StartFaults();
-    if (!settings_.config.auto_join) return faults_.Run();
+    if (!settings_.auto_join()) return faults_.Run();
     Notification volumes_done;
     scheduler_.world().Post("volume faults", [&] {
       VolumeFaults(&settings_, &cluster_).Run();

@@ -11,9 +11,9 @@
 
 namespace kvorum::tidy {
 
-inline const std::vector<std::string> kFolders = {"api",    "base",  "cli",  "cmake", "ctl",
-                                                  "deploy", "docs",  "mvcc", "proto", "raft",
-                                                  "server", "tests", "utl",  "wal"};
+inline const std::vector<std::string> kFolders = {"api",  "base",     "cmake", "cmd", "deploy",
+                                                  "docs", "features", "mvcc",  "net", "proto",
+                                                  "raft", "server",   "tests", "wal"};
 
 // Returns the regular files under `folder`, without installed npm packages.
 inline std::vector<std::filesystem::path> FilesUnder(const std::filesystem::path& folder) {

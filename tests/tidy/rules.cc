@@ -40,11 +40,6 @@ std::string_view Folder(std::string_view path) {
 
 std::string_view FileName(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 
-std::string_view TopFolder(std::string_view path) {
-  const size_t slash = path.find('/');
-  return slash == std::string_view::npos ? std::string_view() : path.substr(0, slash);
-}
-
 std::string_view TrimLeft(std::string_view s) {
   while (!s.empty() && std::isspace(static_cast<unsigned char>(s.front()))) s.remove_prefix(1);
   return s;
@@ -67,80 +62,78 @@ std::vector<Include> Includes(const SourceFile& f) {
   return all;
 }
 
-// Maps each folder to the folders whose headers it may include, including itself.
+// Maps each folder to the other folders whose headers it may include.
 const std::map<std::string_view, std::vector<std::string_view>>& AllowedFolders() {
   static const std::map<std::string_view, std::vector<std::string_view>> allowed = {
-      {"base", {"base"}},
-      {"proto", {"proto"}},
-      {"raft", {"base", "proto", "raft"}},
-      {"wal", {"base", "proto", "wal"}},
-      {"mvcc", {"base", "proto", "mvcc"}},
-      {"server", {"base", "proto", "raft", "wal", "mvcc", "server"}},
-      {"diagnosis", {"base", "proto", "server", "diagnosis"}},
-      {"console", {"base", "proto", "server", "diagnosis", "console"}},
-      {"api", {"base", "proto", "raft", "wal", "mvcc", "server", "console", "api"}},
-      {"cli", {"base", "proto", "cli"}},
-      {"ctl", {"base", "cli", "proto", "mvcc", "server", "diagnosis", "console", "ctl"}},
-      {"utl", {"base", "cli", "proto", "wal", "mvcc", "server", "utl"}},
+      {"base", {}},
+      {"proto", {}},
+      {"raft", {"base", "proto"}},
+      {"wal", {"base", "proto"}},
+      {"mvcc", {"base", "proto"}},
+      {"net", {"base"}},
+      {"server", {"base", "proto", "raft", "wal", "mvcc", "net"}},
+      {"api", {"base", "proto", "raft", "wal", "mvcc", "net", "server"}},
+      {"features", {"base", "proto", "raft", "wal", "mvcc", "net", "server", "api"}},
+      {"cmd/cli", {"base", "proto"}},
+      {"cmd/kvorum", {"base", "proto", "wal", "mvcc", "net", "server", "api", "features"}},
+      {"cmd/kvorumctl",
+       {"base", "proto", "mvcc", "net", "features/console", "features/health", "cmd/cli"}},
+      {"cmd/kvorumutl",
+       {"base", "proto", "wal", "mvcc", "net", "server", "features/backup", "cmd/cli"}},
   };
   return allowed;
 }
 
-// Lists the folders of each library, lowest first.
+// Returns the key of AllowedFolders that contains `path`, or "".
+std::string_view LayerOf(std::string_view path) {
+  for (const auto& [layer, lower] : AllowedFolders()) {
+    if (IsUnder(path, layer)) return layer;
+  }
+  return {};
+}
+
+// Returns "features/x" for a file of that feature, or "".
+std::string_view FeatureOf(std::string_view path) {
+  constexpr std::string_view kRoot = "features/";
+  return path.starts_with(kRoot) ? path.substr(0, path.find('/', kRoot.size()))
+                                 : std::string_view();
+}
+
+// Features know each other only in these cases. cmd/kvorum/features.cc connects the others.
+bool FeatureMayInclude(std::string_view feature, std::string_view path) {
+  return FeatureOf(path).empty() || FeatureOf(path) == feature ||
+         (feature == "features/console" && FeatureOf(path) == "features/health") ||
+         (feature == "features/usage" && path == "features/prefix_quota/options.h");
+}
+
+// Lists the subfolders of each folder that has any, lowest first.
 const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders() {
   static const std::map<std::string_view, std::vector<std::string_view>> orders = {
-      {"base",
-       {"base", "base/go", "base/files", "base/net", "base/metrics", "base/threads", "base/log",
-        "base/failpoint"}},
-      {"raft", {"raft/quorum", "raft/tracker", "raft/confchange", "raft"}},
-      {"wal", {"wal", "wal/snap"}},
-      {"mvcc",
-       {"mvcc", "mvcc/backend", "mvcc/boltfile", "mvcc/index", "mvcc/usage", "mvcc/store",
-        "mvcc/watch"}},
+      {"base", {"", "go", "files", "net", "metrics", "threads", "log", "failpoint"}},
+      {"raft", {"quorum", "tracker", "confchange", ""}},
+      {"wal", {"", "snap"}},
+      {"mvcc", {"", "backend", "boltfile", "index", "usage", "store", "watch"}},
+      {"net", {"tls", "protojson", "http", "dial"}},
       {"server",
-       {"server/tls",
-        "server/protojson",
-        "server",
-        "server/wait",
-        "server/membership",
-        "server/lease",
-        "server/alarm",
-        "server/auth",
-        "server/flags",
-        "server/http",
-        "server/peer",
-        "server/bootstrap",
-        "server/apply",
-        "server/discovery",
-        "server/stages",
-        "server/audit",
-        "server/health",
-        "server/calls",
-        "server/jobs",
-        "server/corruption",
-        "server/backup/store",
-        "server/backup/format",
-        "server/backup/catalog",
-        "server/backup",
-        "server/backup/restore",
-        "server/backup/upload",
-        "server/join",
-        "server/etcdserver",
-        "server/main"}},
+       {"", "extension", "wait", "membership", "lease", "alarm", "auth", "peer", "bootstrap",
+        "apply", "discovery", "stages", "health", "snapshot", "calls", "jobs", "corruption",
+        "etcdserver"}},
       {"api",
-       {"api", "api/async", "api/wire", "api/listener", "api/transport", "api/tracing",
-        "api/activity", "api/rpc", "api/services", "api/http", "api/http/gateway", "api/main",
-        "api/relay", "api/traffic"}},
-      {"ctl",
-       {"ctl/client", "ctl/restore", "ctl/status", "ctl/history", "ctl/top", "ctl/console",
-        "ctl/commands", "ctl"}},
-      {"utl", {"utl/database", "utl/commands", "utl"}},
+       {"", "async", "wire", "listener", "transport", "tracing", "rpc", "services", "http",
+        "http/gateway", "main"}},
+      {"features/backup", {"store", "format", "catalog", "", "restore", "upload"}},
+      {"cmd/kvorum", {"flags", ""}},
+      {"cmd/kvorumctl",
+       {"client", "restore", "status", "history", "top", "console", "commands", ""}},
+      {"cmd/kvorumutl", {"database", "commands", ""}},
   };
   return orders;
 }
 
-// main.cc wires everything together.
-bool SeesEverything(const SourceFile& f) { return FileName(f.path) == "main.cc"; }
+// Returns the folder of `path` relative to `root`, which must contain it.
+std::string_view SubfolderOf(std::string_view path, std::string_view root) {
+  return Folder(path.substr(root.size() + 1));
+}
 
 // A library and the paths that may use it. A folder ends in '/', and any other path is a file name
 // prefix.
@@ -154,27 +147,28 @@ const std::vector<LibraryBoundary>& LibraryBoundaries() {
   static const std::vector<LibraryBoundary> boundaries = {
       {"RocksDB", {"rocksdb/"}, {"mvcc/backend/"}},
       {"spdlog", {"spdlog/", "base/log/log_sink.h"}, {"base/log"}},
-      {"Beast", {"boost/beast"}, {"server/http/"}},
-      {"gRPC", {"grpc/", "grpcpp/", "grpc++/"}, {"api/", "ctl/client/", "server/discovery/"}},
+      {"Beast", {"boost/beast"}, {"net/http/"}},
+      {"gRPC",
+       {"grpc/", "grpcpp/", "grpc++/"},
+       {"api/", "cmd/kvorumctl/client/", "features/relay/", "net/dial/", "server/discovery/"}},
       {"OpenSSL",
        {"openssl/", "boost/asio/ssl"},
-       {"server/tls/", "server/auth/", "base/sha", "server/backup/store/signature",
-        "server/backup/format/cipher"}},
-      {"expat", {"expat"}, {"server/backup/store/xml"}},
-      {"zstd", {"zstd"}, {"server/backup/format/"}},
+       {"net/tls/", "server/auth/", "base/sha", "features/backup/store/signature",
+        "features/backup/format/cipher"}},
+      {"expat", {"expat"}, {"features/backup/store/xml"}},
+      {"zstd", {"zstd"}, {"features/backup/format/"}},
       // These headers declare OpenSSL's types.
       {"OpenSSL",
-       {"server/tls/certificate.h", "server/tls/chain.h", "server/tls/go_chain.h",
-        "server/tls/key_usage.h", "server/tls/openssl_chain.h", "server/tls/signature.h",
-        "server/tls/system_cas.h", "server/tls/client_hello.h", "server/tls/material.h",
-        "server/tls/names.h", "server/tls/pem.h", "server/tls/session_impl.h",
-        "server/tls/reloader.h", "server/tls/socket_bio.h"},
-       {"server/tls/"}},
-      {"OpenSSL", {"server/tls/openssl_ptr.h"}, {"server/tls/", "server/auth/"}},
+       {"net/tls/certificate.h", "net/tls/chain.h", "net/tls/go_chain.h", "net/tls/key_usage.h",
+        "net/tls/openssl_chain.h", "net/tls/signature.h", "net/tls/system_cas.h",
+        "net/tls/client_hello.h", "net/tls/material.h", "net/tls/names.h", "net/tls/pem.h",
+        "net/tls/session_impl.h", "net/tls/reloader.h", "net/tls/socket_bio.h"},
+       {"net/tls/"}},
+      {"OpenSSL", {"net/tls/openssl_ptr.h"}, {"net/tls/", "server/auth/"}},
       {"nghttp2", {"nghttp2/"}, {"api/http/", "api/transport/"}},
       {"prometheus-cpp", {"prometheus/"}, {"base/metrics"}},
-      {"c-ares", {"ares"}, {"server/discovery/srv_lookup.cc", "server/tls/reverse_lookup.cc"}},
-      {"libyaml", {"yaml.h"}, {"server/flags/yaml"}},
+      {"c-ares", {"ares"}, {"net/dial/srv_lookup.cc", "net/tls/reverse_lookup.cc"}},
+      {"libyaml", {"yaml.h"}, {"cmd/kvorum/flags/yaml"}},
       {"libprofiler", {"gperftools/"}, {"api/http/cpu_profile"}},
   };
   return boundaries;
@@ -254,33 +248,71 @@ bool IsNamedBeside(const ListsByFolder& lists, std::string_view path) {
 
 Findings CheckLayers(const SourceFile& file) {
   Findings found;
-  const auto allowed = AllowedFolders().find(TopFolder(file.path));
-  if (!IsCpp(file) || allowed == AllowedFolders().end() || SeesEverything(file)) return found;
+  const std::string_view layer = LayerOf(file.path);
+  if (!IsCpp(file) || layer.empty()) return found;
+  const std::vector<std::string_view>& lower = AllowedFolders().at(layer);
   for (const Include& include : Includes(file)) {
-    const std::string_view target = TopFolder(include.path);
-    if (target == "tests") {
+    const std::string_view target = LayerOf(include.path);
+    const bool is_lower = std::any_of(lower.begin(), lower.end(),
+                                      [&](auto folder) { return IsUnder(include.path, folder); });
+    if (IsUnder(include.path, "tests")) {
       found.push_back({file.path, include.line, "includes a test"});
-    } else if (AllowedFolders().contains(target) && !IsAnyOf(target, allowed->second)) {
+    } else if (!target.empty() && target != layer && !is_lower) {
       found.push_back({file.path, include.line,
-                       std::string(allowed->first) + "/ may not see " + std::string(include.path)});
+                       std::string(layer) + "/ may not see " + std::string(include.path)});
+    } else if (layer == "features" && !FeatureMayInclude(FeatureOf(file.path), include.path)) {
+      found.push_back(
+          {file.path, include.line, "includes another feature: " + std::string(include.path)});
     }
   }
   return found;
 }
 
 Findings CheckSubfolderOrder(const SourceFile& file) {
-  const auto library = SubfolderOrders().find(TopFolder(file.path));
-  if (!IsCpp(file) || library == SubfolderOrders().end()) return {};
-  const std::vector<std::string_view>& order = library->second;
-  const auto place = std::find(order.begin(), order.end(), Folder(file.path));
-  if (place == order.end()) {
-    return {{file.path, 0, "add this folder to SubfolderOrders() in tests/tidy/rules.cc"}};
-  }
   Findings found;
-  for (const Include& include : Includes(file)) {
-    if (std::find(place + 1, order.end(), Folder(include.path)) != order.end()) {
-      found.push_back({file.path, include.line,
-                       std::string(*place) + "/ may not include " + std::string(include.path)});
+  for (const auto& [root, order] : SubfolderOrders()) {
+    if (!IsCpp(file) || !IsUnder(file.path, root)) continue;
+    const auto place = std::find(order.begin(), order.end(), SubfolderOf(file.path, root));
+    if (place == order.end()) {
+      return {{file.path, 0, "add this folder to SubfolderOrders() in tests/tidy/rules.cc"}};
+    }
+    for (const Include& include : Includes(file)) {
+      if (IsUnder(include.path, root) &&
+          std::find(place + 1, order.end(), SubfolderOf(include.path, root)) != order.end()) {
+        found.push_back(
+            {file.path, include.line,
+             std::string(Folder(file.path)) + "/ may not include " + std::string(include.path)});
+      }
+    }
+  }
+  return found;
+}
+
+Findings CheckCoreNamesNoFeature(const SourceFile& file) {
+  // These hold the names of the conditions, two error texts and a key of the peer protocol.
+  static const std::vector<std::string_view> exempt = {
+      "api/wire/errors.cc", "server/conditions.cc", "server/conditions.h", "server/error_text.cc",
+      "server/peer/handler.h"};
+  // "backup", "usage", "activity" and "health" alone have other meanings in the member.
+  static const std::vector<std::string_view> names = {
+      "activityrecorder", "activitysample", "audit",     "autojoin",         "automaintenance",
+      "backup::",         "backupurl",      "console",   "continuousbackup", "diagnos",
+      "features/",        "join::",         "joinport",  "leasekeysservice", "measureusage",
+      "prefixquota",      "relay",          "traffic::", "trafficservice",   "usageservice"};
+  Findings found;
+  if (!IsUnder(file.path, "server") && !IsUnder(file.path, "api")) return found;
+  if (IsAnyOf(file.path, exempt)) return found;
+  size_t number = 0;
+  for (const std::string_view line : Lines(file.text)) {
+    ++number;
+    std::string folded;  // Lower case, and without separators.
+    for (const char c : line) {
+      if (c == ' ' || c == '_' || c == '-') continue;
+      folded += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    }
+    for (const std::string_view name : names) {
+      if (folded.find(name) == std::string::npos) continue;
+      found.push_back({file.path, number, "names a feature: " + std::string(name)});
     }
   }
   return found;
@@ -360,8 +392,9 @@ Findings CheckRaftIsPure(const SourceFile& file) {
 
 Findings CheckContract(const SourceFile& file) {
   static const std::vector<std::string_view> main_headers = {
-      "raft/raft.h", "wal/wal.h", "mvcc/mvcc.h", "server/server.h", "server/tls/tls.h",
-      "api/api.h",   "utl/utl.h", "ctl/ctl.h",   "console/site.h"};
+      "raft/raft.h",         "wal/wal.h",           "mvcc/mvcc.h",
+      "server/server.h",     "net/tls/tls.h",       "api/api.h",
+      "cmd/kvorumutl/utl.h", "cmd/kvorumctl/ctl.h", "features/console/site.h"};
   if (!IsAnyOf(file.path, main_headers)) return {};
   size_t comment_lines = 0;
   for (std::string_view line : Lines(file.text)) {
@@ -472,19 +505,19 @@ Findings CheckNoWallClockTimeouts(const SourceFile& file) {
                  "NewGenericRateLimiter"},
        .calls = {},
        .exempt_files = {"base/threads/tsan_absl_mutex.cc"}},
-      {.why = "gRPC's timers wait on the wall clock; use server/discovery/rpc_timeout.h",
+      {.why = "gRPC's timers wait on the wall clock; use net/dial/rpc_timeout.h",
        .words = {"set_deadline", "WaitForConnected", "WaitForStateChange", "NotifyOnStateChange",
                  "grpc::Alarm"},
        .calls = {},
-       .exempt_files = {"server/discovery/rpc_timeout.h"}},
+       .exempt_files = {"net/dial/rpc_timeout.h"}},
       {.why = "reads the wall clock; use Clock::Now(), or Clock::WallNow() for timestamps",
        .words = {"system_clock", "high_resolution_clock", "absl::Now", "GetCurrentTimeNanos",
                  "CLOCK_REALTIME", "CLOCK_REALTIME_COARSE", "CLOCK_TAI", "GPR_CLOCK_REALTIME",
                  "FUTEX_CLOCK_REALTIME"},
        .calls = {"time", "gettimeofday", "timespec_get"},
        // The clock itself, certificate validity, and the Date header of HTTP.
-       .exempt_files = {"base/clock.h", "base/system_clock.cc", "server/tls/chain.cc",
-                        "server/tls/self_signed.cc", "server/http/message.cc"}},
+       .exempt_files = {"base/clock.h", "base/system_clock.cc", "net/tls/chain.cc",
+                        "net/tls/self_signed.cc", "net/http/message.cc"}},
   };
   Findings found;
   if (!IsCpp(file) || IsTest(file)) return found;

@@ -9,8 +9,12 @@
 
 namespace kvorum::tidy {
 
-// A folder includes headers only from lower layers (ARCHITECTURE.md, "Folders").
+// A folder includes headers only from lower layers (ARCHITECTURE.md, "Folders"), and a feature
+// includes no other feature.
 Findings CheckLayers(const SourceFile& file);
+
+// server/ and api/ name no feature, not even in a comment, except in five files.
+Findings CheckCoreNamesNoFeature(const SourceFile& file);
 
 // Within a top-level folder, a subfolder includes headers only from lower subfolders, so that they
 // form no cycles. Every subfolder must have a place in that order.

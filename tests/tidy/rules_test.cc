@@ -41,9 +41,36 @@ TEST(Layers, EachFolderIncludesOnlyLowerLayers) {
 
   EXPECT_TRUE(CheckLayers(File("raft/log.cc", "#include \"base/status.h\"\n")).empty());
   EXPECT_TRUE(CheckLayers(File("api/services/kv.cc", "#include \"mvcc/mvcc.h\"\n")).empty());
-  EXPECT_TRUE(CheckLayers(File("server/main/main.cc", "#include \"api/api.h\"\n")).empty());
+  EXPECT_TRUE(CheckLayers(File("cmd/kvorum/main.cc", "#include \"api/api.h\"\n")).empty());
   EXPECT_TRUE(CheckLayers(File("tests/raft/log_test.cc", "#include \"wal/wal.h\"\n")).empty());
   EXPECT_TRUE(CheckLayers(File("raft/log.cc", "// #include \"wal/wal.h\"\n")).empty());
+}
+
+TEST(Layers, FeaturesAreAboveTheCoreAndBesideEachOther) {
+  const auto count = [](std::string path, const std::string& include) {
+    return CheckLayers(File(std::move(path), "#include \"" + include + "\"\n")).size();
+  };
+  EXPECT_EQ(count("server/calls/a.cc", "features/audit/audit_log.h"), 1u);
+  EXPECT_EQ(count("api/rpc/a.cc", "cmd/kvorum/flags/flags.h"), 1u);
+  EXPECT_EQ(count("net/http/a.cc", "server/config.h"), 1u);
+  EXPECT_EQ(count("features/backup/upload/a.cc", "features/audit/audit_log.h"), 1u);
+  EXPECT_EQ(count("features/audit/a.cc", "cmd/kvorum/features.h"), 1u);
+  EXPECT_EQ(count("cmd/kvorumctl/a.cc", "server/server.h"), 1u);
+  EXPECT_EQ(count("cmd/kvorumctl/a.cc", "cmd/kvorum/features.h"), 1u);
+
+  EXPECT_EQ(count("features/backup/upload/a.cc", "features/backup/target.h"), 0u);
+  EXPECT_EQ(count("features/audit/a.cc", "api/rpc/registry.h"), 0u);
+  EXPECT_EQ(count("cmd/kvorum/a.cc", "features/audit/attach.h"), 0u);
+}
+
+TEST(Layers, TheCoreNamesNoFeature) {
+  for (const char* text : {"// See --auto-join.", "bool auto_maintenance;", "CallAudit* a;",
+                           "// The continuous backup."}) {
+    EXPECT_EQ(CheckCoreNamesNoFeature(File("server/a.h", text)).size(), 1u) << text;
+    EXPECT_EQ(CheckCoreNamesNoFeature(File("api/rpc/a.h", text)).size(), 1u) << text;
+    EXPECT_TRUE(CheckCoreNamesNoFeature(File("cmd/kvorum/a.h", text)).empty()) << text;
+  }
+  EXPECT_TRUE(CheckCoreNamesNoFeature(File("server/a.h", "DiskUsage usage; t.join();")).empty());
 }
 
 TEST(Layers, SubfoldersIncludeOnlyLowerSubfolders) {
@@ -53,7 +80,7 @@ TEST(Layers, SubfoldersIncludeOnlyLowerSubfolders) {
   EXPECT_EQ(count("api/transport/a.cc", "api/rpc/call.h"), 1u);
   EXPECT_EQ(count("api/http/a.cc", "api/http/gateway/gateway.h"), 1u);
   EXPECT_EQ(count("base/a.h", "base/log/log.h"), 1u);
-  EXPECT_EQ(count("utl/database/a.cc", "utl/utl.h"), 1u);
+  EXPECT_EQ(count("cmd/kvorumutl/database/a.cc", "cmd/kvorumutl/utl.h"), 1u);
   EXPECT_EQ(count("api/unlisted/a.cc", "base/status.h"), 1u);
 
   EXPECT_EQ(count("api/rpc/a.cc", "api/transport/routes.h"), 0u);
@@ -71,14 +98,14 @@ TEST(LibraryBoundaries, LargeLibrariesStayInTheirFolders) {
   EXPECT_EQ(count("mvcc/store/store.cc", "rocksdb/db.h"), 1u);
   EXPECT_EQ(count("mvcc/backend/rocksdb_backend.cc", "rocksdb/db.h"), 0u);
   EXPECT_EQ(count("server/server.cc", "boost/beast/core.hpp"), 1u);
-  EXPECT_EQ(count("server/http/stream.cc", "boost/beast/core.hpp"), 0u);
+  EXPECT_EQ(count("net/http/stream.cc", "boost/beast/core.hpp"), 0u);
   EXPECT_EQ(count("server/server.cc", "grpcpp/grpcpp.h"), 1u);
   EXPECT_EQ(count("api/services/kv.cc", "grpcpp/grpcpp.h"), 0u);
   EXPECT_EQ(count("api/http/health.cc", "openssl/ssl.h"), 1u);
   EXPECT_EQ(count("base/log/log.cc", "openssl/evp.h"), 1u);
-  EXPECT_EQ(count("server/tls/tls.cc", "openssl/ssl.h"), 0u);
-  EXPECT_EQ(count("server/http/port.cc", "server/tls/material.h"), 1u);
-  EXPECT_EQ(count("server/http/port.cc", "server/tls/stream.h"), 0u);
+  EXPECT_EQ(count("net/tls/tls.cc", "openssl/ssl.h"), 0u);
+  EXPECT_EQ(count("net/http/port.cc", "net/tls/material.h"), 1u);
+  EXPECT_EQ(count("net/http/port.cc", "net/tls/stream.h"), 0u);
   EXPECT_EQ(count("server/server.cc", "prometheus/counter.h"), 1u);
   EXPECT_EQ(count("base/metrics/metrics.cc", "prometheus/counter.h"), 0u);
   EXPECT_EQ(
@@ -240,7 +267,7 @@ TEST(NoWallClockTimeouts, FindsTimedWaitsAndClockReads) {
         "#include <rocksdb/system_clock.h>", "line.time = clock.WallNow();"}) {
     EXPECT_TRUE(CheckNoWallClockTimeouts(File("server/a.cc", code)).empty()) << code;
   }
-  EXPECT_EQ(CheckNoWallClockTimeouts(File("server/tls/chain.cc", "cv.WaitWithTimeout(")).size(), 1u)
+  EXPECT_EQ(CheckNoWallClockTimeouts(File("net/tls/chain.cc", "cv.WaitWithTimeout(")).size(), 1u)
       << "an exemption covers one kind of use only";
 }
 

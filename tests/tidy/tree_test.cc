@@ -34,8 +34,8 @@ std::vector<SourceFile> ReadTree() {
         {path.lexically_relative(root).generic_string(), {std::istreambuf_iterator<char>(in), {}}});
   };
   add(root / "CMakeLists.txt");
-  for (const char* folder : {"api", "base", "cli", "console", "ctl", "diagnosis", "mvcc", "proto",
-                             "raft", "server", "tests", "utl", "wal"}) {
+  for (const char* folder : {"api", "base", "cmd", "features", "mvcc", "net", "proto", "raft",
+                             "server", "tests", "wal"}) {
     if (!fs::exists(root / folder)) continue;
     for (const fs::path& path : FilesUnder(root / folder)) {
       if (IsSource(path)) add(path);
@@ -77,6 +77,8 @@ TEST(TidyTest, TheTreeWasFound) {
 }
 
 TEST(TidyTest, FoldersIncludeOnlyLowerLayers) { EXPECT_CLEAN(CheckAll(CheckLayers)); }
+
+TEST(TidyTest, TheCoreNamesNoFeature) { EXPECT_CLEAN(CheckAll(CheckCoreNamesNoFeature)); }
 
 TEST(TidyTest, SubfoldersIncludeOnlyLowerSubfolders) {
   EXPECT_CLEAN(CheckAll(CheckSubfolderOrder));

@@ -11,6 +11,7 @@
 #include "api/wire/errors.h"
 #include "api/wire/response_budget.h"
 #include "base/strings.h"
+#include "net/http/rpc_mapping.h"
 
 namespace kvorum::api {
 
@@ -23,10 +24,6 @@ constexpr std::string_view kOldPrefix = "/v3beta/";
 constexpr char kNameIgnored[] =
     "CommonName of client sending a request against gateway will be ignored and not used as "
     "expected";
-
-// With this header, status 403 replaces 401. The web console sends it, because a browser that
-// receives 401 forgets its password for the Basic authentication of a reverse proxy.
-constexpr char kAvoid401Header[] = "x-console-avoid-401";
 
 // Maps the /v3beta/ prefix to /v3/.
 std::string PresentPath(const std::string& path) {
@@ -41,9 +38,9 @@ bool WaitsForTurn(const GatewayRoute& route) {
 
 }  // namespace
 
-Gateway::Shared::Shared(const Options& options)
+Gateway::Shared::Shared(const Options& options, GatewayRoutes routes)
     : options(options),
-      routes(MakeGatewayRoutes()),
+      routes(std::move(routes)),
       slots(options.max_concurrent_streams),
       response_budgets(options.max_held_bytes),
       workers(options.conversion_threads) {}
@@ -90,7 +87,7 @@ Detached Gateway::ServeUnary(std::shared_ptr<http::Exchange> exchange, const Gat
   const auto call = std::make_shared<LocalCall>(&loop_, exchange->request().remote_host);
   ResponseBudget::Reservation reservation(call->context().client.get());
   http::Reply reply = co_await CallUnary(*exchange, *route, call, &reservation);
-  if (reply.status == 401 && exchange->request().Header(kAvoid401Header) != nullptr) {
+  if (reply.status == 401 && exchange->request().Header(http::kAvoid401Header) != nullptr) {
     reply.status = 403;
   }
   if (!reservation.granted()) {

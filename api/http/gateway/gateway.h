@@ -58,7 +58,7 @@ class Gateway {
 
   // The state that the gateways of all event loops share. Thread-safe.
   struct Shared {
-    explicit Shared(const Options& options);
+    Shared(const Options& options, GatewayRoutes routes);
 
     const Options options;
     const GatewayRoutes routes;

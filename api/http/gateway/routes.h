@@ -1,12 +1,13 @@
 #pragma once
 // The gateway's routing table. It is built from the google.api.http options in the proto files, so
-// every gRPC method with such an option is served automatically.
+// every method of a registered service with such an option is served automatically.
 
 #include <google/protobuf/descriptor.h>
 
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace kvorum::api {
 
@@ -18,6 +19,7 @@ struct GatewayRoute {
 using GatewayRoutes = std::map<std::string, GatewayRoute, std::less<>>;
 
 // Returns the routes by path, such as "/v3/kv/range". All use POST with the request as the body.
-GatewayRoutes MakeGatewayRoutes();
+// `services` holds full names, such as "etcdserverpb.KV".
+GatewayRoutes MakeGatewayRoutes(const std::vector<std::string>& services);
 
 }  // namespace kvorum::api

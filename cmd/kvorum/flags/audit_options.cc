@@ -74,7 +74,7 @@ Status ValidateAudit(const FlagValues& values) {
   return absl::OkStatus();
 }
 
-server::AuditOptions MakeAuditOptions(const FlagValues& values) {
+audit::Options MakeAuditOptions(const FlagValues& values) {
   return {.path = values.Text("audit-log"),
           .strict = values.Bool("audit-log-strict"),
           .exclude_prefixes = values.List("audit-log-exclude-prefixes"),

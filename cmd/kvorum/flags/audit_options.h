@@ -1,11 +1,11 @@
 #pragma once
-// Validates the --audit-log* flags and converts them to AuditOptions.
+// Validates the --audit-log* flags and converts them to audit::Options.
 
 #include <string_view>
 
 #include "base/status.h"
 #include "cmd/kvorum/flags/flag_values.h"
-#include "server/config.h"
+#include "features/audit/options.h"
 
 namespace kvorum::flags {
 
@@ -15,6 +15,6 @@ bool BeginsWithUrlScheme(std::string_view path);
 Status ValidateAudit(const FlagValues& values);
 
 // REQUIRES: `values` is validated.
-server::AuditOptions MakeAuditOptions(const FlagValues& values);
+audit::Options MakeAuditOptions(const FlagValues& values);
 
 }  // namespace kvorum::flags

@@ -28,7 +28,7 @@ server::discovery::Options DiscoveryOptions(const FlagValues& values, std::vecto
   options.domain = values.Text("discovery-srv");
   options.service_suffix = values.Text("discovery-srv-name");
   options.token = values.Text("discovery-token");
-  dial::ClientOptions& service = options.service;
+  dial::Options& service = options.service;
   service.endpoints = values.List("discovery-endpoints");
   SetTime(values, "discovery-dial-timeout", &service.dial_timeout);
   SetTime(values, "discovery-request-timeout", &service.request_timeout);

@@ -85,9 +85,8 @@ void DoubtPrefix(std::string_view flag, const std::string& prefix, bool is_list,
 }
 
 void DoubtPrefixLists(const FlagValues& values, health::Doubts* doubts) {
-  const StatusOr<std::vector<server::PrefixQuota>> quotas =
-      ParsePrefixQuotas(values.Text("prefix-quota"));
-  for (const server::PrefixQuota& quota : *quotas) {
+  const StatusOr<prefix_quota::Quotas> quotas = ParsePrefixQuotas(values.Text("prefix-quota"));
+  for (const prefix_quota::Quota& quota : *quotas) {
     DoubtPrefix("prefix-quota", quota.prefix, ContainsQuotaEntry(quota.prefix), doubts);
   }
   for (const char* flag : {"audit-log-exclude-prefixes", "audit-log-read-prefixes"}) {
@@ -174,8 +173,8 @@ bool DropsPrefix(const FlagValues& values, std::string_view flag, const std::str
   const auto prefixes_of = [flag](const FlagValues& source) {
     if (flag != "prefix-quota") return source.List(flag);
     std::vector<std::string> prefixes;
-    for (const server::PrefixQuota& quota :
-         ParsePrefixQuotas(source.Text(flag)).value_or(std::vector<server::PrefixQuota>())) {
+    for (const prefix_quota::Quota& quota :
+         ParsePrefixQuotas(source.Text(flag)).value_or(prefix_quota::Quotas())) {
       prefixes.push_back(quota.prefix);
     }
     return prefixes;

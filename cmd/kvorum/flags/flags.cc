@@ -4,6 +4,7 @@
 
 #include "base/go/go_value.h"
 #include "base/strings.h"
+#include "cmd/kvorum/flags/audit_options.h"
 #include "cmd/kvorum/flags/backup_options.h"
 #include "cmd/kvorum/flags/config_file.h"
 #include "cmd/kvorum/flags/default_host.h"
@@ -15,6 +16,7 @@
 #include "cmd/kvorum/flags/log_flags.h"
 #include "cmd/kvorum/flags/make_config.h"
 #include "cmd/kvorum/flags/passwords.h"
+#include "cmd/kvorum/flags/prefix_quota_flag.h"
 #include "cmd/kvorum/flags/removed_flags.h"
 
 namespace kvorum::flags {
@@ -104,6 +106,15 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
   DoubtVariableNames(environment, values, &outcome.doubts);
   outcome.discovery = DiscoveryOptions(values, &outcome.lines);
   outcome.backup = BackupOptions(values);
+  outcome.audit = MakeAuditOptions(values);
+  outcome.join = {.enabled = values.Bool("auto-join"),
+                  .insecure = values.Bool("auto-join-insecure"),
+                  .bootstrap = values.Bool("auto-join-bootstrap"),
+                  .expect = values.Uint("auto-join-expect")};
+  outcome.prefix_quotas = *ParsePrefixQuotas(values.Text("prefix-quota"));
+  for (const prefix_quota::Quota& quota : outcome.prefix_quotas) {
+    outcome.config->counted_prefixes.push_back(quota.prefix);
+  }
   outcome.profiles = values.Bool("enable-pprof");
   outcome.console = values.Bool("enable-console");
   outcome.use_proxy_environment = values.Bool("use-proxy-environment");
@@ -243,7 +254,6 @@ Outcome Parse(const std::vector<std::string>& args) {
     }
   }
   write(outcome.lines);
-  health::SetProcessDoubts(outcome.doubts);
   for (const health::Doubt& doubt : outcome.doubts) {
     if (!outcome.preflight) LOG_WARN("a setting is doubtful", {"reason", doubt.text});
   }

@@ -25,8 +25,11 @@
 #include "base/log/log.h"
 #include "base/log/log_setup.h"
 #include "base/status.h"
+#include "features/audit/options.h"
 #include "features/backup/options.h"
 #include "features/health/doubts.h"
+#include "features/join/options.h"
+#include "features/prefix_quota/options.h"
 #include "server/config.h"
 #include "server/discovery/options.h"
 
@@ -45,7 +48,11 @@ struct Outcome {
   std::optional<server::Config> config;
   // How to discover config->initial_cluster. Valid if `config` is set.
   server::discovery::Options discovery;
-  backup::Options backup;  // Valid if `config` is set.
+  // The options of the features. Valid if `config` is set.
+  audit::Options audit;
+  backup::Options backup;
+  join::Options join;
+  prefix_quota::Quotas prefix_quotas;
   int exit_code = 0;
   std::string out;  // Text for stdout.
   std::string err;  // Text for stderr.

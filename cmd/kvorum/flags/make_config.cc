@@ -5,13 +5,11 @@
 
 #include "base/go/go_duration.h"
 #include "base/go/urls.h"
-#include "cmd/kvorum/flags/audit_options.h"
 #include "cmd/kvorum/flags/default_host.h"
 #include "cmd/kvorum/flags/discovery_options.h"
 #include "cmd/kvorum/flags/feature_gates.h"
 #include "cmd/kvorum/flags/flag_warnings.h"
 #include "cmd/kvorum/flags/log_flags.h"
-#include "cmd/kvorum/flags/prefix_quota_flag.h"
 #include "cmd/kvorum/flags/tls_config.h"
 #include "server/auth/password.h"
 
@@ -185,11 +183,8 @@ server::Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines)
   config.initial_cluster_state = values.Text("initial-cluster-state");
   config.initial_cluster_token = values.Text("initial-cluster-token");
   config.cluster_exists = values.Bool("cluster-exists");
-  config.auto_join = values.Bool("auto-join");
-  config.auto_join_insecure = values.Bool("auto-join-insecure");
-  config.auto_join_bootstrap = values.Bool("auto-join-bootstrap");
-  config.auto_join_expect = values.Uint("auto-join-expect");
-  config.auto_maintenance = values.Bool("auto-maintenance");
+  config.external_bootstrap = values.Bool("auto-join");
+  config.reclaims_space = values.Bool("auto-maintenance");
   config.force_new_cluster = values.Bool("force-new-cluster");
   config.unsafe_no_fsync = values.Bool("unsafe-no-fsync");
   if (config.unsafe_no_fsync) {
@@ -200,7 +195,6 @@ server::Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines)
          {}});
   }
   config.quota_backend_bytes = values.Int("quota-backend-bytes");
-  config.prefix_quotas = *ParsePrefixQuotas(values.Text("prefix-quota"));
   config.snapshot_count = OrDefault(values.Uint("snapshot-count"), Defaults().snapshot_count);
   config.snapshot_catchup_entries =
       OrDefault(values.Uint("snapshot-catchup-entries"), Defaults().snapshot_catchup_entries);
@@ -247,7 +241,6 @@ server::Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines)
   config.listen_metrics_urls = values.List("listen-metrics-urls");
   SetTls(values, &config);
   config.cors = values.List("cors");
-  config.audit = MakeAuditOptions(values);
   config.host_whitelist = values.List("host-whitelist");
   config.extensive_metrics = values.Text("metrics") == kExtensiveMetrics;
   KeepaliveTimes(values, &config);

@@ -20,7 +20,7 @@ namespace {
 constexpr size_t kMaxPrefixQuotas = 1024;
 constexpr size_t kMaxQuotaPrefixBytes = 256;
 
-StatusOr<server::PrefixQuota> ParseQuotaEntry(std::string_view entry) {
+StatusOr<prefix_quota::Quota> ParseQuotaEntry(std::string_view entry) {
   const auto invalid = [entry](std::string_view reason) {
     return absl::InvalidArgumentError(
         StrCat("invalid --prefix-quota entry ", GoQuote(entry), ": ", reason));
@@ -39,25 +39,25 @@ StatusOr<server::PrefixQuota> ParseQuotaEntry(std::string_view entry) {
     return invalid(is_list ? "separate the entries with commas" : ToStd(bytes.status().message()));
   }
   if (*bytes == 0) return invalid("the size must be positive");
-  return server::PrefixQuota{.prefix = std::string(prefix), .bytes = *bytes};
+  return prefix_quota::Quota{.prefix = std::string(prefix), .bytes = *bytes};
 }
 
 }  // namespace
 
-StatusOr<std::vector<server::PrefixQuota>> ParsePrefixQuotas(std::string_view text) {
-  std::vector<server::PrefixQuota> quotas;
+StatusOr<prefix_quota::Quotas> ParsePrefixQuotas(std::string_view text) {
+  prefix_quota::Quotas quotas;
   for (const absl::string_view entry :
        absl::StrSplit(ToAbsl(text), absl::ByAnyChar(",\n"), absl::SkipWhitespace())) {
     if (quotas.size() == kMaxPrefixQuotas) {
       return absl::InvalidArgumentError(
           StrCat("--prefix-quota has more than ", kMaxPrefixQuotas, " entries"));
     }
-    ASSIGN_OR_RETURN(server::PrefixQuota quota,
+    ASSIGN_OR_RETURN(prefix_quota::Quota quota,
                      ParseQuotaEntry(ToStd(absl::StripAsciiWhitespace(entry))));
     quotas.push_back(std::move(quota));
   }
-  std::ranges::sort(quotas, {}, &server::PrefixQuota::prefix);
-  const auto repeated = std::ranges::adjacent_find(quotas, {}, &server::PrefixQuota::prefix);
+  std::ranges::sort(quotas, {}, &prefix_quota::Quota::prefix);
+  const auto repeated = std::ranges::adjacent_find(quotas, {}, &prefix_quota::Quota::prefix);
   if (repeated != quotas.end()) {
     return absl::InvalidArgumentError(
         StrCat("--prefix-quota lists ", GoQuote(repeated->prefix), " more than once"));

@@ -43,7 +43,7 @@ Status CheckTcpAddress(const std::string& address) {
 StatusOr<std::shared_ptr<grpc::Channel>> OpenEndpoint(const std::string& endpoint,
                                                       const ClientOptions& options) {
   constexpr std::string_view kUnix = "unix:";
-  dial::ClientOptions service = options.service;
+  dial::Options service = options.service;
   const dial::Target target = dial::TargetOf(endpoint, service);
   if (!target.address.starts_with(kUnix)) {
     RETURN_IF_ERROR(CheckTcpAddress(target.address));

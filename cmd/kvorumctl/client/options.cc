@@ -14,7 +14,7 @@ namespace kvorum::ctl {
 namespace {
 
 using cli::FlagKind;
-using dial::ClientOptions;
+using dial::Options;
 
 constexpr int kDefaultRequestBytes = 2 << 20;
 constexpr int kMessageBytesMax = std::numeric_limits<int>::max();
@@ -29,7 +29,7 @@ int MessageLimit(int64_t bytes, int otherwise) {
   return bytes > 0 ? static_cast<int>(std::min<int64_t>(bytes, kMessageBytesMax)) : otherwise;
 }
 
-void ReadTimeouts(const cli::FlagValues& flags, dial::ClientOptions* service) {
+void ReadTimeouts(const cli::FlagValues& flags, dial::Options* service) {
   service->request_timeout = std::max(flags.Time("command-timeout"), Duration::zero());
   service->dial_timeout = PositiveOr(flags.Time("dial-timeout"), service->request_timeout);
   service->keepalive_time = PositiveOr(flags.Time("keepalive-time"), kLongestWait);
@@ -67,7 +67,7 @@ StatusOr<std::vector<std::string>> DiscoverEndpoints(const cli::FlagValues& flag
 }
 
 Status ReadEndpoints(const cli::FlagValues& flags, const Host& host, std::ostream& warnings,
-                     dial::ClientOptions* service) {
+                     dial::Options* service) {
   if (!flags.Text("discovery-srv").empty()) {
     ASSIGN_OR_RETURN(service->endpoints, DiscoverEndpoints(flags, host, warnings));
     if (!service->endpoints.empty()) return absl::OkStatus();
@@ -79,7 +79,7 @@ Status ReadEndpoints(const cli::FlagValues& flags, const Host& host, std::ostrea
   return absl::OkStatus();
 }
 
-Status ReadTls(const cli::FlagValues& flags, dial::ClientOptions* service) {
+Status ReadTls(const cli::FlagValues& flags, dial::Options* service) {
   for (const char* const name : {"cert", "key", "cacert"}) {
     if (flags.changed(name) && flags.Text(name).empty()) {
       return absl::InvalidArgumentError(StrCat("empty string is passed to --", name, " option"));
@@ -99,8 +99,7 @@ Status ReadTls(const cli::FlagValues& flags, dial::ClientOptions* service) {
 }
 
 // A token takes precedence over a user. With --password, a colon is part of the user's name.
-Status ReadCredentials(const cli::FlagValues& flags, const Host& host,
-                       dial::ClientOptions* service) {
+Status ReadCredentials(const cli::FlagValues& flags, const Host& host, dial::Options* service) {
   service->auth_token = flags.Text("auth-jwt-token");
   if (!IsValidToken(service->auth_token)) {
     return absl::InvalidArgumentError("--auth-jwt-token contains an unprintable character");
@@ -181,7 +180,7 @@ std::vector<cli::FlagSpec> ConnectionFlags() {
 
 cli::Ending ReadClientOptions(const cli::FlagValues& flags, const Host& host,
                               std::ostream& warnings, ClientOptions* options) {
-  dial::ClientOptions* const service = &options->service;
+  dial::Options* const service = &options->service;
   options->debug = flags.Bool("debug");
   options->max_request_bytes = MessageLimit(flags.Int("max-request-bytes"), kDefaultRequestBytes);
   options->max_response_bytes = MessageLimit(flags.Int("max-recv-bytes"), kMessageBytesMax);

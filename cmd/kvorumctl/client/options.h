@@ -7,7 +7,7 @@
 
 #include "cmd/cli/command.h"
 #include "cmd/kvorumctl/client/host.h"
-#include "net/dial/client_options.h"
+#include "net/dial/options.h"
 
 namespace kvorum::ctl {
 
@@ -16,7 +16,7 @@ inline constexpr int kExitBadConnection = 2;
 
 struct ClientOptions {
   // The endpoints, timeouts, TLS files and credentials.
-  dial::ClientOptions service;
+  dial::Options service;
   int max_request_bytes = 0;
   int max_response_bytes = 0;
   bool debug = false;  // Enables gRPC's log on stderr.

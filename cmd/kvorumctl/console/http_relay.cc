@@ -26,7 +26,7 @@ http::Reply RelayedReply(StatusOr<http::Reply> received, const char* content_typ
 }  // namespace
 
 StatusOr<std::shared_ptr<tls::Context>> NewClientTlsContext(const ClientOptions& options) {
-  const dial::ClientOptions& service = options.service;
+  const dial::Options& service = options.service;
   tls::Options tls = {.cert_file = service.cert_file,
                       .key_file = service.key_file,
                       .trusted_ca_file = service.trusted_ca_file,

@@ -33,7 +33,7 @@ Status KeepConnected(Connections* connections) {
 
 // Returns the name under which the members know the user, or "" if it is unknown.
 StatusOr<std::string> UserOf(const Client& client) {
-  const dial::ClientOptions& service = client.options().service;
+  const dial::Options& service = client.options().service;
   if (client.HasPassword()) return service.user;
   if (!service.auth_token.empty() || service.cert_file.empty()) return std::string();
   return tls::ReadCommonName(service.cert_file);

@@ -17,7 +17,7 @@ namespace kvorum::backup {
 
 inline constexpr size_t kKeptDrillRecords = 32;
 inline constexpr size_t kMaxDrillErrorBytes = 4096;
-// A timeline should be verified this often. features/health/ and the alert rules use the same value.
+// A timeline should be verified this often. The health rules and the alerts use the same value.
 inline constexpr auto kMaxDrillInterval = std::chrono::hours(72);
 
 struct DrillHistory {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/log/log.h"
-#include "features/audit/audit_log.h"
 
 namespace kvorum::backup {
 namespace {
@@ -135,7 +134,7 @@ Status BaseUploader::ContinueTransfer(TimePoint now) {
   ASSIGN_OR_RETURN(const uint64_t bytes, writer->Commit());
   LOG_INFO("uploaded a base snapshot", {"timeline", timeline}, {"index", name.index.value()},
            {"revision", name.revision.value()}, {"size-bytes", bytes});
-  if (member_.audit_log != nullptr) member_.audit_log->RecordBackup(nullptr, name.revision);
+  if (member_.on_base_snapshot) member_.on_base_snapshot(name.revision);
   progress_.CountUpload(bytes);
   progress_.Learn({.name = timeline, .base = name});
   transfer_.reset();

@@ -19,7 +19,6 @@ struct LocalMember {
   const server::Config* config = nullptr;
   Env* env = nullptr;
   const Clock* clock = nullptr;
-  audit::AuditLog* audit_log = nullptr;  // Null without --audit-log.
   server::DataPaths paths;
   MemberId id;
   // The position of the store at startup.
@@ -38,6 +37,8 @@ struct LocalMember {
   std::function<std::unique_ptr<server::DatabaseExport>()> export_database;
   // Hashes the keys at the current revision.
   std::function<server::Error(etcdserverpb::HashKVResponse*)> hash;
+  // Optional. Called when a base snapshot of this revision is about to leave the member.
+  std::function<void(Revision)> on_base_snapshot;
 };
 
 // Converts the result of an export or a hash.

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "proto/kvorum.pb.h"
+
 namespace kvorum::backup {
 
 Service::Service(LocalMember member, const std::function<std::unique_ptr<Random>()>& new_random)
@@ -29,6 +31,10 @@ BackupStatus Service::status() const {
 void Service::CollectMetrics(metrics::Samples* samples) const {
   progress_.CollectMetrics(samples);
   drills_.CollectMetrics(samples);
+}
+
+void Service::Describe(kvorumpb::DescribeResponse* response) const {
+  DescribeBackup(status(), response->mutable_backup());
 }
 
 void Service::Start() {

@@ -12,26 +12,33 @@
 #include "features/backup/upload/base_uploader.h"
 #include "features/backup/upload/drill_monitor.h"
 #include "features/backup/upload/segment_uploader.h"
+#include "server/extension/apply_observer.h"
+#include "server/extension/extension.h"
 
 namespace kvorum::backup {
 
-class Service {
+class Service final : public server::Extension, public server::ApplyObserver {
  public:
   // How long Stop waits for the upload of the last entries.
   static constexpr Duration kStopTimeout = std::chrono::seconds(3);
 
   Service(LocalMember member, const std::function<std::unique_ptr<Random>()>& new_random);
 
-  void Start();
+  void Start() override;
   // Uploads the last entries if the target responds in time, and cancels the target's store.
-  // REQUIRES: the member fails new read index requests.
-  void Stop();
-  // Makes a new leader take over the uploads at once. Does not block.
-  void OnElected() { segments_.RunSoon(); }
+  void Stop() override;
+  void CollectMetrics(metrics::Samples* samples) const override;
+  void Describe(kvorumpb::DescribeResponse* response) const override;
 
-  ApplyHistory& history() { return history_; }
+  void OnBatch(Index index) override { history_.OnApplied(index, member_.revision()); }
+  void OnTermChanged(Index index, Term term, bool leads) override {
+    history_.OnTermChanged(index, term, leads);
+  }
+  // Makes a new leader take over the uploads at once.
+  void OnElected() override { segments_.RunSoon(); }
+  void OnSnapshot(Index index, Term term) override { history_.OnSnapshot(index, term); }
+
   BackupStatus status() const;
-  void CollectMetrics(metrics::Samples* samples) const;
 
  private:
   const LocalMember member_;

@@ -110,7 +110,7 @@ TEST_F(FrontEndSocketTest, Vars) {
   EXPECT_NE(response.find("Content-Type: application/json; charset=utf-8\r\n"), std::string::npos);
   const auto vars = nlohmann::json::parse(Body(response));
   EXPECT_EQ(vars.size(), 4u);
-  EXPECT_EQ(vars["cmdline"].at(0).get<std::string>(), program_invocation_name);
+  EXPECT_EQ(vars["cmdline"].get<std::vector<std::string>>(), options_.command_line);
   EXPECT_GT(vars["file_descriptor_limit"].get<int64_t>(), 0);
   EXPECT_GT(vars["memstats"]["Sys"].get<int64_t>(), 1 << 20);
   const auto raft = nlohmann::json::parse(

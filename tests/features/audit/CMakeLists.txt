@@ -1,5 +1,6 @@
 kvorum_test(audit_test
   SOURCES
+    audit_check_test.cc
     audit_log_test.cc
     log_stream_test.cc
     lost_records_test.cc

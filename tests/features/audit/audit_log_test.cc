@@ -4,6 +4,7 @@
 
 #include <sys/stat.h>
 
+#include "features/audit/attach.h"
 #include "tests/features/audit/log_fixture.h"
 #include "tests/server/cluster_harness.h"
 #include "tests/testing/temp_dir.h"
@@ -27,7 +28,12 @@ std::unique_ptr<server::TestCall> StartAsAlice(server::Server& server,
 
 class AuditLogTest : public ::testing::Test {
  protected:
-  AuditLogTest() { member_.config.audit.path = kLogPath; }
+  AuditLogTest() {
+    member_.attach = [this](const server::ExtensionHost& host) -> Status {
+      ASSIGN_OR_RETURN(log_, Attach(host, options_));
+      return absl::OkStatus();
+    };
+  }
 
   std::unique_ptr<server::TestCall> StartPut(std::string_view key, std::string_view value = "v") {
     return StartAsAlice(*member_.server, server::MemberHarness::PutRequest(key, value));
@@ -49,6 +55,8 @@ class AuditLogTest : public ::testing::Test {
     return RecordsOf(member_.env, type);
   }
 
+  Options options_{.path = kLogPath};
+  AuditLog* log_ = nullptr;
   server::MemberHarness member_;
 };
 
@@ -64,7 +72,7 @@ TEST_F(AuditLogTest, RecordsAChangeWhoseClientHasGone) {
 TEST_F(AuditLogTest, ReplayAddsNoDuplicateAndLostLinesAreInAGap) {
   member_.OpenAndWaitReady();
   ASSERT_EQ(Put("synced"), server::Error::kOk);
-  ASSERT_OK(member_.server->audit_log()->writer().WriteQueued(/*sync=*/true));
+  ASSERT_OK(log_->writer().WriteQueued(/*sync=*/true));
   ASSERT_EQ(Put("lost"), server::Error::kOk);
   member_.Crash();
   member_.OpenAndWaitReady();
@@ -79,13 +87,13 @@ TEST_F(AuditLogTest, ReplayAddsNoDuplicateAndLostLinesAreInAGap) {
 
 TEST_F(AuditLogTest, ACleanRestartLeavesNoGapButARunWithoutTheLogDoes) {
   for (const char* path : {kLogPath, kLogPath, ""}) {
-    member_.config.audit.path = path;
+    options_.path = path;
     member_.OpenAndWaitReady();
     ASSERT_EQ(member_.Put("k", "v"), server::Error::kOk);
     member_.Stop();
   }
   EXPECT_TRUE(Records("gap").empty());
-  member_.config.audit.path = kLogPath;
+  options_.path = kLogPath;
   member_.OpenAndWaitReady();
   EXPECT_EQ(Records("gap").at(1)["reason"], "restart");
   EXPECT_EQ(Records("gap").at(1)["last_revision"], 4);
@@ -109,15 +117,15 @@ TEST_F(AuditLogTest, AFullDiskStopsNeitherTheStartNorWrites) {
 }
 
 TEST_F(AuditLogTest, AFileThatAnotherMemberUsesFailsTheStart) {
-  LogFile other(member_.env, member_.config.audit);
+  LogFile other(member_.env, options_);
   ASSERT_OK(other.Append("\n"));
   EXPECT_THAT(member_.Open().ToString(), ::testing::HasSubstr("cannot open --audit-log"));
 }
 
 TEST_F(AuditLogTest, AFifoFailsTheStartWithoutBlocking) {
   const TempDir dir;
-  member_.config.audit.path = dir / "fifo";
-  ASSERT_EQ(mkfifo(member_.config.audit.path.c_str(), 0600), 0);
+  options_.path = dir / "fifo";
+  ASSERT_EQ(mkfifo(options_.path.c_str(), 0600), 0);
   const auto opened = AuditLog::Open(
       member_.config,
       {.env = &PosixEnv(), .clock = &member_.clock, .revision = [] { return Revision(1); }});
@@ -135,7 +143,7 @@ TEST_F(AuditLogTest, TheAlarmOfAFullQuotaIsRecordedOnceAndWithoutAUser) {
 }
 
 TEST_F(AuditLogTest, StrictModeHasTheIntentOfEveryChangeAfterAPowerCut) {
-  member_.config.audit.strict = true;
+  options_.strict = true;
   member_.OpenAndWaitReady();
   ASSERT_EQ(Put("k"), server::Error::kOk);
   member_.Crash();
@@ -144,17 +152,17 @@ TEST_F(AuditLogTest, StrictModeHasTheIntentOfEveryChangeAfterAPowerCut) {
 }
 
 TEST_F(AuditLogTest, StrictModeRejectsAChangeWhoseIntentIsNotSynced) {
-  member_.config.audit.strict = true;
+  options_.strict = true;
   member_.OpenAndWaitReady();
   member_.env.Inject({.op = FaultEnv::Op::kSync, .path_part = kLogPath});
-  EXPECT_EQ(Put("rejected"), server::Error::kAuditUnavailable);
+  EXPECT_EQ(Put("rejected"), server::Error::kNotRecorded);
   EXPECT_EQ(Put("accepted"), server::Error::kOk);
   EXPECT_FALSE(member_.Value("rejected"));
 }
 
 TEST_F(AuditLogTest, AStalledDiskInStrictModeDelaysNeitherExpiryNorExcludedKeys) {
-  member_.config.audit.strict = true;
-  member_.config.audit.exclude_prefixes = {"/excluded/"};
+  options_.strict = true;
+  options_.exclude_prefixes = {"/excluded/"};
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Grant(0xab, 3), server::Error::kOk);
   ASSERT_EQ(member_.Put("leased", "v", 0xab), server::Error::kOk);
@@ -176,8 +184,11 @@ TEST_F(AuditLogTest, AStalledDiskInStrictModeDelaysNeitherExpiryNorExcludedKeys)
 class AuditClusterTest : public ::testing::Test {
  protected:
   void ProposeAndFallBehind(int further_puts) {
+    cluster_.attach = [this](size_t member, const server::ExtensionHost& host) -> Status {
+      ASSIGN_OR_RETURN(logs_[member], Attach(host, {.path = kLogPath}));
+      return absl::OkStatus();
+    };
     cluster_.Configure([](server::Config* config) {
-      config->audit.path = kLogPath;
       config->snapshot_count = 50;
       config->snapshot_catchup_entries = 10;
     });
@@ -197,10 +208,11 @@ class AuditClusterTest : public ::testing::Test {
         [&] { return cluster_.at(follower_).revision() == Revision(2 + further_puts); }));
   }
   std::vector<nlohmann::json> Records(size_t member, const std::string& type) {
-    cluster_.at(member).audit_log()->writer().Step(server::Wait::kNo);
+    logs_[member]->writer().Step(server::Wait::kNo);
     return RecordsOf(cluster_.nodes[member]->env, type);
   }
 
+  AuditLog* logs_[3] = {};
   server::ClusterHarness cluster_{3};
   size_t follower_ = 0;
 };

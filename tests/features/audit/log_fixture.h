@@ -12,6 +12,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/strings.h"
+#include "features/audit/options.h"
 #include "features/audit/writer.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
@@ -58,7 +59,7 @@ class LogFixture : public ::testing::Test {
 
   ManualClock clock_;
   FaultEnv env_{clock_};
-  server::AuditOptions options_{.path = kLogPath};
+  Options options_{.path = kLogPath};
   std::unique_ptr<Writer> writer_;
 };
 

@@ -1,6 +1,7 @@
 #include "features/audit/record.h"
 
 #include "features/audit/key_filter.h"
+#include "features/audit/options.h"
 #include "features/audit/reverse_reader.h"
 #include "tests/features/audit/log_fixture.h"
 
@@ -49,7 +50,7 @@ TEST(AuditRecordTest, ALongRecordContinuesOnFurtherLines) {
 }
 
 TEST(AuditKeyFilterTest, ARangeIsExcludedOnlyAsAWhole) {
-  const server::AuditOptions options{.exclude_prefixes = {"/l/", "\xff"}};
+  const Options options{.exclude_prefixes = {"/l/", "\xff"}};
   const std::string_view unbounded("\0", 1);
   EXPECT_TRUE(IsExcluded(options, "/l/a"));
   EXPECT_TRUE(IsExcluded(options, "/l/", "/l0"));
@@ -61,7 +62,7 @@ TEST(AuditKeyFilterTest, ARangeIsExcludedOnlyAsAWhole) {
 }
 
 TEST(AuditKeyFilterTest, AReadIsAuditedIfItOverlapsAPrefix) {
-  const server::AuditOptions options{.exclude_prefixes = {"/s/public/"}, .read_prefixes = {"/s/"}};
+  const Options options{.exclude_prefixes = {"/s/public/"}, .read_prefixes = {"/s/"}};
   EXPECT_TRUE(IsAudited(options, {.key = "/s/a"}));
   EXPECT_TRUE(IsAudited(options, {.key = "/", .range_end = "0"}));
   EXPECT_TRUE(IsAudited(options, {.key = "", .range_end = std::string_view("\0", 1)}));

@@ -23,7 +23,9 @@ class ConsoleEndpointTest : public api::FrontEndTest {
  protected:
   void SetUp() override {
     if (!console::CheckAvailable().ok()) KVORUM_MISSING_TOOL(console::CheckAvailable());
-    options_.console = true;
+    options_.extend = [](api::Registry& registry) {
+      registry.Add(std::make_unique<ConsoleEndpoint>(registry.context.server));
+    };
   }
 
   static std::string HeadOf(const std::string& line, const std::string& headers) {
@@ -44,7 +46,7 @@ class ConsoleEndpointTest : public api::FrontEndTest {
 };
 
 TEST_F(ConsoleEndpointTest, IsAbsentByDefault) {
-  options_.console = false;
+  options_.extend = nullptr;
   StartFrontEnd();
   for (const char* const line : {"GET /ui", "GET /ui/", "GET /ui/config", "POST /ui/diagnose"}) {
     const std::string response = Fetch(line);

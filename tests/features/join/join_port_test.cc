@@ -8,6 +8,7 @@
 #include <atomic>
 
 #include "base/threads/notification.h"
+#include "features/join/transport_port.h"
 #include "tests/server/peer/cluster.h"
 #include "tests/testing/expect_ok.h"
 
@@ -17,24 +18,24 @@ namespace {
 class JoinPortTest : public testing::Test {
  protected:
   JoinPortTest() {
-    waiting_.ServeJoins(
-        {.on_request =
-             [this](const std::string& request, const JoinPort::Done& respond) {
-               last_request_bytes_ = request.size();
-               respond(request.empty() ? StatusOr<std::string>(absl::InvalidArgumentError("empty"))
-                                       : "re: " + request);
-             },
-         .on_raft_request =
-             [this](const std::vector<std::string>& urls) {
-               if (urls == std::vector{member_.url()}) dialed_.Notify();
-             }});
+    port_.ServeJoins({.on_request =
+                          [this](const std::string& request, const JoinPort::Done& respond) {
+                            last_request_bytes_ = request.size();
+                            respond(request.empty()
+                                        ? StatusOr<std::string>(absl::InvalidArgumentError("empty"))
+                                        : "re: " + request);
+                          },
+                      .on_raft_request =
+                          [this](const std::vector<std::string>& urls) {
+                            if (urls == std::vector{member_.url()}) dialed_.Notify();
+                          }});
   }
 
   std::string url() const { return "http://" + waiting_.addresses()[0]; }
   StatusOr<std::string> Send(const std::string& to, const std::string& request) {
     StatusOr<std::string> result;
     Notification done;
-    member_.transport->SendJoinRequest(to, request, std::chrono::minutes(2), [&](auto response) {
+    sending_port_.SendJoinRequest(to, request, std::chrono::minutes(2), [&](auto response) {
       result = std::move(response);
       done.Notify();
     });
@@ -48,6 +49,10 @@ class JoinPortTest : public testing::Test {
   server::peer::TestMember member_{1};
   server::peer::Transport waiting_{{.timing = server::peer::LongTimeouts()},
                                    http::Port::Bind({"http://127.0.0.1:0"}).value()};
+  TransportPort port_{&waiting_};
+  server::peer::Transport sender_{{.timing = server::peer::LongTimeouts()},
+                                  http::Port::Bind({"http://127.0.0.1:0"}).value()};
+  TransportPort sending_port_{&sender_};
 };
 
 TEST_F(JoinPortTest, ServesBeforeAndAfterTheMemberStarts) {

@@ -73,6 +73,7 @@ class JoinerTest : public testing::Test {
 
     JoinerTest* test = nullptr;
     server::Config config;
+    Options options;
     std::unique_ptr<FaultEnv> env;
     Hooks hooks;
     bool reported_removal = false;
@@ -90,7 +91,7 @@ class JoinerTest : public testing::Test {
       Host& host = hosts_[n];
       Wipe(n);
       host.test = this;
-      host.config.auto_join = true;
+      host.config.external_bootstrap = true;
       host.config.name = NameOfMember(n);
       host.config.data_dir = "/data";
       host.config.initial_advertise_peer_urls = {UrlOf(n)};
@@ -112,6 +113,7 @@ class JoinerTest : public testing::Test {
     host.handlers = {};
     host.reason.clear();
     host.joiner.emplace(Joiner::Deps{.config = &host.config,
+                                     .options = host.options,
                                      .env = host.env.get(),
                                      .clock = &clock_,
                                      .random = random_.get(),
@@ -307,7 +309,7 @@ TEST_F(JoinerTest, AListOfOneFoundsOnlyOnRequest) {
   Start(1);
   Run();
   ExpectWaiting(1, "single_member");
-  hosts_[1].config.auto_join_bootstrap = true;
+  hosts_[1].options.bootstrap = true;
   Start(1);
   Run();
   ExpectOneCluster({1});
@@ -316,7 +318,7 @@ TEST_F(JoinerTest, AListOfOneFoundsOnlyOnRequest) {
 TEST_F(JoinerTest, AStaleListOfOneJoinsTheClusterThatDialsIt) {
   LoseMember3();
   hosts_[3].config.initial_cluster = ListOf({3});
-  hosts_[3].config.auto_join_bootstrap = true;
+  hosts_[3].options.bootstrap = true;
   Start(3);
   clock_.Advance(std::chrono::seconds(2));
   for (int i = 0; i < 5; ++i) Step(3);
@@ -332,7 +334,7 @@ TEST_F(JoinerTest, AStaleListOfOneRemembersItsClusterAfterTheRemoval) {
     Reset();
     LoseMember3();
     hosts_[3].config.initial_cluster = ListOf({3});
-    hosts_[3].config.auto_join_bootstrap = true;
+    hosts_[3].options.bootstrap = true;
     if (damaged) GiveData(3);
     Start(3, damaged ? Damage() : absl::OkStatus());
     hosts_[3].handlers.on_raft_request({UrlOf(2)});
@@ -364,7 +366,7 @@ TEST_F(JoinerTest, ADamagedPeerVetoes) {
 TEST_F(JoinerTest, WaitsUntilDnsListsTheExpectedNumber) {
   StatusOr<std::vector<uint64_t>> records = absl::NotFoundError("no such host");
   for (const uint64_t self : {1, 2, 3}) {
-    hosts_[self].config.auto_join_expect = 3;
+    hosts_[self].options.expect = 3;
     hosts_[self].hooks.discover = [&records, self]() -> StatusOr<std::string> {
       RETURN_IF_ERROR(records.status());
       std::string list;
@@ -687,7 +689,7 @@ TEST_F(JoinerTest, DamageFoundWhileRunningIsRepairedAtTheNextStartIfThereIsALead
 
 TEST_F(JoinerTest, TheOnlyMemberKeepsItsDamagedFilesAndReportsTheError) {
   hosts_[1].config.initial_cluster = ListOf({1});
-  hosts_[1].config.auto_join_bootstrap = true;
+  hosts_[1].options.bootstrap = true;
   GiveData(1);
   Start(1, Damage());
   Run();
@@ -984,7 +986,7 @@ TEST_F(JoinerTest, OneMemberWithClusterExistsVetoesAndWritesNothing) {
 
 TEST_F(JoinerTest, ClusterExistsOverridesTheRequestToFoundAlone) {
   hosts_[1].config.initial_cluster = ListOf({1});
-  hosts_[1].config.auto_join_bootstrap = true;
+  hosts_[1].options.bootstrap = true;
   hosts_[1].config.cluster_exists = true;
   Start(1);
   Run();
@@ -1188,7 +1190,7 @@ TEST_F(BackupJoinerTest, FoundersMustAgreeOnThePoint) {
 
 TEST_F(BackupJoinerTest, ABackupThatIsStillGrowingIsNotUsed) {
   hosts_[1].config.initial_cluster = ListOf({1});
-  hosts_[1].config.auto_join_bootstrap = true;
+  hosts_[1].options.bootstrap = true;
   backup(1).during_restore = [this] { backup(1).point->append("0"); };
   Start(1);
   Run();
@@ -1198,7 +1200,7 @@ TEST_F(BackupJoinerTest, ABackupThatIsStillGrowingIsNotUsed) {
 
 TEST_F(BackupJoinerTest, AClusterThatAppearsCancelsTheRestore) {
   hosts_[3].config.initial_cluster = ListOf({3});
-  hosts_[3].config.auto_join_bootstrap = true;
+  hosts_[3].options.bootstrap = true;
   backup(3).during_restore = [this] {
     EXPECT_EQ(hosts_[3].reason, "restoring: point 1");
     LoseMember3();

@@ -14,15 +14,16 @@ using testing::HasSubstr;
 
 class JoinSettingsTest : public testing::Test {
  protected:
-  JoinSettingsTest() { config_.auto_join = true; }
-
-  std::string Problem() const { return std::string(CheckSettings(config_, discovery_).message()); }
+  std::string Problem() const {
+    return std::string(CheckSettings(options_, config_, discovery_).message());
+  }
   std::string Write(const std::string& name, const std::string& pem) const {
     EXPECT_OK(PosixEnv().WriteFile(dir_ / name, pem));
     return dir_ / name;
   }
 
   TempDir dir_;
+  Options options_{.enabled = true};
   server::Config config_;
   server::discovery::Options discovery_;
 };
@@ -37,7 +38,7 @@ TEST_F(JoinSettingsTest, AllowsPlaintextOnlyOnLoopbackOrOnRequest) {
   config_.listen_peer_urls = {"http://127.0.0.1:1"};
   config_.initial_cluster += ",b=http://b.example:2380";
   EXPECT_THAT(Problem(), HasSubstr("--auto-join-insecure"));
-  config_.auto_join_insecure = true;
+  options_.insecure = true;
   EXPECT_EQ(Problem(), "");
 }
 
@@ -63,11 +64,11 @@ TEST_F(JoinSettingsTest, NeverLetsAClientCertificateJoin) {
 }
 
 TEST_F(JoinSettingsTest, DnsRequiresTheExpectedSize) {
-  config_.auto_join_insecure = true;
+  options_.insecure = true;
   config_.initial_cluster = "";
   discovery_.domain = "example.com";
   EXPECT_THAT(Problem(), HasSubstr("requires --auto-join-expect"));
-  config_.auto_join_expect = 3;
+  options_.expect = 3;
   EXPECT_EQ(Problem(), "");
   discovery_.service.endpoints = {"localhost:2379"};
   EXPECT_THAT(Problem(), HasSubstr("--discovery-endpoints"));

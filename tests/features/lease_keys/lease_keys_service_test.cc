@@ -1,3 +1,5 @@
+#include "features/lease_keys/lease_keys_service.h"
+
 #include <gmock/gmock.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
@@ -7,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "api/rpc/registry.h"
 #include "base/strings.h"
 #include "proto/lease_keys.pb.h"
 #include "tests/api/front_end_fixture.h"
@@ -26,6 +29,9 @@ class LeaseKeysServiceTest : public api::FrontEndTest {
   static constexpr size_t kBytesPerPage = 256 << 10;
 
   void SetUp() override {
+    options_.extend = [](api::Registry& registry) {
+      registry.Add(std::make_unique<LeaseKeysService>(registry.context));
+    };
     api::FrontEndTest::SetUp();
     channel_ = NewChannel();
     ASSERT_EQ(server_.leases.Grant(LeaseId(kLeaseId), 60, rows_).error, Error::kOk);

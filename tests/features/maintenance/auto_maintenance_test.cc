@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/metrics/metrics.h"
+#include "features/maintenance/attach.h"
 #include "tests/server/cluster_harness.h"
 
 namespace kvorum::maintenance {
@@ -22,8 +23,12 @@ class AutoMaintenanceTest : public ::testing::Test {
   static constexpr Duration kAmpleTime = std::chrono::seconds(20);
 
   AutoMaintenanceTest() {
+    cluster_.attach = [](size_t, const server::ExtensionHost& host) {
+      Attach(host);
+      return absl::OkStatus();
+    };
     cluster_.Configure([](server::Config* config) {
-      config->auto_maintenance = true;
+      config->reclaims_space = true;
       config->quota_backend_bytes = kQuota;
     });
   }
@@ -227,7 +232,7 @@ TEST_F(AutoMaintenanceTest, AdmitsAClaimWhileDiskSpaceIsLow) {
 }
 
 TEST_F(AutoMaintenanceTest, DoesNothingWithoutTheFlag) {
-  cluster_.Configure([](server::Config* config) { config->auto_maintenance = false; });
+  cluster_.Configure([](server::Config* config) { config->reclaims_space = false; });
   cluster_.OpenAndWaitReady();
   OverwriteUntilAlarm();
   EXPECT_EQ(Send(0, Claim(0, "0")), server::Error::kNoSpace);
@@ -255,7 +260,7 @@ TEST_F(AutoMaintenanceTest, TheSmallestQuotaDecides) {
 }
 
 TEST_F(AutoMaintenanceTest, WaitsForAMemberWithoutTheFlagToBeDefragmented) {
-  cluster_.nodes[1]->config.auto_maintenance = false;
+  cluster_.nodes[1]->config.reclaims_space = false;
   cluster_.OpenAndWaitReady();
   OverwriteUntilAlarm();
   CompactAll();

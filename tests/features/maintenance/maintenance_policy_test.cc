@@ -127,7 +127,7 @@ class DecideDisarmTest : public ::testing::Test {
                                                  .in_use_bytes = 50 * kMegabyte,
                                                  .quota_bytes = 100 * kMegabyte,
                                                  .applied = Index(7),
-                                                 .auto_maintenance = true}}});
+                                                 .reclaims_space = true}}});
     }
   }
   server::peer::SpaceReport& Report(size_t id) { return members_[id - 1].response.value; }
@@ -142,7 +142,7 @@ class DecideDisarmTest : public ::testing::Test {
 
 TEST_F(DecideDisarmTest, TheFirstMemberWithTheFlagClearsTheAlarm) {
   Expect(DisarmKind::kClear, 1);
-  Report(1).auto_maintenance = false;
+  Report(1).reclaims_space = false;
   Expect(DisarmKind::kClear, 2);
 }
 

@@ -67,7 +67,7 @@ class PrefixQuotasTest : public mvcc::UsageTest {
     return txn;
   }
 
-  std::vector<server::PrefixQuota> limits_ = {{"/", 10000}, {"/1/", 0}};
+  Quotas limits_ = {{"/", 10000}, {"/1/", 0}};
   server::StoreSlot slot_;
   PrefixQuotas quotas_{limits_, slot_};
   std::string detail_;
@@ -81,10 +81,10 @@ TEST_F(PrefixQuotasTest, LimitIsExact) {
 }
 
 TEST_F(PrefixQuotasTest, ErrorNamesTheInnermostExceededPrefix) {
-  EXPECT_EQ(Check(PutOf("/1/c", 20000)), server::Error::kPrefixQuota);
+  EXPECT_EQ(Check(PutOf("/1/c", 20000)), server::Error::kRefused);
   EXPECT_EQ(detail_, "\"/1/\" is limited to 294 bytes");
   limits_[1].bytes = 30000;
-  EXPECT_EQ(Check(PutOf("/1/c", 20000)), server::Error::kPrefixQuota);
+  EXPECT_EQ(Check(PutOf("/1/c", 20000)), server::Error::kRefused);
   EXPECT_EQ(detail_, "\"/\" is limited to 10000 bytes");
   EXPECT_TRUE(Fits(PutOf("elsewhere", 20000)));
 }

@@ -133,14 +133,14 @@ class ClosedPort {
   int port_ = 0;
 };
 
-dial::ClientOptions Asking(std::vector<std::string> endpoints) {
+dial::Options Asking(std::vector<std::string> endpoints) {
   // The timeouts are long so that a busy host does not fail the test.
   return {.endpoints = std::move(endpoints),
           .dial_timeout = std::chrono::seconds(30),
           .request_timeout = std::chrono::seconds(30)};
 }
 
-std::unique_ptr<Registry> Open(const dial::ClientOptions& options) {
+std::unique_ptr<Registry> Open(const dial::Options& options) {
   StatusOr<std::unique_ptr<Registry>> registry = OpenRegistry(options);
   EXPECT_OK(registry);
   return *std::move(registry);
@@ -184,7 +184,7 @@ TEST(GrpcRegistryTest, SkipsAnEndpointThatIsDown) {
 
 TEST(GrpcRegistryTest, ReportsWhyTheServiceIsDown) {
   const ClosedPort closed;
-  dial::ClientOptions options = Asking({closed.endpoint()});
+  dial::Options options = Asking({closed.endpoint()});
   options.dial_timeout = std::chrono::milliseconds(1);
   const Status status = Open(options)->Put("/a", "x");
   EXPECT_TRUE(absl::IsUnavailable(status));
@@ -194,7 +194,7 @@ TEST(GrpcRegistryTest, ReportsWhyTheServiceIsDown) {
 TEST(GrpcRegistryTest, LogsInAgainWhenTheTokenExpires) {
   FakeService service;
   service.token = "first";
-  dial::ClientOptions options = Asking({service.endpoint()});
+  dial::Options options = Asking({service.endpoint()});
   options.user = "root";
   options.password = "secret";
   const auto registry = Open(options);
@@ -213,7 +213,7 @@ TEST(GrpcRegistryTest, LogsInAgainWhenTheTokenExpires) {
 TEST(GrpcRegistryTest, KeepsAConfiguredToken) {
   FakeService service;
   service.token = "signed";
-  dial::ClientOptions options = Asking({service.endpoint()});
+  dial::Options options = Asking({service.endpoint()});
   options.auth_token = "signed";
   EXPECT_OK(Open(options)->Put("/a", "x"));
 }
@@ -232,9 +232,9 @@ class TlsRegistryTest : public ::testing::Test {
     options.pem_key_cert_pairs = {{pair.key_pem, pair.cert_pem}};
     return grpc::SslServerCredentials(options);
   }
-  dial::ClientOptions WithFiles(const std::string& endpoint) {
+  dial::Options WithFiles(const std::string& endpoint) {
     const CertificatePair pair = authority_.Issue({.common_name = "client"});
-    dial::ClientOptions options = Asking({endpoint});
+    dial::Options options = Asking({endpoint});
     options.cert_file = Write("client.crt", pair.cert_pem);
     options.key_file = Write("client.key", pair.key_pem);
     options.trusted_ca_file = Write("ca.crt", authority_.cert_pem());
@@ -247,14 +247,14 @@ class TlsRegistryTest : public ::testing::Test {
 
 TEST_F(TlsRegistryTest, UsesMutualTls) {
   const FakeService service(ServerCredentials("localhost"));
-  dial::ClientOptions options = WithFiles(service.endpoint());
+  dial::Options options = WithFiles(service.endpoint());
   options.server_name = "localhost";
   EXPECT_OK(Open(options)->Put("/a", "x"));
 }
 
 TEST_F(TlsRegistryTest, AcceptsAWrongHostCertificateOnlyWithoutVerification) {
   const FakeService service(ServerCredentials("other"));
-  dial::ClientOptions options = WithFiles("https://" + service.endpoint());
+  dial::Options options = WithFiles("https://" + service.endpoint());
   options.dial_timeout = std::chrono::seconds(1);
   EXPECT_CODE(kUnavailable, Open(options)->Put("/a", "x"));
   EXPECT_EQ(service.calls, 0);
@@ -264,7 +264,7 @@ TEST_F(TlsRegistryTest, AcceptsAWrongHostCertificateOnlyWithoutVerification) {
 }
 
 TEST_F(TlsRegistryTest, ReportsUnusableFilesImmediately) {
-  dial::ClientOptions options = WithFiles("h:1");
+  dial::Options options = WithFiles("h:1");
   options.key_file.clear();
   EXPECT_THAT(std::string(OpenRegistry(options).status().message()),
               HasSubstr("KeyFile and CertFile must both be present"));
@@ -275,7 +275,7 @@ TEST_F(TlsRegistryTest, ReportsUnusableFilesImmediately) {
 }
 
 TEST(TargetTest, AcceptsClientEndpointFormats) {
-  const auto target = [](const std::string& endpoint, const dial::ClientOptions& options = {}) {
+  const auto target = [](const std::string& endpoint, const dial::Options& options = {}) {
     const dial::Target found = dial::TargetOf(endpoint, options);
     return found.address + (found.tls ? " tls" : "");
   };

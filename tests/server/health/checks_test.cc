@@ -3,7 +3,6 @@
 
 #include <thread>
 
-#include "features/audit/audit_check.h"
 #include "server/health/disk_probe.h"
 #include "server/health/health_monitor.h"
 #include "server/health/link_check.h"
@@ -158,27 +157,6 @@ TEST_F(LinkCheckTest, AFlappingLinkIsReportedUntilItsMemberIsRemoved) {
   EXPECT_TRUE(Sample(1, false));
   check_.Sample({});
   EXPECT_FALSE(conditions_.HasAny(ConditionType::kPeerUnreachable));
-}
-
-TEST(AuditCheckTest, ANoSpaceErrorExpiresOnceSpaceIsFreeButOtherErrorsDoNot) {
-  Conditions conditions;
-  audit::AuditCheck check(conditions, MemberId(1), "/audit/log");
-  const auto fails_after = [&](const audit::AuditCheck::Observation& observed) {
-    for (int i = 0; i <= audit::AuditCheck::kNoSpaceSamples; ++i) check.Sample(observed);
-    return conditions.HasAny(ConditionType::kAuditFailing);
-  };
-  const Status full = absl::ResourceExhaustedError("full");
-  constexpr uint64_t kPlenty = 1 << 30;
-  EXPECT_FALSE(fails_after({.free_bytes = kPlenty}));
-  EXPECT_TRUE(fails_after({.stalled = true, .free_bytes = kPlenty}));
-  EXPECT_TRUE(fails_after({.free_bytes = kPlenty, .error = full})) << "as with a quota";
-  EXPECT_TRUE(fails_after({.free_bytes = kPlenty, .out_of_inodes = true, .error = full}));
-  EXPECT_TRUE(fails_after({.free_bytes = 0}));
-  EXPECT_FALSE(fails_after({.free_bytes = kPlenty, .error = full, .failures = 1}));
-  check.Sample({.free_bytes = kPlenty, .error = full, .failures = 2});
-  EXPECT_TRUE(conditions.HasAny(ConditionType::kAuditFailing));
-  EXPECT_TRUE(
-      fails_after({.free_bytes = kPlenty, .error = absl::InternalError("EIO"), .failures = 3}));
 }
 
 }  // namespace

@@ -221,7 +221,7 @@ TEST_F(PeerClientTest, SpaceIsAcceptedOnlyFromTheSameCluster) {
                            .in_use_bytes = 2,
                            .quota_bytes = -1,
                            .applied = Index(9),
-                           .auto_maintenance = true};
+                           .reclaims_space = true};
   const Response<SpaceReport> response = Space(urls());
   EXPECT_EQ(response.error, Error::kOk);
   EXPECT_EQ(response.value, member_.handler.space);

@@ -396,14 +396,12 @@ TEST_F(NoGatewayTest, GatewayPathsAreNotFound) {
 }
 
 TEST(GatewayRoutesTest, RouteTableMatchesTheProtoFiles) {
-  const GatewayRoutes routes = MakeGatewayRoutes();
-  EXPECT_EQ(routes.size(), 58u);
-  EXPECT_EQ(routes.at("/v3/kvorum/relay").method, "/kvorumpb.Relay/Ask");
-  EXPECT_EQ(routes.at("/v3/kvorum/traffic").method, "/kvorumpb.Traffic/History");
-  EXPECT_EQ(routes.at("/v3/kvorum/audit/search").method, "/kvorumpb.Audit/Search");
-  EXPECT_EQ(routes.at("/v3/kvorum/activity").method, "/kvorumpb.Activity/Sample");
-  EXPECT_EQ(routes.at("/v3/kvorum/describe").method, "/kvorumpb.Diagnostics/Describe");
-  EXPECT_EQ(routes.at("/v3/kvorum/lease/keys").method, "/kvorumpb.Leases/Keys");
+  const GatewayRoutes routes = MakeGatewayRoutes(
+      {"etcdserverpb.KV", "etcdserverpb.Watch", "etcdserverpb.Lease", "etcdserverpb.Cluster",
+       "etcdserverpb.Maintenance", "etcdserverpb.Auth", "v3lockpb.Lock", "v3electionpb.Election"});
+  EXPECT_EQ(routes.size(), 51u);
+  EXPECT_EQ(MakeGatewayRoutes({"kvorumpb.Relay"}).at("/v3/kvorum/relay").method,
+            "/kvorumpb.Relay/Ask");
   EXPECT_EQ(routes.at("/v3/kv/lease/revoke").method, "/etcdserverpb.Lease/LeaseRevoke");
   EXPECT_EQ(routes.at("/v3/lease/revoke").method, "/etcdserverpb.Lease/LeaseRevoke");
   EXPECT_EQ(routes.at("/v3/election/observe").method, "/v3electionpb.Election/Observe");

@@ -7,16 +7,17 @@
 #include <string>
 
 #include "cmd/kvorum/flags/flags.h"
+#include "features/audit/options.h"
 #include "tests/testing/temp_dir.h"
 
 namespace kvorum::flags {
 namespace {
 
 TEST(AuditOptionsTest, TheDefaultsAreThoseOfTheOptions) {
-  const server::AuditOptions options = MakeAuditOptions(FlagValues());
+  const audit::Options options = MakeAuditOptions(FlagValues());
   EXPECT_EQ(options.path, "");
-  EXPECT_EQ(options.max_bytes, server::AuditOptions().max_bytes);
-  EXPECT_EQ(options.max_files, server::AuditOptions().max_files);
+  EXPECT_EQ(options.max_bytes, audit::Options().max_bytes);
+  EXPECT_EQ(options.max_files, audit::Options().max_files);
 }
 
 TEST(AuditOptionsTest, AConfigurationFileSetsEveryOption) {
@@ -25,8 +26,7 @@ TEST(AuditOptionsTest, AConfigurationFileSetsEveryOption) {
   std::ofstream(path) << "audit-log: /a\naudit-log-strict: true\naudit-log-max-bytes: 70000\n"
                          "audit-log-max-files: 0\naudit-log-exclude-prefixes: ['a,b', c]\n"
                          "audit-log-read-prefixes: [d]\n";
-  const server::AuditOptions options =
-      ParseFlags({"kvorum", "--config-file", path}, {}).config.value().audit;
+  const audit::Options options = ParseFlags({"kvorum", "--config-file", path}, {}).audit;
   EXPECT_EQ(options.path, "/a");
   EXPECT_TRUE(options.strict);
   EXPECT_EQ(options.max_bytes, 70000u);

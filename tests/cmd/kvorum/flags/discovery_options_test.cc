@@ -53,7 +53,7 @@ TEST(DiscoveryOptionsTest, EachFlagSetsItsOption) {
                  "--discovery-user=u", "--discovery-password=p:q"});
   EXPECT_EQ(outcome.config->initial_cluster, "") << "it is found";
   EXPECT_EQ(outcome.discovery.token, "t");
-  const dial::ClientOptions& service = outcome.discovery.service;
+  const dial::Options& service = outcome.discovery.service;
   EXPECT_THAT(service.endpoints, ElementsAre("http://a:1", "http://b:1"));
   EXPECT_EQ(service.dial_timeout, std::chrono::seconds(1));
   EXPECT_EQ(service.request_timeout, std::chrono::seconds(3));
@@ -69,7 +69,7 @@ TEST(DiscoveryOptionsTest, EachFlagSetsItsOption) {
 }
 
 TEST(DiscoveryOptionsTest, NonPositiveDurationsMeanTheDefaults) {
-  const dial::ClientOptions service =
+  const dial::Options service =
       StartWith({"--discovery-dial-timeout=0", "--discovery-request-timeout=-1s"})
           .discovery.service;
   EXPECT_EQ(service.dial_timeout, std::chrono::seconds(2));
@@ -89,7 +89,7 @@ TEST(DiscoveryOptionsTest, ConfigFileSupportsAdditionalOptions) {
   const Outcome outcome = StartWith({"--config-file", dir / "kvorum.yaml"});
   EXPECT_EQ(outcome.config->initial_cluster, "");
   EXPECT_EQ(outcome.discovery.token, "t");
-  const dial::ClientOptions& service = outcome.discovery.service;
+  const dial::Options& service = outcome.discovery.service;
   EXPECT_THAT(service.endpoints, ElementsAre("http://a:1"));
   EXPECT_EQ(service.request_timeout, std::chrono::seconds(3));
   EXPECT_EQ(service.server_name, "s");

@@ -31,7 +31,7 @@ class OwnSettingsTest : public ::testing::Test {
                               : outcome.err);
     }
     std::string text;
-    for (const server::PrefixQuota& quota : outcome.config->prefix_quotas) {
+    for (const prefix_quota::Quota& quota : outcome.prefix_quotas) {
       StrAppend(&text, "[", quota.prefix, " ", quota.bytes, "]");
     }
     if (outcome.config->memory_limit_bytes != 0)

@@ -12,7 +12,7 @@ std::string ParsedQuotas(const std::string& text) {
   const auto quotas = ParsePrefixQuotas(text);
   if (!quotas.ok()) return std::string(quotas.status().message());
   std::string result;
-  for (const server::PrefixQuota& quota : *quotas)
+  for (const prefix_quota::Quota& quota : *quotas)
     StrAppend(&result, quota.prefix, " ", quota.bytes, ";");
   return result;
 }

@@ -50,7 +50,7 @@ class OptionsTest : public ::testing::Test {
   std::map<std::string, SrvRecord> records_;
   std::ostringstream warnings_;
   ClientOptions options_;
-  const dial::ClientOptions& service_ = options_.service;
+  const dial::Options& service_ = options_.service;
 };
 
 TEST_F(OptionsTest, EndpointsAccumulateAndReplaceTheDefault) {

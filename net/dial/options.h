@@ -8,7 +8,7 @@
 
 namespace kvorum::dial {
 
-struct ClientOptions {
+struct Options {
   std::vector<std::string> endpoints;  // URLs or "host:port".
   // All durations must be positive.
   Duration dial_timeout = std::chrono::seconds(2);

@@ -1,0 +1,149 @@
+#include "cmd/kvorum/features.h"
+
+#include <mutex>
+#include <utility>
+
+#include "base/log/log.h"
+#include "cmd/kvorum/backup_bootstrap.h"
+#include "cmd/kvorum/check_config.h"
+#include "features/activity/activity_service.h"
+#include "features/audit/attach.h"
+#include "features/backup/open_target.h"
+#include "features/backup/upload/attach.h"
+#include "features/console/console_endpoint.h"
+#include "features/join/open_member.h"
+#include "features/join/settings.h"
+#include "features/join/waiting_port.h"
+#include "features/lease_keys/lease_keys_service.h"
+#include "features/maintenance/attach.h"
+#include "features/prefix_quota/prefix_quota_check.h"
+#include "features/traffic/traffic_service.h"
+#include "features/usage/usage_service.h"
+#include "server/bootstrap/has_member.h"
+#include "server/discovery/find_cluster.h"
+#include "server/exit_on_corruption.h"
+
+namespace kvorum {
+namespace {
+
+// The next start may not read the damaged block, so it needs a record to replace the member.
+void RecordDamageBeforeExit(const server::Config& config, Env* env) {
+  const auto record = [config, env](server::DamageKind kind) {
+    static std::once_flag once;
+    std::call_once(once, [&] {
+      const Status status = join::RecordDamage(config, *env, *NewSystemRandom(), kind);
+      if (!status.ok()) LOG_WARN("auto-join failed to record the damage", {"error", status});
+    });
+  };
+  server::SetDamageListener(record,
+                            "At its next start, --auto-join replaces it and keeps its files");
+}
+
+Status CheckWithoutFiles(const server::Config& config, const flags::Outcome& flags) {
+  if (flags.console) RETURN_IF_ERROR(console::CheckAvailable());
+  return join::CheckSettings(flags.join, config, flags.discovery);
+}
+
+}  // namespace
+
+Status CheckFeatureSettings(const server::Config& config, const flags::Outcome& flags) {
+  RETURN_IF_ERROR(CheckWithoutFiles(config, flags));
+  RETURN_IF_ERROR(backup::OpenBackupTarget(flags.backup, {}).status());
+  return CheckAuditLogPath(flags.audit.path);
+}
+
+Features::Features(const flags::Outcome& flags, server::peer::Transport* peers,
+                   health::CertificateSource certificates)
+    : flags_(flags), certificates_(std::move(certificates)), relay_(peers) {
+  if (flags.join.enabled) join_port_.emplace(peers);
+}
+
+Status Features::Prepare(const server::Config& config) {
+  RETURN_IF_ERROR(CheckWithoutFiles(config, flags_));
+  // A secret that is missing for a moment must not keep a member with data out of its cluster.
+  const backup::StoreAccess access = {
+      .use_proxy_environment = flags_.use_proxy_environment,
+      .defer_local_errors = !flags_.backup.url.empty() && server::HasMember(config, PosixEnv())};
+  ASSIGN_OR_RETURN(backup_target_, backup::OpenBackupTarget(flags_.backup, access));
+  return absl::OkStatus();
+}
+
+StatusOr<std::unique_ptr<server::EtcdServer>> Features::OpenMember(
+    const server::Config& config, const server::Dependencies& deps,
+    const std::function<void()>& release_ports) {
+  ASSIGN_OR_RETURN(std::unique_ptr<server::EtcdServer> member,
+                   join_port_ ? JoinCluster(config, deps, release_ports)
+                              : server::EtcdServer::OpenStepped(config, deps));
+  if (const Status attached = Attach(host_.emplace(member->host())); !attached.ok()) {
+    LOG_ERROR("bootstrap failed", {"error", attached});
+    return attached;
+  }
+  if (join_port_) RecordDamageBeforeExit(config, deps.env);
+  return member;
+}
+
+StatusOr<std::unique_ptr<server::EtcdServer>> Features::JoinCluster(
+    const server::Config& config, const server::Dependencies& deps,
+    const std::function<void()>& release_ports) {
+  std::optional<join::WaitingPort> waiting;
+  join::Hooks hooks;
+  hooks.on_wait = [&](const std::string& reason) {
+    if (waiting) return waiting->SetReason(reason);
+    release_ports();
+    waiting.emplace(config, reason);
+  };
+  hooks.on_removed = [&] { OnRemoved(config, *deps.env); };
+  if (!flags_.discovery.domain.empty()) {
+    hooks.discover = [&] { return server::discovery::LookUpCluster(flags_.discovery, config); };
+  }
+  std::optional<BackupBootstrap> bootstrap;
+  if (backup_target_ != nullptr) {
+    hooks.backup = &bootstrap.emplace(flags_.backup.bootstrap, backup_target_.get(), deps.env,
+                                      deps.clock, config.memory_limit_bytes);
+  }
+  return join::OpenMember(config, deps, flags_.join, &*join_port_, hooks);
+}
+
+// The audit log comes first, so that it stops last and records the backup's last snapshot.
+Status Features::Attach(const server::ExtensionHost& host) {
+  ASSIGN_OR_RETURN(audit_log_, audit::Attach(host, flags_.audit));
+  backup::Attach(host, backup_target_.get(), [log = audit_log_](Revision revision) {
+    if (log != nullptr) log->RecordBackup(nullptr, revision);
+  });
+  maintenance::Attach(host);
+  if (!flags_.prefix_quotas.empty()) {
+    prefix_quotas_ = &host.extensions.Add(
+        std::make_unique<prefix_quota::PrefixQuotas>(flags_.prefix_quotas, host.state.store()));
+  }
+  host.extensions.Add(std::make_unique<health::IneffectiveSettings>(flags_.doubts));
+  return absl::OkStatus();
+}
+
+void Features::Register(api::Registry& registry) {
+  const api::ServiceContext& context = registry.context;
+  const server::ExtensionHost& host = host_.value();
+  audit::Register(registry, audit_log_);
+  activity::Register(registry);
+  relay_.Register(registry);
+  registry.Add(
+      std::make_unique<health::DiagnosticsService>(context, host.extensions, certificates_));
+  registry.Add(std::make_unique<lease_keys::LeaseKeysService>(context));
+  registry.Add(std::make_unique<traffic::TrafficService>(context));
+  registry.Add(
+      std::make_unique<usage::UsageService>(context, host.state.store(), flags_.prefix_quotas));
+  if (prefix_quotas_ != nullptr) {
+    registry.Add(std::make_unique<prefix_quota::PrefixQuotaCheck>(host.server, *prefix_quotas_));
+  }
+  if (flags_.console) registry.Add(std::make_unique<console::ConsoleEndpoint>(context.server));
+}
+
+// Lets a supervisor recognize a removed member's directory. The server does not read the file.
+void Features::OnRemoved(const server::Config& config, Env& env) const {
+  if (!join_port_) return;
+  const std::string member = server::DataPaths::Of(config).member;
+  Status status = env.WriteFile(JoinPath(member, "REMOVED"), "");
+  if (status.ok()) status = env.SyncDir(member);
+  if (!status.ok()) LOG_WARN("auto-join failed to record the removal", {"error", status});
+}
+
+}  // namespace kvorum

@@ -1,0 +1,68 @@
+#pragma once
+// Features is the only place that constructs the features of the server, and connects them to the
+// member, to its ports and to each other. main calls its methods in the order in which they are
+// declared.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cmd/kvorum/flags/flags.h"
+#include "features/backup/target.h"
+#include "features/health/diagnostics_service.h"
+#include "features/join/transport_port.h"
+#include "features/prefix_quota/prefix_quotas.h"
+#include "features/relay/relay.h"
+#include "server/etcdserver/etcd_server.h"
+
+namespace kvorum {
+
+namespace audit {
+class AuditLog;
+}
+
+// Checks the features' settings as a start would, without writing files or using the network.
+Status CheckFeatureSettings(const server::Config& config, const flags::Outcome& flags);
+
+class Features {
+ public:
+  // Mounts the routes of the peer port, which must not serve yet. `flags` and `peers` must outlive
+  // this object, and this object must outlive the member and its front end.
+  Features(const flags::Outcome& flags, server::peer::Transport* peers,
+           health::CertificateSource certificates);
+
+  // Checks the settings and opens the backup's target. It writes no member data.
+  Status Prepare(const server::Config& config);
+  // Opens the member and attaches the features. If --auto-join has to wait, it calls
+  // `release_ports`, and serves the client URLs itself until it returns.
+  StatusOr<std::unique_ptr<server::EtcdServer>> OpenMember(
+      const server::Config& config, const server::Dependencies& deps,
+      const std::function<void()>& release_ports);
+  // The value of FrontEndOptions::extend.
+  void Register(api::Registry& registry);
+  // These follow FrontEnd::Start and precede FrontEnd::Shutdown.
+  void OnServing() { relay_.Start(); }
+  void OnStopping() { relay_.Stop(); }
+  // Called after a member that the cluster has removed has stopped.
+  void OnRemoved(const server::Config& config, Env& env) const;
+
+ private:
+  StatusOr<std::unique_ptr<server::EtcdServer>> JoinCluster(
+      const server::Config& config, const server::Dependencies& deps,
+      const std::function<void()>& release_ports);
+  Status Attach(const server::ExtensionHost& host);
+
+  const flags::Outcome& flags_;
+  const health::CertificateSource certificates_;
+  relay::Relay relay_;
+  std::optional<join::TransportPort> join_port_;   // Empty without --auto-join.
+  std::unique_ptr<backup::Target> backup_target_;  // Null without --backup-url.
+
+  // Set by OpenMember. The pointers are null without their flags.
+  std::optional<server::ExtensionHost> host_;
+  audit::AuditLog* audit_log_ = nullptr;
+  prefix_quota::PrefixQuotas* prefix_quotas_ = nullptr;
+};
+
+}  // namespace kvorum

@@ -1,0 +1,34 @@
+#pragma once
+// An Extension is the part of an optional feature that lives inside a member. The member owns it
+// and drives its lifecycle, and knows nothing else about it. host.h shows how it is attached.
+//
+// An extension has no replicated state of its own: snapshots and etcd members would drop it, and an
+// entry of an unknown kind stops a member.
+
+#include "base/metrics/metrics.h"
+
+namespace kvorumpb {
+class DescribeResponse;
+}
+
+namespace kvorum::server {
+
+class Extension {
+ public:
+  virtual ~Extension() = default;
+
+  // Starts the extension's threads. The member's own threads do not run yet.
+  virtual void Start() {}
+  // Replaces Start in a member that is stepped on one thread. Returns false if there was no work.
+  virtual bool Step() { return false; }
+  // Called after the member's threads have stopped and its pending requests have failed, even
+  // without Start. The store is still readable. The extension that was added last stops first.
+  virtual void Stop() {}
+
+  // These two run on any thread, and must not block.
+  virtual void CollectMetrics(metrics::Samples*) const {}
+  // Adds the settings and faults that the health rules examine.
+  virtual void Describe(kvorumpb::DescribeResponse*) const {}
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,40 @@
+#include "server/extension/extensions.h"
+
+#include "base/check.h"
+
+namespace kvorum::server {
+
+void Extensions::SetGate(ProposalGate* gate) {
+  CHECK(gate_ == nullptr) << "the member already has a proposal gate";
+  gate_ = gate;
+}
+
+void Extensions::Start() {
+  for (const auto& extension : owned_) extension->Start();
+}
+
+bool Extensions::Step() {
+  bool any = false;
+  for (const auto& extension : owned_) any |= extension->Step();
+  return any;
+}
+
+void Extensions::Stop() {
+  for (auto last = owned_.rbegin(); last != owned_.rend(); ++last) (*last)->Stop();
+}
+
+void Extensions::CollectMetrics(metrics::Samples* samples) const {
+  for (const auto& extension : owned_) extension->CollectMetrics(samples);
+}
+
+void Extensions::Describe(kvorumpb::DescribeResponse* response) const {
+  for (const auto& extension : owned_) extension->Describe(response);
+}
+
+void Extensions::Clear() {
+  observers_ = {};
+  gate_ = nullptr;
+  while (!owned_.empty()) owned_.pop_back();
+}
+
+}  // namespace kvorum::server
