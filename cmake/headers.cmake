@@ -14,8 +14,19 @@ function(kvorum_headers set)
   cmake_parse_arguments(ARG "" "" "DEPS;HEADERS" ${ARGN})
   # CMake precompiles headers only as part of a target, and a target needs a source file.
   set(source ${CMAKE_CURRENT_BINARY_DIR}/${set}.cc)
-  file(CONFIGURE OUTPUT ${source} CONTENT "")
-  add_library(${set} OBJECT ${source})
+  list(TRANSFORM ARG_HEADERS REPLACE ".+" "#include \\0\n" OUTPUT_VARIABLE includes)
+  list(JOIN includes "" includes)
+  file(CONFIGURE OUTPUT ${source} CONTENT "${includes}")
+  # A precompiled header contains absolute paths. With CCACHE_PCH_EXTSUM, ccache hashes this file
+  # instead, which holds the preprocessed headers, so two checkouts can share the tests' objects.
+  set(sum ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${set}.dir/cmake_pch.hxx.gch.sum)
+  add_custom_command(OUTPUT ${sum}
+    COMMAND ${CMAKE_CXX_COMPILER} -std=c++${CMAKE_CXX_STANDARD} -isystem generated -E -P -dD
+      -MD -MF ${sum}.d -MT ${sum} -o ${sum} ${source}
+    DEPENDS ${source} kvorum_generated
+    DEPFILE ${sum}.d
+    WORKING_DIRECTORY ${CMAKE_BINARY_DIR} VERBATIM)
+  add_library(${set} OBJECT ${source} ${sum})
   target_link_libraries(${set} PRIVATE ${ARG_DEPS})
   target_precompile_headers(${set} PRIVATE ${ARG_HEADERS})
 endfunction()
