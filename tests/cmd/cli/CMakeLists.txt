@@ -6,4 +6,4 @@ kvorum_test(cli_test
     output_test.cc
     progress_test.cc
     terminal_text_test.cc
-  DEPS kvorum_cli kvorum_testing)
+  DEPS kvorum_cli kvorum_testing kvorum_utl)

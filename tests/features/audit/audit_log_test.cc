@@ -127,7 +127,7 @@ TEST_F(AuditLogTest, AFifoFailsTheStartWithoutBlocking) {
   options_.path = dir / "fifo";
   ASSERT_EQ(mkfifo(options_.path.c_str(), 0600), 0);
   const auto opened = AuditLog::Open(
-      member_.config,
+      member_.config, options_,
       {.env = &PosixEnv(), .clock = &member_.clock, .revision = [] { return Revision(1); }});
   EXPECT_THAT(opened.status().ToString(), ::testing::HasSubstr("cannot open --audit-log"));
 }
