@@ -49,8 +49,9 @@ install(SCRIPT cmake/install_service.cmake COMPONENT kvorum)
 # Messages and alerts name pages by their paths in the source tree, so the layout is the same.
 kvorum_install(${CMAKE_INSTALL_DOCDIR}
   README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE)
-kvorum_install(${CMAKE_INSTALL_DOCDIR}/wal wal/format.md)
-kvorum_install(${CMAKE_INSTALL_DOCDIR}/mvcc/boltfile mvcc/boltfile/format.md)
+foreach(folder features/backup mvcc/boltfile wal)
+  kvorum_install(${CMAKE_INSTALL_DOCDIR}/${folder} ${folder}/format.md)
+endforeach()
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT kvorum)
 install(DIRECTORY deploy/compose deploy/helm deploy/kubernetes deploy/monitoring
   DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy COMPONENT kvorum)

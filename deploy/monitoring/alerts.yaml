@@ -104,7 +104,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.prefix }} in {{ $labels.job }} is using {{ $value | humanizePercentage }} of its quota"
-          description: "Run kvorumctl usage for the prefix. See docs/prefix-quota.md."
+          description: "Run kvorumctl usage for the prefix. See docs/space.md#quotas-by-prefix."
       - alert: kvorumQuotaAlarmRecurring
         expr: |
           sum by (job) (increase(kvorum_auto_maintenance_actions_total{action="disarm", result="success"}[1h])) > 3
@@ -112,14 +112,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} keeps exceeding its backend quota, and rejects writes until it has recovered"
-          description: "Raise the quota or shorten the retention. See docs/auto-maintenance.md."
+          description: "Raise the quota or shorten the retention. See docs/space.md#when-writes-still-fail."
       - alert: kvorumAutoMaintenanceFailing
         expr: increase(kvorum_auto_maintenance_actions_total{result="failure"}[5m]) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps failing to {{ $labels.action }} automatically"
-          description: "Check its server log and its free disk space. See docs/auto-maintenance.md."
+          description: "Check its server log and its free disk space. See docs/space.md#automatic-maintenance."
       - alert: kvorumAutoJoinWaiting # A waiting member is up, so etcdMembersDown does not fire.
         expr: kvorum_auto_join_waiting == 1
         for: 10m
@@ -147,77 +147,77 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backup of {{ $labels.job }} lacks the writes of the last {{ $value | humanizeDuration }}"
-          description: "Run kvorumctl status. See docs/continuous-backup.md."
+          description: "Run kvorumctl status. See docs/backup.md#when-the-backup-is-behind."
       - alert: kvorumBackupFarBehind
         expr: max by (job) (kvorum_backup_age_seconds) > 3600
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "The backup of {{ $labels.job }} is more than an hour behind"
-          description: "Save a snapshot, and run kvorumctl status. See docs/continuous-backup.md."
+          description: "Save a snapshot, and run kvorumctl status. See docs/backup.md#when-the-backup-is-behind."
       - alert: kvorumBackupFailing
         expr: increase(kvorum_backup_failures_total[5m]) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps failing to access its backup"
-          description: "Its server log gives the error. See docs/continuous-backup.md."
+          description: "Its server log gives the error. See docs/backup.md#when-the-backup-is-behind."
       - alert: kvorumBackupGap
         expr: sum by (job) (increase(kvorum_backup_gaps_total[1h])) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The backup of {{ $labels.job }} has a gap, whose revisions cannot be restored"
-          description: "kvorumutl backup list shows the restorable ranges. See docs/continuous-backup.md."
+          description: "kvorumutl backup list shows the restorable ranges. See docs/backup.md#when-the-backup-is-behind."
       - alert: kvorumBackupKeyMismatch
         expr: kvorum_backup_key_mismatch > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The backup keys of {{ $labels.instance }} do not match its backup"
-          description: "Run kvorumctl status. See docs/continuous-backup.md."
+          description: "Run kvorumctl status. See docs/backup.md#encryption."
       - alert: kvorumBackupTimelineVanished
         expr: max by (job) (kvorum_backup_timeline_vanished) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "A backup timeline of {{ $labels.job }} has vanished from its target"
-          description: "Run kvorumctl status. See docs/continuous-backup.md."
+          description: "Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared."
       - alert: kvorumBackupTimelineForked
         expr: max by (job) (kvorum_backup_timeline_forked) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "A backup timeline of {{ $labels.job }} has writes that the cluster lacks"
-          description: "Run kvorumctl status. See docs/continuous-backup.md."
+          description: "Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared."
       - alert: kvorumBackupTargetShared
         expr: max by (job) (kvorum_backup_target_shared) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Another cluster has a newer timeline in the backup target of {{ $labels.job }}"
-          description: "Run kvorumctl status. See docs/continuous-backup.md."
+          description: "Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared."
       - alert: kvorumBackupTimeAhead
         expr: kvorum_backup_time_ahead_seconds > 3600
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The times in the backup are ahead of the clock of {{ $labels.instance }}"
-          description: "Run kvorumctl status. See docs/continuous-backup.md."
+          description: "Run kvorumctl status. See docs/backup.md#clocks."
       - alert: kvorumBackupDrillFailed
         expr: max by (job) (kvorum_backup_drill_failed) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The last restore drill did not verify the backup of {{ $labels.job }}"
-          description: "Run kvorumctl status for the cause. See docs/restore-drill.md."
+          description: "Run kvorumctl status for the cause. See docs/backup.md#when-a-drill-fails-or-is-old."
       - alert: kvorumBackupDrillOld # A backup that has never been verified has the timestamp 0.
         expr: time() - max by (job) (kvorum_backup_last_verified_timestamp_seconds > 0) > 259200
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The last verified restore of {{ $labels.job }} is more than three days old"
-          description: "Check the timer or the CronJob of the drill. See docs/restore-drill.md."
+          description: "Check the timer or the CronJob of the drill. See docs/backup.md#when-a-drill-fails-or-is-old."
       - alert: kvorumAuditRecordsLost
         expr: increase(kvorum_audit_lost_records_total[15m]) > 0
         for: 1m
@@ -238,7 +238,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space for its {{ $labels.part }} directory"
-          description: "See docs/disk.md."
+          description: "See docs/space.md#the-disk-is-full."
       - alert: kvorumDirectoryLost
         expr: kvorum_health_condition{condition="directory_lost"} == 1
         for: 0m

@@ -13,7 +13,7 @@ namespace {
 
 constexpr int64_t kMaxBackupAgeMilliseconds = 60'000;
 constexpr int64_t kMaxBackupTimeAheadMilliseconds = 3'600'000;
-constexpr char kBackupBehindPage[] = "docs/continuous-backup.md#when-the-backup-is-behind";
+constexpr char kBackupBehindPage[] = "docs/backup.md#when-the-backup-is-behind";
 
 // Groups the members by a text in their backup state, and omits those in which it is empty.
 std::map<std::string, std::vector<MemberId>> MembersByBackupText(const ClusterView& view,
@@ -38,12 +38,12 @@ void DiagnoseBackupKeys(const ClusterView& view, Findings* findings) {
              StrCat("The backup keys do not match on ", MembersText(view, ids), ": ", problem, "."),
          .remedy = "Give every member the same --backup-key-file, and restart those whose file "
                    "has changed. A member that lacks the backup's key uploads nothing.",
-         .page = "docs/continuous-backup.md#encryption"});
+         .page = "docs/backup.md#encryption"});
   }
 }
 
 void DiagnoseBackupTimelines(const ClusterView& view, Findings* findings) {
-  constexpr char kPage[] = "docs/continuous-backup.md#when-a-timeline-is-lost-or-shared";
+  constexpr char kPage[] = "docs/backup.md#when-a-timeline-is-lost-or-shared";
   constexpr char kAcknowledge[] =
       " Then delete the directory v1/TIMELINE/notice of the current timeline from the target.";
   for (const auto& [name, ids] : MembersByBackupText(view, &BackupState::vanished_timeline)) {
@@ -90,7 +90,7 @@ void DiagnoseBackupClock(const Member& reporter, Findings* findings) {
                          NameOf(reporter), ", so new writes can be restored only by revision."),
        .remedy = "Correct the member's clock. If it is right, an earlier clock was ahead: move the "
                  "timeline out of the target, and the cluster starts a new one.",
-       .page = "docs/continuous-backup.md#clocks"});
+       .page = "docs/backup.md#clocks"});
 }
 
 void DiagnoseBackupErrors(const ClusterView& view, Findings* findings) {
@@ -122,7 +122,7 @@ void DiagnoseBackupSettings(const ClusterView& view, Findings* findings) {
                            MembersText(view, without), "."),
          .remedy = "Run kvorum with the same --backup-url on every member, so that the backup "
                    "continues after any failure.",
-         .page = "docs/continuous-backup.md"});
+         .page = "docs/backup.md#continuous-backup"});
   }
   if (timelines.size() < 2) return;
   std::vector<std::string> groups;
@@ -134,7 +134,7 @@ void DiagnoseBackupSettings(const ClusterView& view, Findings* findings) {
            StrCat("The members use different backup timelines: ", absl::StrJoin(groups, "; "), "."),
        .remedy = "If this persists, check that --backup-url leads to the same storage on every "
                  "member; a file URL needs a shared volume.",
-       .page = "docs/continuous-backup.md"});
+       .page = "docs/backup.md#continuous-backup"});
 }
 
 }  // namespace

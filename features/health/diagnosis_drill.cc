@@ -8,7 +8,7 @@ namespace kvorum::health {
 namespace {
 
 constexpr int64_t kMaxVerifiedAgeMilliseconds = 3 * kSecondsPerDay * 1000;
-constexpr char kDrillPage[] = "docs/restore-drill.md#when-a-drill-fails-or-is-old";
+constexpr char kDrillPage[] = "docs/backup.md#when-a-drill-fails-or-is-old";
 
 }  // namespace
 

@@ -164,7 +164,7 @@ void DiagnosePrefixQuotas(const ClusterView& view, Findings* findings) {
                            SizeText(use.limit_bytes), ". At the quota, they cannot grow."),
          .remedy = "Find the largest keys with `kvorumctl usage` and delete some, or raise "
                    "--prefix-quota.",
-         .page = "docs/prefix-quota.md#monitoring"});
+         .page = "docs/space.md#quotas-by-prefix"});
   }
 }
 

@@ -199,14 +199,14 @@ tests:
           - exp_labels: {severity: warning, job: a, instance: a, action: defragment, result: failure}
             exp_annotations:
               summary: a keeps failing to defragment automatically
-              description: Check its server log and its free disk space. See docs/auto-maintenance.md.
+              description: Check its server log and its free disk space. See docs/space.md#automatic-maintenance.
       - eval_time: 22m
         alertname: kvorumQuotaAlarmRecurring
         exp_alerts:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: a keeps exceeding its backend quota, and rejects writes until it has recovered
-              description: Raise the quota or shorten the retention. See docs/auto-maintenance.md.
+              description: Raise the quota or shorten the retention. See docs/space.md#when-writes-still-fail.
   - name: a member that keeps waiting, and one that has replaced its damaged files
     interval: 1m
     input_series:
@@ -283,7 +283,7 @@ tests:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: The backup of a lacks the writes of the last 20m 0s
-              description: Run kvorumctl status. See docs/continuous-backup.md.
+              description: Run kvorumctl status. See docs/backup.md#when-the-backup-is-behind.
       - {eval_time: 60m, alertname: kvorumBackupFarBehind}
       - eval_time: 70m
         alertname: kvorumBackupFarBehind
@@ -291,21 +291,21 @@ tests:
           - exp_labels: {severity: critical, job: a}
             exp_annotations:
               summary: The backup of a is more than an hour behind
-              description: Save a snapshot, and run kvorumctl status. See docs/continuous-backup.md.
+              description: Save a snapshot, and run kvorumctl status. See docs/backup.md#when-the-backup-is-behind.
       - eval_time: 22m
         alertname: kvorumBackupFailing
         exp_alerts:
           - exp_labels: {severity: warning, job: a, instance: a}
             exp_annotations:
               summary: a keeps failing to access its backup
-              description: Its server log gives the error. See docs/continuous-backup.md.
+              description: Its server log gives the error. See docs/backup.md#when-the-backup-is-behind.
       - eval_time: 20m
         alertname: kvorumBackupGap
         exp_alerts:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: The backup of a has a gap, whose revisions cannot be restored
-              description: kvorumutl backup list shows the restorable ranges. See docs/continuous-backup.md.
+              description: kvorumutl backup list shows the restorable ranges. See docs/backup.md#when-the-backup-is-behind.
       - {eval_time: 70m, alertname: kvorumBackupGap}
   - name: faults of a backup that last, and a key rotation that is over soon
     interval: 1m
@@ -324,35 +324,35 @@ tests:
           - exp_labels: {severity: warning, job: a, instance: a}
             exp_annotations:
               summary: The backup keys of a do not match its backup
-              description: Run kvorumctl status. See docs/continuous-backup.md.
+              description: Run kvorumctl status. See docs/backup.md#encryption.
       - eval_time: 10m
         alertname: kvorumBackupTimelineVanished
         exp_alerts:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: A backup timeline of a has vanished from its target
-              description: Run kvorumctl status. See docs/continuous-backup.md.
+              description: Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared.
       - eval_time: 10m
         alertname: kvorumBackupTimelineForked
         exp_alerts:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: A backup timeline of a has writes that the cluster lacks
-              description: Run kvorumctl status. See docs/continuous-backup.md.
+              description: Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared.
       - eval_time: 10m
         alertname: kvorumBackupTargetShared
         exp_alerts:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: Another cluster has a newer timeline in the backup target of a
-              description: Run kvorumctl status. See docs/continuous-backup.md.
+              description: Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared.
       - eval_time: 10m
         alertname: kvorumBackupTimeAhead
         exp_alerts:
           - exp_labels: {severity: warning, job: a, instance: a}
             exp_annotations:
               summary: The times in the backup are ahead of the clock of a
-              description: Run kvorumctl status. See docs/continuous-backup.md.
+              description: Run kvorumctl status. See docs/backup.md#clocks.
   - name: a restore drill that fails, and a backup without drills
     interval: 1m
     input_series:
@@ -366,7 +366,7 @@ tests:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: The last restore drill did not verify the backup of a
-              description: Run kvorumctl status for the cause. See docs/restore-drill.md.
+              description: Run kvorumctl status for the cause. See docs/backup.md#when-a-drill-fails-or-is-old.
       - {eval_time: 30m, alertname: kvorumBackupDrillFailed}
   - name: restore drills that have stopped, that continue, and that never ran
     interval: 5m
@@ -383,7 +383,7 @@ tests:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: The last verified restore of a is more than three days old
-              description: Check the timer or the CronJob of the drill. See docs/restore-drill.md.
+              description: Check the timer or the CronJob of the drill. See docs/backup.md#when-a-drill-fails-or-is-old.
   - name: a prefix is close to its quota
     interval: 1m
     input_series:
@@ -398,4 +398,4 @@ tests:
           - exp_labels: {severity: warning, job: a, prefix: /full/}
             exp_annotations:
               summary: /full/ in a is using 95% of its quota
-              description: Run kvorumctl usage for the prefix. See docs/prefix-quota.md.
+              description: Run kvorumctl usage for the prefix. See docs/space.md#quotas-by-prefix.

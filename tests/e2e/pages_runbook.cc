@@ -88,10 +88,10 @@ TEST_F(PagesRunbook, BackupAndRestore) {
   cluster_.Start();
   const std::string etcdctl = EtcdctlAt(cluster_.endpoint(0));
   Ok(etcdctl + " put kept 1");
-  EXPECT_THAT(Ok(Here(Blocks("backup.md", "Back up").at(0))), HasSubstr("TOTAL KEYS"));
+  EXPECT_THAT(Ok(Here(Blocks("backup.md", "Snapshots").at(0))), HasSubstr("TOTAL KEYS"));
   Ok(etcdctl + " put lost 1");
   cluster_.Stop();
-  const std::vector<std::string> steps = Blocks("backup.md", "Restore");
+  const std::vector<std::string> steps = Blocks("restore.md", "On existing hosts");
   ASSERT_EQ(steps.size(), 3u) << "stop, restore, start";
   for (size_t i = 0; i < cluster_.size(); ++i) Ok("chown() { :; }\n" + Here(steps[1], i));
   cluster_.Start();

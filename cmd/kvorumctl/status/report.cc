@@ -64,7 +64,7 @@ cli::TableRow RowOf(const Member& member, const ClusterView& view) {
 
 std::string VerifiedRestoreLine(const BackupState& backup) {
   const std::optional<health::DrillState>& drill = backup.last_verified_drill;
-  if (!drill) return "Last verified restore: none is known; see docs/restore-drill.md.\n";
+  if (!drill) return "Last verified restore: none is known; see docs/backup.md#restore-drill.\n";
   return StrCat("Last verified restore: ", health::AgeText(drill->age_milliseconds),
                 " ago, to revision ", drill->revision.value(), ".\n");
 }

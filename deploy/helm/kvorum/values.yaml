@@ -117,7 +117,7 @@ persistence:
   size: 8Gi
   annotations: {}
 
-# The continuous backup; see docs/continuous-backup.md.
+# The continuous backup; see docs/backup.md#continuous-backup.
 backup:
   # s3://BUCKET/PREFIX, or file:///DIR with existingClaim. "" disables the backup.
   url: ""

@@ -29,7 +29,7 @@ func leaderChanges(bt *backupTrial) {
 	bt.makeLeader(leader)
 }
 
-// rotatedKey follows docs/continuous-backup.md, with a rolling restart.
+// rotatedKey follows docs/backup.md#encryption, with a rolling restart.
 func rotatedKey(bt *backupTrial) {
 	former, err := os.ReadFile(bt.keyFile)
 	bt.must(err)

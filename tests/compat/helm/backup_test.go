@@ -74,10 +74,10 @@ func TestBadBackupValuesAreRejected(t *testing.T) {
 	}
 }
 
-// This test takes its --set flags from the two Helm commands of docs/disaster-recovery.md.
+// This test takes its --set flags from the two Helm commands of docs/restore.md.
 func testValuesOfTheDisasterRecovery(t *testing.T, n namespace) {
 	const timeline = "20260131T080000Z-9f3c02ab"
-	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "disaster-recovery.md"))
+	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "restore.md"))
 	check(t, err)
 	sets := regexp.MustCompile(`(?m)^  --set "?([^"\s]+)`).FindAllStringSubmatch(
 		strings.ReplaceAll(string(page), "$timeline", timeline), -1)

@@ -21,7 +21,7 @@ const (
 
 // A real kube-apiserver keeps its objects here, of its own kinds and of one that is defined meanwhile.
 // Clients count up in them while the leader is killed: nothing counted is lost or counted twice, and a
-// watch ends up with what a list has. Then a backup is restored as docs/backup.md has it.
+// watch ends up with what a list has. Then a backup is restored as docs/restore.md has it.
 func TestKubeAPIServer(t *testing.T) {
 	if os.Getenv("KUBE_APISERVER_BIN") == "" {
 		t.Skip("$KUBE_APISERVER_BIN names no kube-apiserver: ./dev compat kubernetes builds one")

@@ -19,10 +19,10 @@ import (
 	"kvorum/tests/compat/peers"
 )
 
-const bump = 1_000_000_000 // revisions, as docs/backup.md has it
+const bump = 1_000_000_000 // revisions, as docs/restore.md has it
 
 // Below API servers that run on, members change from etcd to kvorum in place, are defragmented, and one
-// is replaced: no cache misses anything. Then a backup is restored with the flags that docs/backup.md
+// is replaced: no cache misses anything. Then a backup is restored with the flags that docs/restore.md
 // names: watches that know later revisions end, and new caches equal the store.
 func TestCachesThroughUpkeep(t *testing.T) {
 	peers.FullOnly(t)

@@ -17,7 +17,7 @@ func TestRestoreFromTheTimersArchive(t *testing.T) {
 	shared := m.Run(0, `echo -n "$PWD/backups"`)
 	m.Run(1, "BACKUP_DIR="+shared+" kvorum-backup; etcdctl put lost 1")
 	archive := m.Run(0, "echo -n "+shared+"/kvorum-*.tar.gz")
-	steps := blocks(t, "backup.md", "Restore")
+	steps := blocks(t, "restore.md", "On existing hosts")
 	for n := 1; n <= 3; n++ {
 		m.MustPaste(n, steps[0])
 	}
@@ -74,7 +74,7 @@ func TestDisasterRecovery(t *testing.T) {
 		eventually(`kvorumutl backup list "$url" | grep ' to ` + revision + `,'`)
 	}
 
-	enable := blocks(t, "continuous-backup.md", "Enable it")
+	enable := blocks(t, "backup.md", "Enable the continuous backup")
 	m.MustPaste(0, "cat >credentials <<END\n"+enable[0]+"END\n"+enable[1])
 	if _, ok := m.Paste(0, enable[1]); ok {
 		t.Fatal("repeating the step has replaced the key")
@@ -95,19 +95,19 @@ func TestDisasterRecovery(t *testing.T) {
 	awaitRevision("5")
 
 	m.Each(kill + "systemctl stop kvorum; rm -r /var/lib/kvorum /etc/kvorum ./*; : >/etc/default/kvorum")
-	list := set(blocks(t, "disaster-recovery.md", "Choose the point to restore")[0], "url", url)
+	list := set(blocks(t, "restore.md", "Choose the point to restore")[0], "url", url)
 	timeline := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(m.MustPaste(0, list))
-	steps := blocks(t, "disaster-recovery.md", "On hosts")
-	m.MustPaste(0, list+set(steps[0], "timeline", timeline))
-	if _, ok := m.Paste(1, steps[2]); ok {
+	m.MustPaste(0, list+set(blocks(t, "restore.md", "Create the snapshot")[0], "timeline", timeline))
+	steps := blocks(t, "restore.md", "On new hosts")
+	if _, ok := m.Paste(1, steps[1]); ok {
 		t.Fatal("a member has started without the restored data")
 	}
 	for n := 1; n <= 3; n++ {
 		m.Run(n, "cp "+operator+"/{backup.db,credentials,keys} .")
-		m.MustPaste(n, set(on(n, steps[1]), "url", url))
-		m.MustPaste(n, steps[2])
+		m.MustPaste(n, set(on(n, steps[0]), "url", url))
+		m.MustPaste(n, steps[1])
 	}
-	eventually(strings.TrimSpace(steps[3]) + " | grep '^Backup: .* revision 5 of timeline' | grep -v " + timeline)
+	eventually(strings.TrimSpace(steps[2]) + " | grep '^Backup: .* revision 5 of timeline' | grep -v " + timeline)
 	expectMembers(t, m, 3, "m1", "m2", "m3")
 	m.Run(2, "etcdctl get /app/config --print-value-only | grep -x 1")
 }

@@ -156,7 +156,7 @@ func TestMigrateBySnapshot(t *testing.T) {
 	steps := blocks(t, "migrate.md", "From a snapshot")
 	m.Run(0, steps[0])
 	m.Each("systemctl disable --now etcd; cp " + m.Run(0, "echo -n $PWD/backup.db") + " .")
-	restore := blocks(t, "backup.md", "Restore")
+	restore := blocks(t, "restore.md", "On existing hosts")
 	for n := range 3 {
 		m.Run(n+1, on(n+1, restore[1]))
 	}

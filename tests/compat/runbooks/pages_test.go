@@ -190,7 +190,7 @@ func TestSettings(t *testing.T) {
 	if said := m.Run(1, "set +o pipefail\n"+blocks(t, "metrics.md", "Metrics")[0]); strings.Count(said, "\n") != 10 {
 		t.Errorf("not ten lines of metrics:\n%s", said)
 	}
-	if said := m.Run(1, blocks(t, "disk.md", "Disk usage and file systems")[0]); !strings.Contains(said, "kvorum_disk_free_bytes{") {
+	if said := m.Run(1, blocks(t, "space.md", "Disk space")[0]); !strings.Contains(said, "kvorum_disk_free_bytes{") {
 		t.Errorf("the disk: %s", said)
 	}
 	m.Run(1, "etcdctl put kept 1")

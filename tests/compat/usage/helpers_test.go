@@ -22,7 +22,7 @@ func TestMain(m *testing.M) { peers.RunTests(m.Run) }
 
 var threeMembers = []peers.Program{peers.KvorumProgram, peers.KvorumProgram, peers.KvorumProgram}
 
-// recordOverhead is the size of a record beyond its encoded KeyValue, as docs/usage.md states it.
+// recordOverhead is the size of a record beyond its encoded KeyValue, as docs/space.md states it.
 const recordOverhead = 33
 
 type count struct{ Keys, LiveBytes int64 }
