@@ -10,7 +10,7 @@ if(TARGET manual)  # Only builds that can be installed have this target.
   list(APPEND parts install_test install_test.cc 120 static_test static_test.cc 600)
 endif()
 kvorum_test_parts(deploy_test
-  DEPS kvorum_build_info kvorum_e2e kvorum_flags kvorum_server_member GTest::gmock
+  DEPS kvorum_build_info kvorum_e2e kvorum_flags kvorum_server_member kvorum_tidy_links GTest::gmock
   LABELS e2e
   PARTS ${parts})
 target_compile_definitions(deploy_test PRIVATE

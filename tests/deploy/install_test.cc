@@ -10,6 +10,8 @@
 #include "tests/e2e/process.h"
 #include "tests/e2e/units.h"
 #include "tests/testing/missing_tool.h"
+#include "tests/tidy/links.h"
+#include "tests/tidy/pages.h"
 
 namespace kvorum::e2e {
 namespace {
@@ -132,9 +134,23 @@ TEST_F(InstallTest, ScriptsHaveManualPages) {
   EXPECT_THAT(Read("share/man/man8/kvorum-migrate.8"), HasSubstr("\\-\\-dry\\-run"));
 }
 
+TEST_F(InstallTest, LinksInTheInstalledDocumentationResolve) {
+  const fs::path root = Path("share/doc/kvorum");
+  std::vector<tidy::SourceFile> pages;
+  for (const fs::path& path : tidy::FilesUnder(root)) {
+    if (path.extension() == ".md") pages.push_back(tidy::ReadSourceFile(root, path));
+  }
+  ASSERT_THAT(pages, ::testing::Contains(::testing::Field(&tidy::SourceFile::path, "README.md")));
+  const tidy::Findings findings =
+      tidy::CheckLinks(pages, [&](const std::string& path) { return fs::exists(root / path); });
+  EXPECT_TRUE(findings.empty()) << "\n" << tidy::ToString(findings);
+}
+
+// tests/tidy checks the anchors in the sources, because the compiler may split a program's strings.
 TEST_F(InstallTest, PagesNamedInMessagesAndAlertsAreInstalled) {
   const CommandResult named =
-      Run("grep -rahoE 'docs/[a-z-]+\\.md' " + Path("bin") + " " + Path("share/kvorum"));
+      Run("cd " + Path("") +
+          " && grep -rahoE 'docs/[A-Za-z0-9-]+\\.md' bin etc lib share/kvorum share/man");
   EXPECT_THAT(named.out, AllOf(HasSubstr("docs/corruption.md"), HasSubstr("docs/slow-writes.md")));
   std::istringstream pages(named.out);
   for (std::string page; std::getline(pages, page);) {

@@ -3,7 +3,7 @@
 
 #include <filesystem>
 #include <fstream>
-#include <iterator>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -25,16 +25,21 @@ inline std::vector<std::filesystem::path> FilesUnder(const std::filesystem::path
   return files;
 }
 
+// Reads the file at `path`, and names it relative to `root`.
+inline SourceFile ReadSourceFile(const std::filesystem::path& root,
+                                 const std::filesystem::path& path) {
+  std::ostringstream text;
+  text << std::ifstream(path, std::ios::binary).rdbuf();
+  return {path.lexically_relative(root).generic_string(), text.str()};
+}
+
 // Returns the pages of the root and of kFolders. Build trees hold other projects' pages.
 inline std::vector<SourceFile> ReadPages() {
   namespace fs = std::filesystem;
   const fs::path root = KVORUM_SOURCE_DIR;
   std::vector<SourceFile> pages;
   const auto add = [&](const fs::path& path) {
-    if (path.extension() != ".md") return;
-    std::ifstream in(path, std::ios::binary);
-    pages.push_back(
-        {path.lexically_relative(root).generic_string(), {std::istreambuf_iterator<char>(in), {}}});
+    if (path.extension() == ".md") pages.push_back(ReadSourceFile(root, path));
   };
   for (const auto& entry : fs::directory_iterator(root)) add(entry.path());
   for (const std::string& folder : kFolders) {
