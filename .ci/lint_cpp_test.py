@@ -59,10 +59,10 @@ class LintTest(unittest.TestCase):
         self.write(".gitignore", "/build/\n")
         self.write(".clang-tidy", (SCRIPT.parent.parent / ".clang-tidy").read_text())
         self.write(".ci/lint-cache", "")
-        self.write("utl/a.h", "#pragma once\nint One();\n")
-        self.write("utl/a.cc", '#include "utl/a.h"\nint One() { return 1; }\n')
-        self.write("utl/b.cc", "int Two() { return 2; }\n")
-        self.write(str(unit), '#include "utl/a.cc"\n#include "utl/b.cc"\n')
+        self.write("wal/a.h", "#pragma once\nint One();\n")
+        self.write("wal/a.cc", '#include "wal/a.h"\nint One() { return 1; }\n')
+        self.write("wal/b.cc", "int Two() { return 2; }\n")
+        self.write(str(unit), '#include "wal/a.cc"\n#include "wal/b.cc"\n')
         command = f"c++ -I{self.root} -Werror -include missing_pch.h -o batch.o -c {unit}"
         self.write("build/release/compile_commands.json",
                    json.dumps([{"file": str(unit), "command": command}]))
@@ -83,28 +83,28 @@ class LintTest(unittest.TestCase):
     def test_caches_files_that_pass_and_prunes_old_entries(self) -> None:
         self.write(".ci/lint-cache", "0123456789abcdef passed\n")
         self.assertIn("batch 1 of 1", self.lint())
-        (self.root / "utl/b.cc").rename(self.root / "utl/moved.cc")
+        (self.root / "wal/b.cc").rename(self.root / "wal/moved.cc")
         self.assertEqual(self.pending(), [])
         self.assertNotIn("0123456789abcdef", (self.root / ".ci/lint-cache").read_text())
 
     def test_a_finding_keeps_only_its_file_out_of_the_cache(self) -> None:
-        self.write("utl/a.h", "#pragma once\nint One(int BadParameter = 0);\n")
-        self.write("utl/a.cc", '#include "utl/a.h"\nint three = 3;\n')
-        self.write("utl/b.cc", "int bad_function() { return 2; }\n")
-        self.write("utl/not_built.cc", "int BadVariable = 4;\n")
-        self.write("utl/not_included.h", "struct bad_struct {};\n")
+        self.write("wal/a.h", "#pragma once\nint One(int BadParameter = 0);\n")
+        self.write("wal/a.cc", '#include "wal/a.h"\nint three = 3;\n')
+        self.write("wal/b.cc", "int bad_function() { return 2; }\n")
+        self.write("wal/not_built.cc", "int BadVariable = 4;\n")
+        self.write("wal/not_included.h", "struct bad_struct {};\n")
         self.assertIn("bad_function", self.lint(exit_code=1))
         self.assertEqual(self.pending(),
-                         ["utl/a.h", "utl/b.cc", "utl/not_built.cc", "utl/not_included.h"])
+                         ["wal/a.h", "wal/b.cc", "wal/not_built.cc", "wal/not_included.h"])
 
     def test_a_compile_error_fails_the_whole_batch(self) -> None:
-        self.write("utl/b.cc", "int Two() { return undeclared; }\n")
+        self.write("wal/b.cc", "int Two() { return undeclared; }\n")
         self.assertIn("undeclared", self.lint(exit_code=1))
-        self.assertEqual(self.pending(), ["utl/a.cc", "utl/a.h", "utl/b.cc"])
+        self.assertEqual(self.pending(), ["wal/a.cc", "wal/a.h", "wal/b.cc"])
 
     def test_exempt_files_are_linted_only_on_request(self) -> None:
         header = "#pragma once\nint One();\nstruct bad_struct {};\n"
-        self.write("utl/a.h", header)
+        self.write("wal/a.h", header)
         self.write(".ci/lint-cache", f"{fingerprint(header)} exempt\n")
         self.lint()
         self.assertIn("bad_struct", self.lint("--all", exit_code=1))
