@@ -64,6 +64,7 @@ kvorum_library(kvorum_server
     bootstrap/restored_directory.cc
     bootstrap/returned_directory.cc
     bootstrap/snapshot_members.cc
+    bootstrap/stale_copy.cc
     bootstrap/takeover_plan.cc
     bootstrap/unapplied_entries.cc
     bootstrap/verify_directory.cc

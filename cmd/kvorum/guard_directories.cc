@@ -2,9 +2,13 @@
 
 #include <cstdlib>
 
+#include "base/build_info.h"
 #include "base/log/log.h"
 #include "base/log/log_setup.h"
+#include "base/strings.h"
 #include "cmd/kvorum/signals.h"
+#include "server/bootstrap/etcd_files.h"
+#include "server/bootstrap/stale_copy.h"
 #include "server/fatal.h"
 
 namespace kvorum {
@@ -26,7 +30,11 @@ std::shared_ptr<server::DirectoryGuard> GuardDirectories(
   std::shared_ptr<server::DirectoryGuard> guard = server::DirectoryGuard::Start(
       {.find_loss = [directories] { return directories->FindLoss(); },
        .has_open_data = [directories] { return directories->HasOpenData(); },
-       .exit = ExitAfterLoss});
+       .exit =
+           [directories](std::string_view reason, const server::Condition& loss) {
+             RecordReplacedMemberDir(*directories);
+             ExitAfterLoss(reason, loss);
+           }});
   server::SetMustStayUp([guard] { return guard->IsFailureDueToLoss(); });
   return guard;
 }
@@ -36,6 +44,46 @@ void AttachToGuard(server::DirectoryGuard& guard, server::EtcdServer& member) {
   guard.Attach({.fence = fence, .others_serve = [&member](TimePoint lost_at) {
                   return member.OthersServe(lost_at);
                 }});
+}
+
+bool FollowsEtcd(Env& env, const server::DataPaths& paths) {
+  return env.Exists(paths.etcd_database()) &&
+         !server::HasOwnEtcdDatabase(env, paths).value_or(false);
+}
+
+Status GuardUpgrade(server::EtcdServer& member, bool follows_etcd) {
+  const server::ExtensionHost host = member.host();
+  Env& env = *host.deps.env;
+  const server::DataPaths paths = server::DataPaths::Of(member.config());
+  const StatusOr<bool> upgrading =
+      server::RecordMemberStart(env, paths,
+                                {.build = StrCat(kKvorumVersion, " ", kKvorumCommit),
+                                 .is_new = member.raft_node().term() <= Term(1),
+                                 .follows_etcd = follows_etcd});
+  if (absl::IsResourceExhausted(upgrading.status())) {
+    // The member must start in order to free space, and it reports the full disk itself.
+    LOG_WARN("failed to record this start in the data directory", {"error", upgrading.status()});
+  } else {
+    RETURN_IF_ERROR(upgrading.status(), "failed to record this start in the data directory");
+    if (!*upgrading) return absl::OkStatus();
+  }
+  const TimePoint end = host.deps.clock->Now() + server::kUpgradeProbation;
+  host.maintenance.Add([&env, paths, end](TimePoint now) {
+    if (now < end) return end;
+    const Status completed = server::CompleteUpgrade(env, paths);
+    if (completed.ok()) return TimePoint::max();
+    LOG_WARN("failed to remove the record of an upgrade; will retry", {"error", completed});
+    return now + server::kUpgradeProbation;
+  });
+  return absl::OkStatus();
+}
+
+void RecordReplacedMemberDir(server::MemberDirectories& directories) {
+  if (!directories.IsMemberDirRecreated()) return;
+  const Status recorded = server::RecordStaleCopy(directories.env(), directories.paths());
+  // NotFound means that the data directory was deleted too.
+  if (recorded.ok() || absl::IsNotFound(recorded)) return;
+  LOG_ERROR("failed to record that the member directory was replaced", {"error", recorded});
 }
 
 void ExitFenced(server::EtcdServer& member, const StatusOr<int>& signal) {

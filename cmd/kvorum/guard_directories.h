@@ -16,6 +16,19 @@ std::shared_ptr<server::DirectoryGuard> GuardDirectories(
 // Lets `guard` fence `member`.
 void AttachToGuard(server::DirectoryGuard& guard, server::EtcdServer& member);
 
+// Returns true if the data directory has a bbolt file that kvorum did not write. It ignores
+// read errors, which opening the member then reports.
+bool FollowsEtcd(Env& env, const server::DataPaths& paths);
+
+// Leaves the evidence by which a later start detects that an upgrade was reverted to a copy, and
+// makes `member` remove it once it has run for long enough (server/bootstrap/stale_copy.h).
+// `follows_etcd` is the result of FollowsEtcd before `member` was opened. Call it before Start.
+Status GuardUpgrade(server::EtcdServer& member, bool follows_etcd);
+
+// Keeps later starts from using member/ if it was replaced by a copy while this process ran. Call
+// it before the process exits: the copy may appear long after the deletion was detected.
+void RecordReplacedMemberDir(server::MemberDirectories& directories);
+
 // Exits a process whose member is fenced. It tries to flush the backend, but does not stop the
 // stages, which may be suspended. `signal` is the stop signal, or 0 if the member was removed from
 // its cluster.

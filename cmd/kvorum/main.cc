@@ -291,6 +291,7 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   const absl::Cleanup stop_guard = [&guard] { guard->Stop(); };
   ASSIGN_OR_RETURN(const auto lock, server::LockData(env, server::DataPaths::Of(config)));
   RETURN_IF_ERROR(server::discovery::FindCluster(discovery, env, &config));
+  const bool follows_etcd = FollowsEtcd(env, directories->paths());
   std::atomic<bool> removed = false;
   const auto on_removed = [&removed, &signals] {
     removed = true;
@@ -309,6 +310,7 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   }
   // Before this point, corruption fails the start with an error instead.
   mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
+  RETURN_IF_ERROR(GuardUpgrade(*opened, follows_etcd));
   AttachToGuard(*guard, *opened);
   server::Server& member = *opened;
   member.Start();
@@ -316,6 +318,7 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   StatusOr<int> signal = ServeClients(member, *front, features, *guard, signals);
   LOG_INFO("closing etcd server", {"name", config.name}, {"data-dir", config.data_dir});
   front->Shutdown(config.request_timeout());
+  RecordReplacedMemberDir(*directories);
   if (!guard->Stop()) ExitFenced(*opened, signal);
   member.Stop();
   front->Join();

@@ -12,6 +12,7 @@
 #include "base/strings.h"
 #include "mvcc/boltfile/meta.h"
 #include "server/bootstrap/etcd_database_writer.h"
+#include "server/bootstrap/stale_copy.h"
 
 namespace kvorum::server {
 namespace {
@@ -38,6 +39,10 @@ Status RemoveEtcdDatabase(Env& env, const DataPaths& paths) {
     RETURN_IF_ERROR(env.SyncDir(paths.snap));
     LOG_INFO("removed etcd's bbolt file; the RocksDB backend holds all of its data",
              {"path", paths.etcd_database()});
+    // A full disk is one reason for the removal, and must not make it fail.
+    if (const Status updated = UpdateEtcdBlocker(env, paths); !absl::IsResourceExhausted(updated)) {
+      RETURN_IF_ERROR(updated);
+    }
   }
   return DisownEtcdDatabase(env, paths);
 }
@@ -69,7 +74,8 @@ Status PublishEtcdDatabase(Env& env, const DataPaths& paths, const std::string& 
   RETURN_IF_ERROR(env.Rename(temp, NumberFile(paths)));
   RETURN_IF_ERROR(env.SyncDir(paths.member));
   RETURN_IF_ERROR(env.Rename(part, paths.etcd_database()));
-  return env.SyncDir(paths.snap);
+  RETURN_IF_ERROR(env.SyncDir(paths.snap));
+  return UpdateEtcdBlocker(env, paths);
 }
 
 StatusOr<bool> HasOwnEtcdDatabase(Env& env, const DataPaths& paths) {

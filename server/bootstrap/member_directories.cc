@@ -53,6 +53,13 @@ std::optional<Condition> MemberDirectories::FindLoss() {
       .type = ConditionType::kDirectoryLost, .subject = subject, .detail = loss->ToString()};
 }
 
+bool MemberDirectories::IsMemberDirRecreated() {
+  const std::optional<PinnedEnv::Loss> loss = env_.FindLoss(
+      [this](const std::string& path, PinnedEnv::Held) { return path == paths_.member; });
+  return loss && loss->cause == PinnedEnv::Loss::Cause::kDeleted &&
+         PosixEnv().Exists(paths_.member);
+}
+
 bool MemberDirectories::HasOpenData() {
   return env_.HasOpenFile(
       [this](const std::string& path, PinnedEnv::Held held) { return HoldsData(path, held); });

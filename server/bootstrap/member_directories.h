@@ -20,12 +20,15 @@ class MemberDirectories {
   explicit MemberDirectories(const DataPaths& paths);
 
   Env& env() { return env_; }
+  const DataPaths& paths() const { return paths_; }
 
   // Returns a kDirectoryLost condition if a restart would provably not find the member's data:
   // a directory, a WAL segment in use or a file of the backend is no longer at its path. May block.
   std::optional<Condition> FindLoss();
   // Returns true if a WAL segment or a file of the backend is open.
   bool HasOpenData();
+  // Returns true if member/ was deleted and another directory is now at its path. May block.
+  bool IsMemberDirRecreated();
 
  private:
   // These take normalized paths.

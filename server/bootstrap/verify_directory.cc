@@ -18,6 +18,7 @@
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/returned_directory.h"
+#include "server/bootstrap/stale_copy.h"
 #include "server/exit_on_corruption.h"
 #include "wal/snap/snap_db.h"
 
@@ -94,6 +95,21 @@ Status CheckWalHasApplied(const wal::Inspection& log, raft::EntryId applied,
              " has applied: the WAL is damaged, has lost its last segment, or is "
              "an older copy"),
       paths));
+}
+
+Status CheckNotStaleCopy(Env& env, const DataPaths& paths, const wal::Inspection& log) {
+  // Every leader has a term above 1, so this is a new member or a restored snapshot.
+  if (log.last_term() <= Term(1)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::optional<std::string> evidence, FindStaleCopyEvidence(env, paths));
+  if (!evidence) return absl::OkStatus();
+  return MarkOlderCopy(Advise(
+      absl::FailedPreconditionError(
+          StrCat(paths.member, " was replaced by an older copy, as after a failed `kubeadm ",
+                 "upgrade`, and may lack acknowledged writes: ", *evidence,
+                 " is from a later run of this member")),
+      StrCat("If the other members have a quorum, replace this member. Otherwise restore a newer ",
+             "backup, or delete ", *evidence, " to continue without those writes (see ",
+             "docs/containers.md#a-failed-kubeadm-upgrade)")));
 }
 
 class DirectoryVerifier {
@@ -345,6 +361,7 @@ StatusOr<DirectoryState> VerifyWalAndBackend(Env& env, const DataPaths& paths) {
   RETURN_IF_ERROR(log.status(), absl::IsDataLoss(log.status())
                                     ? "failed to read WAL, cannot be repaired"
                                     : "failed to open WAL");
+  RETURN_IF_ERROR(CheckNotStaleCopy(env, paths, *log));
   DirectoryVerifier verifier(env, paths, *log);
   ASSIGN_OR_RETURN(const std::optional<raft::EntryId> applied, verifier.Run());
   return DirectoryState{.identity = log->replay.metadata,

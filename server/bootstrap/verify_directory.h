@@ -9,7 +9,8 @@
 // A backend that is older than the WAL's last snapshot record is accepted if the segments hold
 // every entry in between. A restore of volume snapshots or a live copy can leave such a directory.
 // A backend that lacks files is accepted if the WAL continues an earlier state of it
-// (incomplete_backend.h).
+// (incomplete_backend.h). An older copy of all of member/ is refused if there is evidence of a
+// later run (stale_copy.h).
 //
 // It does not read the data blocks of SST files, whose checksums are verified when they are read,
 // nor `.snap` files, which kvorum writes only for etcd.

@@ -50,7 +50,8 @@ std::vector<std::string> Leftovers(const std::string& data_dir) {
   std::ifstream(member / "STORE") >> current;
   for (const fs::directory_entry& entry : fs::directory_iterator(member)) {
     const std::string name = entry.path().filename();
-    const bool permanent = name == "STORE" || name == "LOCK" || name == "DIRECTORY-IDS";
+    const bool permanent =
+        name == "STORE" || name == "LOCK" || name == "DIRECTORY-IDS" || name == "GENERATION";
     if (!permanent && name != "wal" && name != "snap" && name != current) found.push_back(name);
   }
   for (const fs::directory_entry& entry : fs::directory_iterator(member / "snap")) {

@@ -82,6 +82,7 @@ kvorum_test(server_digest_test
 kvorum_test(directory_guard_test
   SOURCES
     bootstrap/member_directories_test.cc
+    bootstrap/stale_copy_test.cc
     calls/directory_id_check_test.cc
     etcdserver/directory_guard_test.cc
     etcdserver/etcd_server_fence_test.cc

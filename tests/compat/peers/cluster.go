@@ -256,6 +256,13 @@ func (s *Server) signal(signal syscall.Signal) {
 	}
 }
 
+// Terminate sends SIGTERM unless the process has exited, and waits for its exit with any code.
+func (s *Server) Terminate() {
+	s.t.Helper()
+	_ = s.cmd.Process.Signal(syscall.SIGTERM)
+	s.WaitExit()
+}
+
 // WaitExit waits for the process to end by itself and returns its exit code.
 func (s *Server) WaitExit() int {
 	s.t.Helper()

@@ -59,6 +59,18 @@ TEST_F(MemberDirectoriesTest, ReportsOnlyTheFilesThatARestartNeeds) {
   EXPECT_EQ(LossAfterRemoving("data/member/store-0/000007.sst"), "data");
 }
 
+TEST_F(MemberDirectoriesTest, OnlyADeletedMemberDirectoryCountsAsRecreated) {
+  EXPECT_FALSE(directories_.IsMemberDirRecreated());
+  std::filesystem::rename(dir_ / "data/member", dir_ / "moved");
+  std::filesystem::create_directory(dir_ / "data/member");
+  EXPECT_FALSE(directories_.IsMemberDirRecreated());
+  std::filesystem::remove_all(dir_ / "moved");
+  EXPECT_TRUE(directories_.IsMemberDirRecreated());
+  // `kubeadm reset` must leave the data directory empty.
+  std::filesystem::remove(dir_ / "data/member");
+  EXPECT_FALSE(directories_.IsMemberDirRecreated());
+}
+
 TEST_F(MemberDirectoriesTest, TheAuditDirectoryMayBeRecreated) {
   Hold("data/audit/audit.log", OpenMode::kReadWrite);
   EXPECT_EQ(LossAfterRemoving("data/audit"), "");

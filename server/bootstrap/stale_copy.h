@@ -1,0 +1,66 @@
+#pragma once
+// Detects that member/ was replaced by an older copy of itself, as in a failed `kubeadm upgrade`.
+//
+// Such a copy is consistent, so the evidence has to be outside it. It is in the names of empty
+// files, because copying the data directory back overwrites files, but does not remove others:
+//
+//   member/GENERATION   a number that increases when another program or build starts the member
+//   upgrade-<n>         member/ must have generation n or later
+//   stale-copy          member/ was deleted and re-created while the member ran
+//   proxy               a note for the operator, whose name keeps etcd from starting
+//
+// `upgrade-<n>` expires, because restore tools reject a data directory with leftover files. A
+// replacement of the whole data directory takes the evidence with it and is not detected.
+//
+// etcd 3.5 to 3.7 exit if the data directory has both `member` and `proxy`. The note exists if
+// member/ is a stale copy, or during a conversion if there is no bbolt file. etcd could then start
+// only on a stale copy, so the note blocks no start that would keep the data.
+//
+// Format 1 of GENERATION is text. Readers ignore further lines.
+//
+//   kvorum generation 1
+//   <the number in decimal>
+//   <the build that last started the member>
+//
+// Changes are durable on return, and a crash during one leaves no false evidence.
+// Relies on etcd server/etcdmain/etcd.go (identifyDataDirOrDie).
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "base/clock.h"
+#include "base/files/env.h"
+#include "base/status.h"
+#include "server/bootstrap/data_paths.h"
+
+namespace kvorum::server {
+
+// How long a member must run before its upgrade is complete. kubeadm gives up within minutes.
+inline constexpr Duration kUpgradeProbation = std::chrono::hours(1);
+
+// Returns the path of the file which proves that member/ is a stale copy, if any. Does not write.
+StatusOr<std::optional<std::string>> FindStaleCopyEvidence(Env& env, const DataPaths& paths);
+
+struct MemberStart {
+  std::string build;  // Identifies this program in one line.
+  // True if the member has never had a leader, as after a bootstrap or a snapshot restore.
+  bool is_new = false;
+  bool follows_etcd = false;  // True if another program wrote the bbolt file.
+};
+
+// Creates `upgrade-<n>` if another program or build ran the member last, and returns true if such
+// a file exists. Removes all evidence for a new member. Call it before the member starts Raft.
+// REQUIRES: the member is new, or FindStaleCopyEvidence has found nothing.
+StatusOr<bool> RecordMemberStart(Env& env, const DataPaths& paths, const MemberStart& start);
+
+// Removes the `upgrade-<n>` files that member/ satisfies.
+Status CompleteUpgrade(Env& env, const DataPaths& paths);
+
+// Creates `stale-copy`, which supersedes the `upgrade-<n>` files.
+Status RecordStaleCopy(Env& env, const DataPaths& paths);
+
+// Creates or removes `proxy`. Call it after the bbolt file has been created or removed.
+Status UpdateEtcdBlocker(Env& env, const DataPaths& paths);
+
+}  // namespace kvorum::server

@@ -1,0 +1,258 @@
+package cluster
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"kvorum/tests/compat/peers"
+)
+
+const (
+	etcdIsBlocked = "both member and proxy directories exist"
+	copyIsRefused = "was replaced by an older copy"
+)
+
+// kubeadmUpgrade replays what `kubeadm upgrade` and the kubelet do to one member. It follows
+// performEtcdStaticPodUpgrade in Kubernetes' cmd/kubeadm/app/phases/upgrade/staticpods.go.
+type kubeadmUpgrade struct {
+	t       *testing.T
+	cluster *peers.Cluster
+	member  *peers.Server
+	old     peers.Program
+	backup  string
+	keys    []string // All acknowledged writes. The backup has only the first.
+}
+
+// startKubeadmUpgrade copies the directory of a running member, and then starts the new image on it.
+func startKubeadmUpgrade(t *testing.T, old peers.Program, size int) *kubeadmUpgrade {
+	c := peers.StartCluster(t, programs{old}.of(size), "--snapshot-count=10000")
+	u := &kubeadmUpgrade{t: t, cluster: c, member: c.Members[0], old: old}
+	u.backup = filepath.Join(t.TempDir(), "kubeadm-backup-etcd")
+	if old == ourProgram {
+		u.pretendOtherBuild()
+	}
+	u.write("before the copy")
+	if old != ourProgram {
+		// This makes etcd commit the cluster version, which a new member has only just learned.
+		_, err := u.member.Client(t).Defragment(peers.WithTimeout(t), u.member.URL())
+		must(t, err)
+	}
+	// The copy fails if a file vanishes, and the operator then repeats the command.
+	peers.Eventually(t, func() string {
+		must(t, os.RemoveAll(u.backup))
+		must(t, os.Mkdir(u.backup, 0o700))
+		return copyRecursively(u.member.DataDir, u.backup)
+	})
+	u.write("after the copy")
+	u.member.Stop()
+	u.start(ourProgram)
+	u.write("on the new image")
+	return u
+}
+
+// copyRecursively runs kubeadm's command, and returns its error as text.
+func copyRecursively(from, to string) string {
+	if out, err := exec.Command("cp", "-r", from, to).CombinedOutput(); err != nil {
+		return fmt.Sprintf("%v: %s", err, out)
+	}
+	return ""
+}
+
+// pretendOtherBuild makes the next start an upgrade, although it runs the same binary.
+func (u *kubeadmUpgrade) pretendOtherBuild() {
+	path := filepath.Join(u.member.DataDir, "member", "GENERATION")
+	must(u.t, os.WriteFile(path, []byte("kvorum generation 1\n1\nan older build\n"), 0o600))
+}
+
+func (u *kubeadmUpgrade) write(key string) {
+	client := u.member.Client(u.t)
+	peers.Eventually(u.t, func() string {
+		if _, err := client.Put(peers.WithTimeout(u.t), key, "v"); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	u.keys = append(u.keys, key)
+}
+
+func (u *kubeadmUpgrade) start(program peers.Program) {
+	u.cluster.Run(u.member, program)
+	if u.old == peers.Etcd35Program {
+		u.member.ExpectClusterVersion("3.5.0")
+	}
+	u.member.Start()
+}
+
+// copyBackNested is the rollback of kubeadm 1.33 and 1.34. Its copy lands beside member/.
+func (u *kubeadmUpgrade) copyBackNested() {
+	if failure := copyRecursively(u.backup, u.member.DataDir); failure != "" {
+		u.t.Fatal(failure)
+	}
+}
+
+// replaceMemberDir is the rollback of later releases.
+func (u *kubeadmUpgrade) replaceMemberDir() {
+	// A running member may create a file during the removal.
+	peers.Eventually(u.t, func() string {
+		if err := os.RemoveAll(filepath.Join(u.member.DataDir, "member")); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	contents := filepath.Join(u.backup, filepath.Base(u.member.DataDir)) + "/."
+	if failure := copyRecursively(contents, u.member.DataDir); failure != "" {
+		u.t.Fatal(failure)
+	}
+}
+
+// awaitEtcdDatabase waits until etcd can, or cannot, start on the converted directory.
+func (u *kubeadmUpgrade) awaitEtcdDatabase(want bool) {
+	peers.Eventually(u.t, func() string {
+		if want && u.member.Logged("The server is ready to downgrade") == 0 {
+			return "the member is not ready to downgrade"
+		}
+		// This also finds a bbolt file that is still being written.
+		files, err := os.ReadDir(filepath.Join(u.member.DataDir, "member", "snap"))
+		must(u.t, err)
+		for _, file := range files {
+			if !want && filepath.Ext(file.Name()) != ".snap" {
+				return "member/snap has " + file.Name()
+			}
+		}
+		return ""
+	})
+}
+
+func (u *kubeadmUpgrade) expectRefusal(program peers.Program) {
+	u.t.Helper()
+	reason := etcdIsBlocked
+	if program == ourProgram {
+		reason = copyIsRefused
+	}
+	before := u.member.LoggedPart(reason)
+	u.member.Becomes(program)
+	u.member.Launch()
+	if code := u.member.WaitExit(); code != 1 || u.member.LoggedPart(reason) == before {
+		u.t.Fatalf("exit code %d, want 1 and %q", code, reason)
+	}
+}
+
+func (u *kubeadmUpgrade) expectAllWrites() {
+	u.t.Helper()
+	for _, key := range u.keys {
+		expect(u.t, u.member, key, "v")
+	}
+}
+
+// expectRefusalAndRemedy checks that neither image starts on the copy, and then follows the advice.
+func (u *kubeadmUpgrade) expectRefusalAndRemedy() {
+	u.t.Helper()
+	u.expectRefusal(u.old)
+	u.expectRefusal(ourProgram)
+	if rest := others(u.cluster.Members, u.member); len(rest) > 0 {
+		list, err := rest[0].Client(u.t).MemberList(peers.WithTimeout(u.t))
+		must(u.t, err)
+		for _, listed := range list.Members {
+			if listed.Name == u.member.Name {
+				memberRemove(u.t, rest[0], listed.ID)
+			}
+		}
+		must(u.t, os.RemoveAll(filepath.Join(u.member.DataDir, "member")))
+		u.member.JoinsExisting(rest...)
+		memberAdd(u.t, rest[0], u.member)
+		u.start(ourProgram)
+		u.expectAllWrites()
+		u.member.Stop()
+		u.start(ourProgram) // The evidence against the former member is gone.
+		return
+	}
+	advice := regexp.MustCompile(`delete (\S+) to continue`)
+	match := advice.FindStringSubmatch(u.member.LastLine(copyIsRefused))
+	if match == nil {
+		u.t.Fatalf("there is no remedy in %q", u.member.LastLine(copyIsRefused))
+	}
+	must(u.t, os.Remove(match[1]))
+	u.start(ourProgram)
+	expect(u.t, u.member, u.keys[0], "v")
+}
+
+// failedPodWithNestedCopy loses nothing. The old image continues, except for etcd 3.6 after its last
+// member was converted.
+func failedPodWithNestedCopy(u *kubeadmUpgrade) {
+	next := u.old
+	if u.old != ourProgram {
+		usable := u.old == peers.Etcd35Program || len(u.cluster.Members) > 1
+		u.awaitEtcdDatabase(usable)
+		if !usable {
+			next = ourProgram
+		}
+	}
+	u.member.Stop()
+	u.copyBackNested()
+	if next != u.old {
+		u.expectRefusal(u.old)
+	}
+	u.start(next)
+	u.expectAllWrites()
+	u.write("after the rollback")
+	u.member.Stop()
+	u.start(ourProgram) // The operator tries again.
+	u.expectAllWrites()
+}
+
+// failedPodWithReplacement replaces member/ while no member runs on it.
+func failedPodWithReplacement(u *kubeadmUpgrade) {
+	u.awaitEtcdDatabase(false)
+	u.member.Stop()
+	u.replaceMemberDir()
+	u.expectRefusalAndRemedy()
+}
+
+// failedHealthCheck replaces member/ under the new image, and only then restores the old image.
+func failedHealthCheck(u *kubeadmUpgrade) {
+	u.replaceMemberDir()
+	// The exit code depends on whether the member has detected the deletion yet.
+	u.member.Terminate()
+	u.expectRefusalAndRemedy()
+}
+
+func TestAFailedKubeadmUpgradeIsSafeOrLoud(t *testing.T) {
+	if peers.OriginalUnderTest(t) {
+		t.Skip("needs both programs")
+	}
+	const v35, v36 = peers.Etcd35Program, peers.Etcd36Program
+	for _, test := range []struct {
+		name  string
+		fail  func(*kubeadmUpgrade)
+		old   peers.Program
+		size  int
+		short bool
+	}{
+		{"nested/3.5", failedPodWithNestedCopy, v35, 1, true},
+		{"nested/3.5", failedPodWithNestedCopy, v35, 3, false},
+		{"nested/3.6", failedPodWithNestedCopy, v36, 1, true},
+		{"nested/3.6", failedPodWithNestedCopy, v36, 3, false},
+		{"nested/kvorum", failedPodWithNestedCopy, ourProgram, 1, false},
+		{"nested/kvorum", failedPodWithNestedCopy, ourProgram, 3, false},
+		{"stopped/3.6", failedPodWithReplacement, v36, 1, true},
+		{"stopped/kvorum", failedPodWithReplacement, ourProgram, 1, true},
+		{"stopped/kvorum", failedPodWithReplacement, ourProgram, 3, false},
+		{"running/3.5", failedHealthCheck, v35, 1, true},
+		{"running/3.5", failedHealthCheck, v35, 3, false},
+		{"running/3.6", failedHealthCheck, v36, 1, false},
+		{"running/3.6", failedHealthCheck, v36, 3, false},
+		{"running/kvorum", failedHealthCheck, ourProgram, 1, false},
+		{"running/kvorum", failedHealthCheck, ourProgram, 3, false},
+	} {
+		if testing.Short() && !test.short {
+			continue
+		}
+		t.Run(fmt.Sprintf("%s/%d", test.name, test.size), func(t *testing.T) {
+			test.fail(startKubeadmUpgrade(t, test.old, test.size))
+		})
+	}
+}
