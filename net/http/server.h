@@ -17,7 +17,10 @@
 
 #include "net/http/exchange.h"
 #include "net/http/served_connection.h"
-#include "net/tls/stream.h"
+
+namespace kvorum::tls {
+class Stream;
+}
 
 namespace kvorum::http {
 

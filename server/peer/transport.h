@@ -51,7 +51,7 @@
 #include <vector>
 
 #include "base/threads/worker_pool.h"
-#include "net/http/acceptor.h"
+#include "net/http/io_loop.h"
 #include "net/http/port.h"
 #include "net/http/proxy_selector.h"
 #include "net/http/server.h"
@@ -65,6 +65,10 @@
 #include "server/peer/peers.h"
 #include "server/peer/routes.h"
 #include "server/peer/snapshot_sender.h"
+
+namespace kvorum::http {
+class Acceptor;
+}
 
 namespace kvorum::server::peer {
 
