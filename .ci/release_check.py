@@ -111,7 +111,7 @@ def step_environment() -> dict[str, str]:
         if not name.startswith(("KVORUM_", "COMPAT_", "DIFFERENTIAL_", "GTEST_"))
     }
     # With CI set, a test whose tools are missing fails.
-    return {"CTEST_PARALLEL_LEVEL": "2", **inherited, "CI": "true", "KVORUM_WERROR": "ON"}
+    return {**inherited, "CI": "true", "KVORUM_WERROR": "ON"}
 
 
 class ReleaseCheck:

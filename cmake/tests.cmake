@@ -2,6 +2,12 @@
 # program, so that they are compiled together (unity.cmake). Each entry still runs in its own
 # process.
 
+# ctest starts these slow tests first, in this order, so that no test runs alone at the end.
+set(KVORUM_SLOW_TESTS
+  server_cluster_test e2e_health_test lost_directory_test auto_join_runbook certs_test
+  snapshot_crash_test mvcc_test pages_runbook server_io_error_sweep_test restored_directory_test
+  join_test full_disk_test api_grpc_test wal_test tls_test restore_crash_test server_test)
+
 # kvorum_test_program(<program>) adds a gtest binary for the tests of this folder and its
 # subfolders.
 function(kvorum_test_program program)
@@ -46,6 +52,12 @@ function(kvorum_test name)
     set(ARG_LABELS unit)
   endif()
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
+  list(FIND KVORUM_SLOW_TESTS ${name} rank)
+  if(rank GREATER_EQUAL 0)
+    # The cost of any other test is the number of seconds that its last run lasted.
+    math(EXPR cost "1000 - ${rank}")
+    set_tests_properties(${name} PROPERTIES COST ${cost})
+  endif()
   kvorum_label(${name} ${ARG_LABELS})
 endfunction()
 
