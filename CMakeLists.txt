@@ -20,6 +20,8 @@ option(KVORUM_FAILPOINTS "Compile failpoints for tests (base/failpoint/)" OFF)
 option(KVORUM_WERROR "Treat compiler warnings as errors, as CI does" OFF)
 
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
+# gRPC and GoogleTest add this option, and a precompiled header needs the same options everywhere.
+add_compile_options(-pthread)
 if(KVORUM_WERROR)
   add_compile_options(-Werror)
 endif()
@@ -34,8 +36,6 @@ else()
   add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 if(KVORUM_FAILPOINTS)
-  # Defined for all sources. The compiler cache still matches those without a failpoint by their
-  # preprocessed text.
   add_compile_definitions(KVORUM_FAILPOINTS)
 endif()
 if(KVORUM_SANITIZE)
@@ -95,11 +95,28 @@ include(cmake/unity.cmake)
 include(cmake/headers.cmake)
 include(cmake/tests.cmake)
 
-# kvorum_library(<folder> SOURCES <file>... DEPS <library>...): the static library of one folder.
+# kvorum_library(<name> [COLD | COLD_FOLDERS <folder>...] SOURCES <file>... DEPS <library>...) adds
+# the static library of one folder. COLD marks all of its sources as cold (kvorum_cold_sources), and
+# COLD_FOLDERS marks those that lie directly in the given subfolders.
 function(kvorum_library name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "COLD" "" "COLD_FOLDERS;SOURCES;DEPS" ${ARGN})
   add_library(${name} STATIC)
-  kvorum_sources(${name} ${ARG_SOURCES})
+  set(hot "")
+  set(cold "")
+  foreach(source ${ARG_SOURCES})
+    get_filename_component(folder ${source} DIRECTORY)
+    if(ARG_COLD OR folder IN_LIST ARG_COLD_FOLDERS)
+      list(APPEND cold ${source})
+    else()
+      list(APPEND hot ${source})
+    endif()
+  endforeach()
+  if(hot)
+    kvorum_sources(${name} ${hot})
+  endif()
+  if(cold)
+    kvorum_cold_sources(${name} ${cold})
+  endif()
   target_link_libraries(${name} PUBLIC ${ARG_DEPS})
   kvorum_use_headers(${name})
 endfunction()
@@ -107,11 +124,21 @@ endfunction()
 enable_testing()
 
 add_subdirectory(proto)
+
+kvorum_headers(standard_headers
+  DEPS absl::statusor absl::synchronization
+  HEADERS ${KVORUM_STANDARD_HEADERS})
+kvorum_headers(proto_headers
+  DEPS protobuf::libprotobuf absl::statusor absl::synchronization
+  HEADERS ${KVORUM_STANDARD_HEADERS} ${KVORUM_PROTO_HEADERS})
+
+set(precompiled_headers standard_headers)
 add_subdirectory(base)
-add_subdirectory(raft)
-add_subdirectory(wal)
 add_subdirectory(mvcc)
 add_subdirectory(net)
+set(precompiled_headers proto_headers)
+add_subdirectory(raft)
+add_subdirectory(wal)
 add_subdirectory(server)
 add_subdirectory(api)
 add_subdirectory(features)

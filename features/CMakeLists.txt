@@ -3,6 +3,7 @@
 # The parts that run in a member are one library, so that small features share a unity batch. The
 # parts that the tools need too are libraries of their own, in the subfolders.
 kvorum_library(kvorum_features
+  COLD_FOLDERS backup console health join lease_keys maintenance relay traffic usage
   SOURCES
     backup/open_target.cc
     backup/status.cc

@@ -1,5 +1,5 @@
 # Errors and the wire form of members. A separate library, because peer/ needs nothing else here.
-kvorum_library(kvorum_server_member
+kvorum_library(kvorum_server_member COLD
   SOURCES
     conditions.cc
     error_text.cc
@@ -10,6 +10,7 @@ kvorum_library(kvorum_server_member
     kvorum_base kvorum_proto nlohmann_json::nlohmann_json)
 # One member: the stages between api/ and raft/, wal/ and mvcc/. Start reading at server.h.
 kvorum_library(kvorum_server
+  COLD_FOLDERS bootstrap corruption jobs membership
   SOURCES
     alarm/alarm_store.cc
     apply/alarm_applier.cc

@@ -6,25 +6,25 @@ if(NOT KVORUM_FUZZ)
   add_compile_options(-O0)
 endif()
 
-# Each folder selects one set of precompiled headers with ${test_headers}. A set requires the
-# options that it was compiled with, so all tests get the options that GoogleTest adds.
-add_compile_options(-pthread)
+# Each folder selects one set of precompiled headers with ${precompiled_headers}. A set requires the
+# options that it was compiled with, so all tests get the definition that GoogleTest adds.
 add_compile_definitions(GTEST_HAS_PTHREAD=1)
-set(common_headers
-  <gmock/gmock.h> <gtest/gtest.h> <absl/status/statusor.h> <absl/synchronization/mutex.h>
-  <algorithm> <atomic> <chrono> <deque> <filesystem> <fstream> <functional> <map> <memory>
-  <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector>)
+set(common_headers <gmock/gmock.h> <gtest/gtest.h> <filesystem> <fstream>
+  ${KVORUM_STANDARD_HEADERS})
 kvorum_headers(gtest_headers
   DEPS GTest::gmock absl::statusor absl::synchronization
   HEADERS ${common_headers})
+kvorum_headers(gtest_proto_headers
+  DEPS GTest::gmock protobuf::libprotobuf absl::statusor
+  HEADERS ${common_headers} ${KVORUM_PROTO_HEADERS})
 kvorum_headers(grpc_headers
-  DEPS GTest::gmock kvorum_proto_grpc absl::statusor
-  HEADERS ${common_headers} <grpcpp/grpcpp.h> <proto/rpc.grpc.pb.h>)
+  DEPS GTest::gmock gRPC::grpc++ absl::statusor
+  HEADERS ${common_headers} ${KVORUM_PROTO_HEADERS} <grpcpp/grpcpp.h> <proto/rpc.grpc.pb.h>)
 
 # The programs that several folders add tests to.
-set(test_headers grpc_headers)
+set(precompiled_headers grpc_headers)
 kvorum_test_program(api_tests)
-set(test_headers gtest_headers)
+set(precompiled_headers gtest_proto_headers)
 kvorum_test_program(server_tests)
 kvorum_test_program(network_tests)  # The tests that use Asio.
 

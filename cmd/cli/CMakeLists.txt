@@ -1,5 +1,5 @@
 # The command-line library of kvorumutl and kvorumctl. Start with program.h.
-kvorum_library(kvorum_cli
+kvorum_library(kvorum_cli COLD
   SOURCES
     command.cc
     command_line.cc
@@ -16,7 +16,7 @@ kvorum_library(kvorum_cli
   DEPS kvorum_base absl::strings)
 
 # The output of both `usage` commands. It is separate because only it needs Protobuf.
-kvorum_library(kvorum_cli_space_report
+kvorum_library(kvorum_cli_space_report COLD
   SOURCES space_report.cc
   DEPS
     kvorum_base kvorum_cli kvorum_proto absl::str_format absl::strings

@@ -2,7 +2,7 @@
 add_subdirectory(flags)
 
 # The steps of startup that tests call too.
-kvorum_library(kvorum_startup
+kvorum_library(kvorum_startup COLD
   SOURCES
     auto_tls.cc
     backup_bootstrap.cc
@@ -21,7 +21,9 @@ kvorum_library(kvorum_thread_limit SOURCES thread_limit.cc DEPS kvorum_base)
 # For builds with KVORUM_FAILPOINTS, and tests.
 kvorum_library(kvorum_failpoint_port SOURCES failpoint_port.cc DEPS kvorum_http kvorum_base)
 
-add_executable(kvorum main.cc)
+add_executable(kvorum)
+kvorum_cold_sources(kvorum main.cc)
+kvorum_use_headers(kvorum)
 target_link_libraries(kvorum PRIVATE kvorum_startup kvorum_thread_limit)
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator
   target_sources(kvorum PRIVATE allocator.cc)

@@ -1,5 +1,5 @@
 # The online tool, kvorumctl. It must not link the server or RocksDB. Start with ctl.h.
-kvorum_library(kvorum_ctl
+kvorum_library(kvorum_ctl COLD
   SOURCES
     client/balancer.cc
     client/client.cc
@@ -47,7 +47,7 @@ kvorum_library(kvorum_ctl
     gRPC::grpc++ absl::strings absl::synchronization absl::time nlohmann_json::nlohmann_json)
 
 # console/ is a batch of its own, because only it needs Asio's headers.
-kvorum_sources(kvorum_ctl
+kvorum_cold_sources(kvorum_ctl
   console/endpoints.cc
   console/http_relay.cc
   console/login.cc

@@ -1,6 +1,6 @@
 # The offline tool, kvorumutl. It may use the same libraries as the server's main.cc. Start with
 # utl.h.
-kvorum_library(kvorum_utl
+kvorum_library(kvorum_utl COLD
   SOURCES
     commands/backup_command.cc
     commands/backup_drill.cc

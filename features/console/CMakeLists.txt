@@ -1,5 +1,5 @@
 # The web console: the application in web/, and the routes that serve it. Start with site.h.
-kvorum_library(kvorum_console
+kvorum_library(kvorum_console COLD
   SOURCES diagnose_request.cc site.cc
   DEPS
     kvorum_base kvorum_build_info kvorum_console_files kvorum_diagnosis kvorum_proto

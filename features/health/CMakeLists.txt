@@ -1,6 +1,6 @@
 # The rules and the JSON report of `kvorumctl status`, which the web console shows too. Start with
 # diagnosis.h.
-kvorum_library(kvorum_diagnosis
+kvorum_library(kvorum_diagnosis COLD
   SOURCES
     cluster_view.cc
     diagnosis.cc

@@ -1,5 +1,6 @@
 # Authentication with passwords and tokens. Start reading at token_provider.h. Users and roles are
 # part of kvorum_server, because they are kept in the store.
+set(precompiled_headers standard_headers)
 kvorum_library(kvorum_server_tokens
   SOURCES
     forwarded_credential.cc

@@ -1,6 +1,6 @@
 # Cluster discovery for a member that has no data yet. Start reading at find_cluster.h. Only
 # cmd/kvorum depends on this library. It uses gRPC as a client.
-kvorum_library(kvorum_server_discovery
+kvorum_library(kvorum_server_discovery COLD
   SOURCES
     find_cluster.cc
     grpc_registry.cc

@@ -1,4 +1,4 @@
-set(test_headers grpc_headers)
+set(precompiled_headers grpc_headers)
 
 # The fakes are compiled once, because the generated client stubs dominate the build time here.
 kvorum_library(kvorum_api_testing

@@ -1,3 +1,5 @@
+set(precompiled_headers gtest_headers)
+
 kvorum_test(base_test
   SOURCES
     bytes_test.cc

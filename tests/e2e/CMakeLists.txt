@@ -1,5 +1,5 @@
 # End-to-end tests that run real processes: the server binary and Debian's etcdctl.
-set(test_headers grpc_headers)
+set(precompiled_headers grpc_headers)
 
 kvorum_library(kvorum_e2e SOURCES process.cc units.cc cluster.cc DEPS Threads::Threads GTest::gtest)
 target_compile_definitions(kvorum_e2e
@@ -83,21 +83,21 @@ if(KVORUM_FAILPOINTS)
     TIMEOUT 1200)
 endif()
 
-kvorum_test(copies_test
+kvorum_test(copies_test PROGRAM disk_tests
   SOURCES copies_test.cc
   DEPS kvorum_e2e GTest::gmock
   LABELS e2e
   TIMEOUT 600)
 
 add_library(stepped_clock MODULE stepped_clock.cc)
-kvorum_test(clock_step_test
+kvorum_test(clock_step_test PROGRAM disk_tests
   SOURCES clock_step_test.cc
   DEPS kvorum_e2e
   LABELS e2e
   TIMEOUT 300)
-target_compile_definitions(clock_step_test
+target_compile_definitions(disk_tests
   PRIVATE STEPPED_CLOCK_LIBRARY="$<TARGET_FILE:stepped_clock>")
-add_dependencies(clock_step_test stepped_clock)
+add_dependencies(disk_tests stepped_clock)
 
 add_library(large_host MODULE large_host.cc)
 target_link_libraries(large_host PRIVATE ${CMAKE_DL_LIBS})

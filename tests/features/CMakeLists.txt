@@ -1,9 +1,10 @@
-kvorum_test(auto_maintenance_test
+kvorum_test_program(features_tests)
+kvorum_test(auto_maintenance_test PROGRAM features_tests
   SOURCES
     maintenance/auto_maintenance_test.cc
     maintenance/maintenance_policy_test.cc
   DEPS kvorum_features kvorum_testing)
-kvorum_test(join_test
+kvorum_test(join_test PROGRAM features_tests
   SOURCES
     join/admission_test.cc
     join/joiner_test.cc
@@ -12,7 +13,9 @@ kvorum_test(join_test
   DEPS kvorum_features kvorum_testing)
 kvorum_test(activity_test SOURCES activity/sample_test.cc DEPS kvorum_features LABELS unit threads)
 # tests/compat/kvorumctl runs both services in real clusters.
-kvorum_test(relay_test SOURCES relay/relay_test.cc traffic/history_test.cc DEPS kvorum_features)
+kvorum_test(relay_test PROGRAM features_tests
+  SOURCES relay/relay_test.cc traffic/history_test.cc
+  DEPS kvorum_features)
 kvorum_test(feature_services_test PROGRAM api_tests
   SOURCES console/console_endpoint_test.cc lease_keys/lease_keys_service_test.cc
   DEPS kvorum_api_testing kvorum_features)

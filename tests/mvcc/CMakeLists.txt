@@ -1,3 +1,5 @@
+set(precompiled_headers gtest_headers)
+
 kvorum_test_program(mvcc_tests)
 kvorum_test(watch_test PROGRAM mvcc_tests
   SOURCES

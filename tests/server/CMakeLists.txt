@@ -66,20 +66,21 @@ kvorum_test(server_jobs_test PROGRAM server_tests
     jobs/downgrade_files_test.cc
     jobs/downgrade_monitor_test.cc
   DEPS kvorum_server kvorum_testing)
-kvorum_test(older_etcd_test
+kvorum_test_program(server_fault_tests)
+kvorum_test(older_etcd_test PROGRAM server_fault_tests
   SOURCES
     auth/ineffective_grant_test.cc
     membership/etcd_releases_test.cc
     membership/v2_store_test.cc
     older_etcd_test.cc
   DEPS kvorum_server kvorum_testing)
-kvorum_test(server_digest_test
+kvorum_test(server_digest_test PROGRAM server_fault_tests
   SOURCES
     corruption/cluster_digest_test.cc
     corruption/digest_checker_test.cc
   DEPS kvorum_server kvorum_testing
   TIMEOUT 600)
-kvorum_test(directory_guard_test
+kvorum_test(directory_guard_test PROGRAM server_fault_tests
   SOURCES
     bootstrap/member_directories_test.cc
     bootstrap/stale_copy_test.cc
@@ -123,14 +124,16 @@ kvorum_test(server_crash_test PROGRAM server_tests
   TIMEOUT 600
   LABELS unit crash)
 # Power cuts that leave torn WAL tails; 1,000 and more of them with KVORUM_ALL_STEPS=1.
-kvorum_test(server_power_cut_test
+kvorum_test(server_power_cut_test PROGRAM server_fault_tests
   SOURCES power_cut_test.cc
   DEPS kvorum_server kvorum_testing
   TIMEOUT 900
   LABELS unit crash)
-kvorum_test(server_aging_test SOURCES aging_test.cc DEPS kvorum_features kvorum_testing)
+kvorum_test(server_aging_test PROGRAM server_fault_tests
+  SOURCES aging_test.cc
+  DEPS kvorum_features kvorum_testing)
 # Fails each disk operation in turn; in eight ways each with KVORUM_ALL_STEPS=1.
-kvorum_test(server_io_error_sweep_test
+kvorum_test(server_io_error_sweep_test PROGRAM server_fault_tests
   SOURCES io_error_sweep_test.cc
   DEPS kvorum_server kvorum_testing
   TIMEOUT 2400

@@ -1,3 +1,5 @@
+set(precompiled_headers gtest_headers)
+
 kvorum_library(kvorum_testing
   SOURCES
     certificates.cc

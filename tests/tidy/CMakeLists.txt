@@ -1,3 +1,5 @@
+set(precompiled_headers gtest_headers)
+
 # tests/deploy applies the link rules to the installed documentation.
 kvorum_library(kvorum_tidy_links SOURCES code_view.cc links.cc)
 

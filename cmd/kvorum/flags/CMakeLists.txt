@@ -1,4 +1,5 @@
-kvorum_library(kvorum_flags
+set(precompiled_headers standard_headers)
+kvorum_library(kvorum_flags COLD
   SOURCES
     audit_options.cc
     backup_options.cc

@@ -1,5 +1,5 @@
 # Restores and verifies a backup. Start reading at restore.h.
-kvorum_library(kvorum_backup_restore
+kvorum_library(kvorum_backup_restore COLD
   SOURCES
     hash_checker.cc
     latest_timeline.cc

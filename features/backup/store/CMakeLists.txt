@@ -1,5 +1,6 @@
 # The object stores of a backup: a directory or an S3 bucket. Start reading at object_store.h.
 pkg_check_modules(PC_EXPAT REQUIRED IMPORTED_TARGET expat)
+set(precompiled_headers standard_headers)
 kvorum_library(kvorum_backup_store
   SOURCES
     aws_profile.cc

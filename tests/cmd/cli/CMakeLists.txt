@@ -1,3 +1,5 @@
+set(precompiled_headers gtest_headers)
+
 kvorum_test(cli_test
   SOURCES
     command_line_test.cc

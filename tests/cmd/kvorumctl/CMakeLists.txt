@@ -1,5 +1,7 @@
+kvorum_test_program(ctl_tests)
+
 # tests/compat/kvorumctl runs the program against real clusters.
-kvorum_test(ctl_test
+kvorum_test(ctl_test PROGRAM ctl_tests
   SOURCES
     client/connection_errors_test.cc
     client/options_test.cc
@@ -8,12 +10,12 @@ kvorum_test(ctl_test
   DEPS kvorum_ctl kvorum_mvcc kvorum_testing)
 
 # tests/compat/activity runs these commands against real clusters.
-kvorum_test(ctl_activity_test
+kvorum_test(ctl_activity_test PROGRAM ctl_tests
   SOURCES history/history_test.cc history/time_bounds_test.cc top/top_test.cc
   DEPS kvorum_ctl)
 
 # tests/compat/kvorumctl runs the command against real clusters.
-kvorum_test(ctl_console_test
+kvorum_test(ctl_console_test PROGRAM ctl_tests
   SOURCES
     console/endpoints_test.cc
     console/login_test.cc

@@ -1,4 +1,4 @@
-kvorum_test(audit_test
+kvorum_test(audit_test PROGRAM features_tests
   SOURCES
     audit_check_test.cc
     audit_log_test.cc

@@ -26,7 +26,7 @@ LogEntry EntryWith(std::string data, EntryType type = EntryType::kNormal) {
   return {type, Term(2), Index(9), SharedBytes(std::move(data))};
 }
 
-LogEntry RequestEntry(const std::string& text) {
+LogEntry EntryOfText(const std::string& text) {
   InternalRaftRequest request;
   CHECK(google::protobuf::TextFormat::ParseFromString(text, &request)) << text;
   return EntryWith(request.SerializeAsString());
@@ -75,7 +75,7 @@ TEST(WithoutSecrets, RemovesSecretsAndKeepsTheStoredState) {
            "authenticate { name: 'root' password: 'SECRET' simple_token: 'SECRET' }",
        }) {
     SCOPED_TRACE(text);
-    const LogEntry entry = RequestEntry("header { ID: 7 username: 'u' auth_revision: 3 } " + text);
+    const LogEntry entry = EntryOfText("header { ID: 7 username: 'u' auth_revision: 3 } " + text);
     const LogEntry stripped = WithoutSecrets(entry);
     EXPECT_THAT(std::string(stripped.data.view()), Not(HasSubstr("SECRET")));
     EXPECT_THAT(EncodeSegment(std::vector<TimedEntry>{{entry, {}}}), Not(HasSubstr("SECRET")));
@@ -106,13 +106,13 @@ TEST(WithoutSecrets, HandlesEncodingsThatOnlyGoWrites) {
 }
 
 TEST(WithoutSecrets, SharesTheBytesOfOtherEntries) {
-  const std::string login(RequestEntry("authenticate { simple_token: 'x' }").data.view());
+  const std::string login(EntryOfText("authenticate { simple_token: 'x' }").data.view());
   InternalRaftRequest put;
   put.mutable_put()->set_value(login);
   for (const LogEntry& entry :
        {EntryWith(""), EntryWith(put.SerializeAsString()), EntryWith(login, EntryType::kConfChange),
         EntryWith("\xff\xff"), EntryWith("\x08\x07\x12\x03PUT\x1a\x0a/0/version"),
-        RequestEntry("auth_user_add { name: 'u' hashedPassword: 'aGFzaA==' }")}) {
+        EntryOfText("auth_user_add { name: 'u' hashedPassword: 'aGFzaA==' }")}) {
     EXPECT_EQ(static_cast<const void*>(WithoutSecrets(entry).data.view().data()),
               entry.data.view().data());
   }
@@ -144,8 +144,8 @@ TEST(WithoutSecrets, KnowsEverySecretFieldOfARequest) {
 }
 
 TEST(RequestIdOf, ReturnsTheIdThatTheApplierUses) {
-  EXPECT_EQ(RequestIdOf(RequestEntry("header { ID: 18446744073709551615 } put {}")), UINT64_MAX);
-  EXPECT_EQ(RequestIdOf(RequestEntry("header { ID: 7 } ID: 8")), 8);
+  EXPECT_EQ(RequestIdOf(EntryOfText("header { ID: 18446744073709551615 } put {}")), UINT64_MAX);
+  EXPECT_EQ(RequestIdOf(EntryOfText("header { ID: 7 } ID: 8")), 8);
   EXPECT_EQ(RequestIdOf(EntryWith("\x08\x07\x12\x03PUT\x1a\x0a/0/version")), 7);
   raftpb::ConfChange change;
   change.set_node_id(5);

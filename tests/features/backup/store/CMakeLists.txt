@@ -1,3 +1,5 @@
+set(precompiled_headers gtest_headers)
+
 kvorum_test(backup_store_test
   SOURCES
     aws_profile_test.cc

@@ -1,4 +1,4 @@
-kvorum_test(backup_upload_test
+kvorum_test(backup_upload_test PROGRAM backup_tests
   SOURCES
     apply_history_test.cc
     base_uploader_test.cc
@@ -11,5 +11,7 @@ kvorum_test(backup_upload_test
     timeline_finder_test.cc
   DEPS kvorum_features kvorum_testing)
 
-kvorum_test(backup_drill_test SOURCES drill_monitor_test.cc DEPS kvorum_features kvorum_testing)
-target_compile_definitions(backup_drill_test PRIVATE KVORUM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+kvorum_test(backup_drill_test PROGRAM backup_tests
+  SOURCES drill_monitor_test.cc
+  DEPS kvorum_features kvorum_testing)
+target_compile_definitions(backup_tests PRIVATE KVORUM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
