@@ -244,7 +244,6 @@ class PromtoolTest : public ::testing::Test {
   void ExpectPasses(const std::vector<std::string>& args) const {
     std::vector<std::string> argv = {promtool_};
     argv.insert(argv.end(), args.begin(), args.end());
-    // The drill's alert makes promtool evaluate all rules for three days.
     const CommandResult result = RunCommand(argv, {}, "", std::chrono::seconds(240));
     EXPECT_EQ(result.exit_code, 0) << result.out << result.err;
   }
@@ -255,6 +254,7 @@ class PromtoolTest : public ::testing::Test {
 TEST_F(PromtoolTest, AlertsFireAsExpected) {
   ExpectPasses({"check", "rules", KVORUM_SOURCE_DIR "/deploy/monitoring/alerts.yaml"});
   ExpectPasses({"test", "rules", KVORUM_SOURCE_DIR "/tests/deploy/alerts_test.yaml"});
+  ExpectPasses({"test", "rules", KVORUM_SOURCE_DIR "/tests/deploy/slow_alerts_test.yaml"});
 }
 
 TEST_F(PromtoolTest, PanelQueriesAreValidPromQl) {
