@@ -234,7 +234,7 @@ func TestAFailedKubeadmUpgradeIsSafeOrLoud(t *testing.T) {
 	}{
 		{"nested/3.5", failedPodWithNestedCopy, v35, 1, true},
 		{"nested/3.5", failedPodWithNestedCopy, v35, 3, false},
-		{"nested/3.6", failedPodWithNestedCopy, v36, 1, true},
+		{"nested/3.6", failedPodWithNestedCopy, v36, 1, false},
 		{"nested/3.6", failedPodWithNestedCopy, v36, 3, false},
 		{"nested/kvorum", failedPodWithNestedCopy, ourProgram, 1, false},
 		{"nested/kvorum", failedPodWithNestedCopy, ourProgram, 3, false},
