@@ -5,15 +5,13 @@ kvorum_library(kvorum_flags COLD
     backup_options.cc
     byte_size.cc
     config_file.cc
-    config_keys.cc
     config_settings.cc
     config_value.cc
     default_host.cc
-    discovery_options.cc
     doubt_rules.cc
     feature_gates.cc
+    field.cc
     flag_table.cc
-    flag_value.cc
     flag_values.cc
     flag_warnings.cc
     flags.cc
@@ -21,11 +19,9 @@ kvorum_library(kvorum_flags COLD
     help.cc
     log_flags.cc
     make_config.cc
-    old_flags.cc
     passwords.cc
     prefix_quota_flag.cc
     removed_flags.cc
-    tls_config.cc
     url_checks.cc
     validate.cc
     yaml.cc

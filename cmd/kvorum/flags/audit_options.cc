@@ -18,7 +18,7 @@ namespace {
 constexpr uint64_t kMinAuditFileBytes = 64 << 10;
 
 Status ValidateAuditStream(const FlagValues& values, int fd) {
-  if (values.Bool("audit-log-strict")) {
+  if (values.audit.strict) {
     return Invalid(
         "--audit-log-strict requires --audit-log to name a regular file, because a stream cannot "
         "be synced");
@@ -37,7 +37,7 @@ Status ValidateAuditFile(const FlagValues& values, const std::string& path) {
         "--audit-log must be a path or /dev/stdout, not a URL; use a log shipper to send the "
         "records elsewhere");
   }
-  if (std::ranges::count(values.List("log-outputs"), path) > 0) {
+  if (std::ranges::count(values.config.log_outputs, path) > 0) {
     return Invalid("--audit-log must not be one of --log-outputs");
   }
   return absl::OkStatus();
@@ -51,36 +51,28 @@ bool BeginsWithUrlScheme(std::string_view path) {
 }
 
 Status ValidateAudit(const FlagValues& values) {
-  const std::string& path = values.Text("audit-log");
-  if (path.empty()) return RequireDefaults(values, "audit-log-", "--audit-log");
+  const std::string& path = values.audit.path;
+  if (path.empty()) return RequireDefaultsWithout(values, values.FlagOf(&path));
   const std::optional<int> stream = audit::AuditStreamOf(path);
   RETURN_IF_ERROR(stream ? ValidateAuditStream(values, *stream) : ValidateAuditFile(values, path));
-  if (values.Uint("audit-log-max-bytes") < kMinAuditFileBytes) {
+  if (values.audit.max_bytes < kMinAuditFileBytes) {
     return Invalid(StrCat("--audit-log-max-bytes must be >=", kMinAuditFileBytes, " (set to ",
-                          values.Text("audit-log-max-bytes"), ")"));
+                          values.audit.max_bytes, ")"));
   }
   // A stray comma would otherwise select every key.
-  for (const char* flag : {"audit-log-exclude-prefixes", "audit-log-read-prefixes"}) {
-    if (std::ranges::count(values.List(flag), std::string()) > 0) {
+  for (const Strings* prefixes : {&values.audit.exclude_prefixes, &values.audit.read_prefixes}) {
+    const std::string_view flag = values.FlagOf(prefixes).name;
+    if (std::ranges::count(*prefixes, std::string()) > 0) {
       return Invalid(StrCat("--", flag, " must not contain an empty prefix"));
     }
     // "/a/, /b/" would otherwise not select /b/.
-    for (const std::string& prefix : values.List(flag)) {
+    for (const std::string& prefix : *prefixes) {
       if (absl::ascii_isspace(prefix.front()) || absl::ascii_isspace(prefix.back())) {
         return Invalid(StrCat("a prefix of --", flag, " must not begin or end with whitespace"));
       }
     }
   }
   return absl::OkStatus();
-}
-
-audit::Options MakeAuditOptions(const FlagValues& values) {
-  return {.path = values.Text("audit-log"),
-          .strict = values.Bool("audit-log-strict"),
-          .exclude_prefixes = values.List("audit-log-exclude-prefixes"),
-          .read_prefixes = values.List("audit-log-read-prefixes"),
-          .max_bytes = values.Uint("audit-log-max-bytes"),
-          .max_files = values.Uint("audit-log-max-files")};
 }
 
 }  // namespace kvorum::flags

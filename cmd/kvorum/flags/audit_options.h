@@ -1,11 +1,10 @@
 #pragma once
-// Validates the --audit-log* flags and converts them to audit::Options.
+// Validates the --audit-log* flags.
 
 #include <string_view>
 
 #include "base/status.h"
 #include "cmd/kvorum/flags/flag_values.h"
-#include "features/audit/options.h"
 
 namespace kvorum::flags {
 
@@ -13,8 +12,5 @@ namespace kvorum::flags {
 bool BeginsWithUrlScheme(std::string_view path);
 
 Status ValidateAudit(const FlagValues& values);
-
-// REQUIRES: `values` is validated.
-audit::Options MakeAuditOptions(const FlagValues& values);
 
 }  // namespace kvorum::flags

@@ -2,9 +2,8 @@
 
 #include <absl/strings/str_split.h>
 
-#include <string>
+#include <optional>
 #include <string_view>
-#include <vector>
 
 #include "base/go/go_duration.h"
 #include "base/go/go_quote.h"
@@ -13,25 +12,29 @@
 namespace kvorum::flags {
 namespace {
 
+using BootstrapMode = backup::Options::Bootstrap::Mode;
+
 // A shorter duration is probably a number without its unit in a configuration file.
 constexpr Duration kMinBackupDuration = std::chrono::seconds(1);
 // The limit keeps sums of times from overflowing.
 constexpr Duration kMaxBackupDuration = std::chrono::hours(100 * 365 * 24);
 
-Duration BackupDuration(const FlagValues& values, std::string_view flag) {
-  return *ParseGoDuration(values.Text(flag));
+Status ValidateBackupDuration(const FlagValues& values, const Duration* field, bool may_be_zero) {
+  if (may_be_zero && *field == Duration::zero()) return absl::OkStatus();
+  if (*field >= kMinBackupDuration && *field <= kMaxBackupDuration) return absl::OkStatus();
+  return Invalid(StrCat("--", values.FlagOf(field).name, " must be ", may_be_zero ? "0, or " : "",
+                        "between 1s and 100 years (set to ", FormatGoDuration(*field), ")"));
 }
 
-Status ValidateBackupDuration(const FlagValues& values, std::string_view flag, bool may_be_zero) {
-  const Duration value = BackupDuration(values, flag);
-  if (may_be_zero && value == Duration::zero()) return absl::OkStatus();
-  if (value >= kMinBackupDuration && value <= kMaxBackupDuration) return absl::OkStatus();
-  return Invalid(StrCat("--", flag, " must be ", may_be_zero ? "0, or " : "",
-                        "between 1s and 100 years (set to ", values.Text(flag), ")"));
+std::optional<BootstrapMode> ParseBootstrapMode(std::string_view text) {
+  if (text == "refuse") return BootstrapMode::kRefuse;
+  if (text == "restore") return BootstrapMode::kRestore;
+  if (text == "empty") return BootstrapMode::kEmpty;
+  return std::nullopt;
 }
 
-std::vector<std::string> RetiredBackupKeys(const FlagValues& values) {
-  return absl::StrSplit(values.Text("backup-retired-keys"), absl::ByAnyChar(", \t\r\n"),
+Strings RetiredBackupKeys(const Settings& settings) {
+  return absl::StrSplit(settings.backup_retired_keys, absl::ByAnyChar(", \t\r\n"),
                         absl::SkipEmpty());
 }
 
@@ -51,44 +54,36 @@ Status ValidateRetiredBackupKeys(const FlagValues& values) {
 
 Status ValidateBackup(const FlagValues& values) {
   // A configuration file sets the value without the check of the flag's parser.
-  const std::string& mode = values.Text("backup-bootstrap");
-  if (!Canonical(FindFlag("backup-bootstrap"), "", mode).ok()) {
-    return Invalid(
-        StrCat("--backup-bootstrap must be refuse, restore or empty (set to ", GoQuote(mode), ")"));
+  const std::optional<BootstrapMode> mode = ParseBootstrapMode(values.backup_bootstrap);
+  if (!mode) {
+    return Invalid(StrCat("--backup-bootstrap must be refuse, restore or empty (set to ",
+                          GoQuote(values.backup_bootstrap), ")"));
   }
-  if (values.Text("backup-url").empty()) return RequireDefaults(values, "backup-", "--backup-url");
-  RETURN_IF_ERROR(ValidateBackupDuration(values, "backup-retention", /*may_be_zero=*/true));
-  RETURN_IF_ERROR(ValidateBackupDuration(values, "backup-base-interval", /*may_be_zero=*/false));
+  const backup::Options& options = values.backup;
+  if (options.url.empty()) return RequireDefaultsWithout(values, values.FlagOf(&options.url));
+  const backup::Schedule& schedule = options.schedule;
+  RETURN_IF_ERROR(ValidateBackupDuration(values, &schedule.retention, /*may_be_zero=*/true));
+  RETURN_IF_ERROR(ValidateBackupDuration(values, &schedule.base_interval, /*may_be_zero=*/false));
   RETURN_IF_ERROR(ValidateRetiredBackupKeys(values));
-  if (mode != "refuse" && !values.Bool("auto-join")) {
+  if (mode != BootstrapMode::kRefuse && !values.join.enabled) {
     return Invalid(
         "--backup-bootstrap requires --auto-join; without it, restore the data directories with "
         "`kvorumutl backup restore`");
   }
-  if (mode != "restore") {
-    return RequireDefaults(values, "backup-restore-", "--backup-bootstrap=restore");
+  const backup::Options::Bootstrap& restore = options.bootstrap;
+  if (mode != BootstrapMode::kRestore) {
+    constexpr std::string_view kNeeded = "--backup-bootstrap=restore";
+    RETURN_IF_ERROR(RequireDefault(values.FlagOf(&restore.timeline), kNeeded));
+    RETURN_IF_ERROR(RequireDefault(values.FlagOf(&restore.revision), kNeeded));
+    return RequireDefault(values.FlagOf(&restore.bump_revision), kNeeded);
   }
-  for (const char* flag : {"backup-restore-revision", "backup-restore-bump-revision"}) {
-    if (values.Int(flag) >= 0) continue;
-    return Invalid(StrCat("--", flag, " must be >=0 (set to ", values.Text(flag), ")"));
-  }
-  return absl::OkStatus();
+  RETURN_IF_ERROR(RequireNonNegative(values, &restore.revision));
+  return RequireNonNegative(values, &restore.bump_revision);
 }
 
-backup::Options BackupOptions(const FlagValues& values) {
-  using Mode = backup::Options::Bootstrap::Mode;
-  const std::string& mode = values.Text("backup-bootstrap");
-  return {
-      .url = values.Text("backup-url"),
-      .key_file = values.Text("backup-key-file"),
-      .retired_keys = RetiredBackupKeys(values),
-      .schedule = {.retention = BackupDuration(values, "backup-retention"),
-                   .base_interval = BackupDuration(values, "backup-base-interval")},
-      .bootstrap = {.mode = mode == "restore" ? Mode::kRestore
-                                              : (mode == "empty" ? Mode::kEmpty : Mode::kRefuse),
-                    .timeline = values.Text("backup-restore-timeline"),
-                    .revision = values.Int("backup-restore-revision"),
-                    .bump_revision = values.Int("backup-restore-bump-revision")}};
+void ResolveBackup(Settings& settings) {
+  settings.backup.retired_keys = RetiredBackupKeys(settings);
+  settings.backup.bootstrap.mode = *ParseBootstrapMode(settings.backup_bootstrap);
 }
 
 }  // namespace kvorum::flags

@@ -4,13 +4,12 @@
 
 #include "base/status.h"
 #include "cmd/kvorum/flags/flag_values.h"
-#include "features/backup/options.h"
 
 namespace kvorum::flags {
 
 Status ValidateBackup(const FlagValues& values);
 
-// REQUIRES: `values` is validated.
-backup::Options BackupOptions(const FlagValues& values);
+// Completes settings.backup. REQUIRES: `settings` is validated.
+void ResolveBackup(Settings& settings);
 
 }  // namespace kvorum::flags

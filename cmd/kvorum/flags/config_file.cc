@@ -12,8 +12,6 @@
 #include "base/go/urls.h"
 #include "base/strings.h"
 #include "cmd/kvorum/flags/config_settings.h"
-#include "cmd/kvorum/flags/feature_gates.h"
-#include "cmd/kvorum/flags/flag_table.h"
 #include "cmd/kvorum/flags/flag_values.h"
 #include "cmd/kvorum/flags/yaml.h"
 
@@ -21,11 +19,6 @@ namespace kvorum::flags {
 namespace {
 
 constexpr size_t kConfigBytesMax = 1 << 20;
-
-// In the order in which etcd checks them.
-constexpr std::string_view kUrlFlags[] = {"listen-peer-urls",        "listen-client-urls",
-                                          "listen-client-http-urls", "initial-advertise-peer-urls",
-                                          "advertise-client-urls",   "listen-metrics-urls"};
 
 // Reads until EOF, because the path may be a pipe, as with a shell's process substitution.
 StatusOr<std::string> ReadText(const std::string& path) {
@@ -42,8 +35,8 @@ StatusOr<std::string> ReadText(const std::string& path) {
   return text;
 }
 
-std::string TakeText(std::string_view flag, ConfigSettings* settings) {
-  const auto node = settings->by_flag.extract(flag);
+std::string TakeText(Flag& flag, ConfigSettings* settings) {
+  const auto node = settings->by_flag.extract(&flag);
   return node.empty() ? std::string() : std::get<std::string>(node.mapped());
 }
 
@@ -53,49 +46,54 @@ std::string TakeUrls(ConfigSettings* settings, FlagValues* values) {
   const auto last_words = [](std::string_view key, const Status& status) {
     return StrCat("unexpected error setting up ", key, ": ", status.message(), "\n");
   };
-  for (const std::string_view flag : kUrlFlags) {
+  server::Config& config = values->config;
+  // In the order in which etcd checks them.
+  for (Strings* field : {&config.listen_peer_urls, &config.listen_client_urls,
+                         &config.listen_client_http_urls, &config.initial_advertise_peer_urls,
+                         &config.advertise_client_urls, &config.listen_metrics_urls}) {
+    Flag& flag = values->MutableFlagOf(field);
     const std::string text = TakeText(flag, settings);
     if (text.empty()) continue;
     const StatusOr<std::vector<Url>> urls = ParseUrlList(absl::StrSplit(text, ','));
     if (!urls.ok()) {
       // etcd's message names the same wrong key.
-      const bool client = flag == "advertise-client-urls";
-      return last_words(client ? "advertise-peer-urls" : flag, urls.status());
+      const bool client = field == &config.advertise_client_urls;
+      return last_words(client ? "advertise-peer-urls" : flag.name, urls.status());
     }
-    values->PutList(flag, UrlTexts(*urls));
+    *field = UrlTexts(*urls);
+    flag.is_set = true;
   }
-  for (const std::string_view flag : {"cors", "host-whitelist"}) {
+  for (Strings* field : {&config.cors, &config.host_whitelist}) {
+    Flag& flag = values->MutableFlagOf(field);
     const std::string text = TakeText(flag, settings);
-    const Status status = text.empty() ? Status() : values->Set(FindFlag(flag), text);
-    if (!status.ok()) return last_words(flag, status);
+    const Status status = text.empty() ? Status() : flag.Set(text);
+    if (!status.ok()) return last_words(flag.name, status);
   }
+  // Unlike the command line, a file may omit this key despite listen-client-urls.
+  values->MutableFlagOf(&config.advertise_client_urls).is_set = true;
   return "";
 }
 
-bool MeansDefault(std::string_view flag, std::string_view text) {
-  return (flag == "initial-cluster" && text == FindFlag(flag).initial) ||
-         (flag == "initial-cluster-state" && text.empty()) ||
-         (flag == "self-signed-cert-validity" && text == "0");
-}
-
-// NOLINTNEXTLINE(performance-unnecessary-value-param): the values are moved out of the map.
-void TakeTheRest(ConfigSettings settings, FlagValues* values) {
-  for (auto& [flag, setting] : settings.by_flag) {
-    if (auto* list = std::get_if<std::vector<std::string>>(&setting)) {
-      if (!list->empty()) values->PutList(flag, std::move(*list));
-    } else if (auto& text = std::get<std::string>(setting); !MeansDefault(flag, text)) {
-      values->Put(flag, std::move(text));
+Status TakeTheRest(const ConfigSettings& settings) {
+  for (const auto& [flag, value] : settings.by_flag) {
+    if (const auto* list = std::get_if<Strings>(&value)) {
+      if (list->empty()) continue;
+      *std::get<Strings*>(flag->field.pointer) = *list;  // The elements may contain commas.
+    } else {
+      const std::string_view text = std::get<std::string>(value);
+      if (text == flag->traits.unset_in_file) continue;
+      RETURN_IF_ERROR(flag->field.Put(text));
     }
+    flag->is_set = true;
   }
-  // Mark the flag as set: unlike the command line, a file may omit it despite listen-client-urls.
-  values->PutList("advertise-client-urls", values->List("advertise-client-urls"));
+  return absl::OkStatus();
 }
 
 Status TakeFile(const std::string& path, FlagValues* values, ConfigFileResult* result) {
   ASSIGN_OR_RETURN(const std::string text, ReadText(path));
   const StatusOr<Yaml> yaml = ParseYaml(text);
   RETURN_IF_ERROR(yaml.status(), "error converting YAML to JSON");
-  ASSIGN_OR_RETURN(ConfigSettings settings, DecodeConfig(*yaml));
+  ASSIGN_OR_RETURN(ConfigSettings settings, DecodeConfig(*yaml, values));
   if (yaml->more) {
     result->lines.push_back({log::Level::kWarn,
                              "only the first document of the configuration file is read",
@@ -106,15 +104,16 @@ Status TakeFile(const std::string& path, FlagValues* values, ConfigFileResult* r
                              "the configuration file has unknown keys, which are ignored",
                              {{"path", path}, {"keys", settings.unknown_keys}}});
   }
-  for (const FlagDefinition& flag : AllFlags()) {
-    if (yaml->repeated_keys.contains(std::string(flag.name))) values->NoteRepetition(flag);
+  for (Flag& flag : values->flags) {
+    if (yaml->repeated_keys.contains(std::string(flag.name))) flag.replaced.emplace_back();
   }
   for (const RemovedFlag* flag : settings.removed_features) {
     result->lines.push_back(IgnoredSettingWarning(*flag, StrCat("the key ", flag->name)));
   }
-  for (const auto& [flag, text] : settings.by_old_flag) RETURN_IF_ERROR(values->Set(*flag, text));
-  if (const std::string gates = TakeText("feature-gates", &settings); !gates.empty()) {
-    RETURN_IF_ERROR(values->Set(FindFlag("feature-gates"), gates));
+  for (const auto& [flag, text] : settings.by_old_flag) RETURN_IF_ERROR(flag->Set(text));
+  Flag& gates_flag = values->MutableFlagOf(&values->feature_gates);
+  if (const std::string gates = TakeText(gates_flag, &settings); !gates.empty()) {
+    RETURN_IF_ERROR(gates_flag.Set(gates));
   }
   // An empty section is often an indentation mistake, which would turn off peer TLS.
   const auto peer_tls = yaml->json.find("peer-transport-security");
@@ -122,8 +121,7 @@ Status TakeFile(const std::string& path, FlagValues* values, ConfigFileResult* r
     return Invalid("invalid peer-transport-security");
   }
   result->last_words = TakeUrls(&settings, values);
-  TakeTheRest(std::move(settings), values);
-  return absl::OkStatus();
+  return TakeTheRest(settings);
 }
 
 }  // namespace

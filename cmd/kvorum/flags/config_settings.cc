@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "cmd/kvorum/flags/config_keys.h"
 
 namespace kvorum::flags {
 namespace {
@@ -16,21 +15,37 @@ std::string KeyPath(std::string_view section, std::string_view name) {
   return StrCat(section, section.empty() ? "" : ".", name);
 }
 
-const ConfigKey* FindKey(std::string_view section, std::string_view name) {
-  for (const ConfigKey& key : AllConfigKeys()) {
-    if (key.section == section && absl::EqualsIgnoreCase(ToAbsl(key.name), ToAbsl(name))) {
-      return &key;
-    }
+bool IsSameKey(std::string_view a, std::string_view b) {
+  return absl::EqualsIgnoreCase(ToAbsl(a), ToAbsl(b));
+}
+
+Flag* FindKey(FlagValues& values, std::string_view section, std::string_view name) {
+  for (Flag& flag : values.flags) {
+    const std::optional<ConfigKey>& key = flag.traits.key;
+    if (!key || key->section != section) continue;
+    if (IsSameKey(key->name.empty() ? flag.name : key->name, name)) return &flag;
   }
   return nullptr;
 }
 
-// Finds a key with an etcd 3.6 name. A setting that exists only as a flag has no old key either.
-const FlagDefinition* FindOldKey(std::string_view name) {
-  for (const FlagDefinition& flag : OldFlags()) {
-    if (!absl::EqualsIgnoreCase(ToAbsl(flag.name), ToAbsl(name))) continue;
-    const bool is_key = flag.kind == Kind::kFeature || FindKey("", flag.choices) != nullptr;
-    return is_key ? &flag : nullptr;
+// Returns the table's path of the section `name` in `parent`, or "" if there is no such section.
+// REQUIRES: every section has a key that is not a section.
+std::string_view FindSection(const FlagValues& values, std::string_view parent,
+                             std::string_view name) {
+  if (name.find('.') != std::string_view::npos) return "";
+  const std::string path = KeyPath(parent, name);
+  for (const Flag& flag : values.flags) {
+    const std::optional<ConfigKey>& key = flag.traits.key;
+    if (key && IsSameKey(key->section, path)) return key->section;
+  }
+  return "";
+}
+
+// Finds a key with an etcd 3.6 name. Only the top-level keys had such names.
+OldFlag* FindOldKey(FlagValues& values, std::string_view name) {
+  for (OldFlag& flag : values.old_flags) {
+    const std::optional<ConfigKey>& key = flag.successor->traits.key;
+    if (key && key->section.empty() && IsSameKey(flag.name, name)) return &flag;
   }
   return nullptr;
 }
@@ -53,19 +68,31 @@ struct ConfigEntry {
 
 class ConfigDecoder {
  public:
-  explicit ConfigDecoder(ConfigSettings* settings) : settings_(*settings) {}
+  ConfigDecoder(FlagValues* values, ConfigSettings* settings)
+      : values_(*values), settings_(*settings) {}
 
   // `section` is the path of `object`, which is empty at the top level.
-  Status Decode(const Json& object, const Json& as_written, const std::string& section) {
+  Status Decode(const Json& object, const Json& as_written, std::string_view section) {
     for (const auto& [name, value] : object.items()) {
-      const ConfigKey* key = FindKey(section, name);
-      const FlagDefinition* old = section.empty() ? FindOldKey(name) : nullptr;
-      if (key == nullptr && old == nullptr) {
+      Flag* flag = FindKey(values_, section, name);
+      OldFlag* old = section.empty() ? FindOldKey(values_, name) : nullptr;
+      const std::string_view subsection = FindSection(values_, section, name);
+      if (flag == nullptr && old == nullptr && subsection.empty()) {
         settings_.unknown_keys.push_back(KeyPath(section, name));
         if (section.empty()) NoteRemovedFeature(name, value, as_written);
-      } else if (!value.is_null()) {
-        const ConfigEntry entry = {KeyPath(section, name), value, as_written.at(name)};
-        RETURN_IF_ERROR(old != nullptr ? DecodeOldKey(entry, *old) : DecodeKey(entry, *key));
+        continue;
+      }
+      if (value.is_null()) continue;
+      const ConfigEntry entry = {KeyPath(section, name), value, as_written.at(name)};
+      if (flag != nullptr) {
+        ASSIGN_OR_RETURN(settings_.by_flag[flag], entry.As(flag->field.key_type));
+      } else if (old != nullptr) {
+        ASSIGN_OR_RETURN(const ConfigValue text, entry.As(old->key_type()));
+        settings_.by_old_flag.emplace_back(old, std::get<std::string>(text));
+      } else if (value.is_object()) {
+        RETURN_IF_ERROR(Decode(value, entry.as_written, subsection));
+      } else {
+        return entry.Named(ConfigTypeError(KeyType::kSection, value, entry.as_written));
       }
     }
     return absl::OkStatus();
@@ -75,7 +102,7 @@ class ConfigDecoder {
   void NoteRemovedFeature(const std::string& name, const Json& value, const Json& file_as_written) {
     if (value.is_null() || value.is_structured()) return;
     for (const RemovedFlag& flag : RemovedFlags()) {
-      if (!absl::EqualsIgnoreCase(ToAbsl(flag.name), name)) continue;
+      if (!IsSameKey(flag.name, name)) continue;
       const std::string text = flag.is_bool && value.is_boolean()
                                    ? value.dump()
                                    : file_as_written.at(name).get<std::string>();
@@ -83,40 +110,20 @@ class ConfigDecoder {
     }
   }
 
-  Status DecodeOldKey(const ConfigEntry& entry, const FlagDefinition& old) {
-    const bool is_feature = old.kind == Kind::kFeature;
-    ASSIGN_OR_RETURN(const ConfigValue value,
-                     entry.As(is_feature ? KeyType::kBoolean : FindKey("", old.choices)->type));
-    settings_.by_old_flag.emplace_back(&old, std::get<std::string>(value));
-    return absl::OkStatus();
-  }
-
-  Status DecodeKey(const ConfigEntry& entry, const ConfigKey& key) {
-    if (key.type != KeyType::kSection) {
-      ASSIGN_OR_RETURN(ConfigValue value, entry.As(key.type));
-      settings_.by_flag[key.flag.empty() ? key.name : key.flag] = std::move(value);
-      return absl::OkStatus();
-    }
-    if (!entry.value.is_object()) {
-      return entry.Named(ConfigTypeError(key.type, entry.value, entry.as_written));
-    }
-    return Decode(entry.value, entry.as_written, KeyPath(key.section, key.name));
-  }
-
+  FlagValues& values_;
   ConfigSettings& settings_;
 };
 
 }  // namespace
 
-StatusOr<ConfigSettings> DecodeConfig(const Yaml& file) {
+StatusOr<ConfigSettings> DecodeConfig(const Yaml& file, FlagValues* values) {
   ConfigSettings settings;
   if (file.json.is_null()) return settings;
   if (!file.json.is_object()) {
     return WithContext(ConfigTypeError(KeyType::kSection, file.json, file.as_written),
                        "invalid configuration file");
   }
-  RETURN_IF_ERROR(ConfigDecoder(&settings).Decode(file.json, file.as_written, ""));
-  settings.by_flag.erase(kNoFlag);
+  RETURN_IF_ERROR(ConfigDecoder(values, &settings).Decode(file.json, file.as_written, ""));
   return settings;
 }
 

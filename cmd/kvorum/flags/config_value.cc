@@ -18,7 +18,6 @@ namespace kvorum::flags {
 namespace {
 
 using Json = nlohmann::json;
-using Strings = std::vector<std::string>;
 
 // A number keeps its spelling, so that the token 0123 does not become "83". A boolean is rejected:
 // "wal-dir: no" is more likely an attempt to turn something off than a directory name.

@@ -7,17 +7,16 @@
 
 #include <string>
 #include <variant>
-#include <vector>
 
 #include <nlohmann/json.hpp>
 
 #include "base/status.h"
-#include "cmd/kvorum/flags/config_keys.h"
+#include "cmd/kvorum/flags/field.h"
 
 namespace kvorum::flags {
 
 // Numbers, booleans and durations are canonical; strings are as written in the file.
-using ConfigValue = std::variant<std::string, std::vector<std::string>>;
+using ConfigValue = std::variant<std::string, Strings>;
 
 // `value` and `as_written` are the same node of the two trees of a Yaml. Returns InvalidArgument
 // "expected ..., got ..." if the value does not fit `type`, which must not be kSection.

@@ -3,6 +3,7 @@
 #include <absl/algorithm/container.h>
 #include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
+#include <absl/strings/str_split.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -22,16 +23,21 @@ namespace kvorum::flags {
 namespace {
 
 constexpr std::string_view kWrongSeparators = " \t\r\n;|";
-constexpr std::string_view kProtections[] = {
-    "audit-log",  "audit-log-read-prefixes", "audit-log-strict",   "backup-key-file",
-    "backup-url", "cluster-exists",          "memory-limit-bytes", "prefix-quota"};
 
-bool IsProtection(std::string_view flag) { return absl::c_linear_search(kProtections, flag); }
+void AddDoubt(const Flag& flag, std::string_view text, bool ineffective, health::Doubts* doubts) {
+  doubts->push_back({.flag = std::string(flag.name),
+                     .text = StrCat("--", flag.name, text),
+                     .ineffective = ineffective});
+}
 
-void AddDoubt(std::string_view flag, std::string_view text, bool ineffective,
-              health::Doubts* doubts) {
-  doubts->push_back(
-      {.flag = std::string(flag), .text = StrCat("--", flag, text), .ineffective = ineffective});
+// Returns the prefixes in a value of --prefix-quota, or no prefixes if the value is invalid.
+Strings QuotaPrefixes(std::string_view text) {
+  Strings prefixes;
+  for (const prefix_quota::Quota& quota :
+       ParsePrefixQuotas(text).value_or(prefix_quota::Quotas())) {
+    prefixes.push_back(quota.prefix);
+  }
+  return prefixes;
 }
 
 // Returns true if `prefix` continues after a complete entry, as in "/a/=1GB /b/".
@@ -64,7 +70,7 @@ bool BeginsWithListSyntax(std::string_view prefix) {
 }
 
 // `is_list` says whether the prefix appears to contain several entries.
-void DoubtPrefix(std::string_view flag, const std::string& prefix, bool is_list,
+void DoubtPrefix(const Flag& flag, const std::string& prefix, bool is_list,
                  health::Doubts* doubts) {
   std::string_view cause;
   if (is_list) {
@@ -81,23 +87,22 @@ void DoubtPrefix(std::string_view flag, const std::string& prefix, bool is_list,
   AddDoubt(flag,
            StrCat(" has the single prefix ", GoQuote(prefix.substr(0, 256)),
                   ", which probably matches no key. ", cause),
-           IsProtection(flag), doubts);
+           flag.traits.protects, doubts);
 }
 
 void DoubtPrefixLists(const FlagValues& values, health::Doubts* doubts) {
-  const StatusOr<prefix_quota::Quotas> quotas = ParsePrefixQuotas(values.Text("prefix-quota"));
-  for (const prefix_quota::Quota& quota : *quotas) {
-    DoubtPrefix("prefix-quota", quota.prefix, ContainsQuotaEntry(quota.prefix), doubts);
+  for (const std::string& prefix : QuotaPrefixes(values.prefix_quota)) {
+    DoubtPrefix(values.FlagOf(&values.prefix_quota), prefix, ContainsQuotaEntry(prefix), doubts);
   }
-  for (const char* flag : {"audit-log-exclude-prefixes", "audit-log-read-prefixes"}) {
-    for (const std::string& prefix : values.List(flag)) {
-      DoubtPrefix(flag, prefix, ContainsSecondPrefix(prefix), doubts);
+  for (const Strings* prefixes : {&values.audit.exclude_prefixes, &values.audit.read_prefixes}) {
+    for (const std::string& prefix : *prefixes) {
+      DoubtPrefix(values.FlagOf(prefixes), prefix, ContainsSecondPrefix(prefix), doubts);
     }
   }
-  for (const std::string& prefix : values.List("audit-log-read-prefixes")) {
-    for (const std::string& excluded : values.List("audit-log-exclude-prefixes")) {
+  for (const std::string& prefix : values.audit.read_prefixes) {
+    for (const std::string& excluded : values.audit.exclude_prefixes) {
       if (!prefix.starts_with(excluded)) continue;
-      AddDoubt("audit-log-read-prefixes",
+      AddDoubt(values.FlagOf(&values.audit.read_prefixes),
                StrCat(" has no effect on ", GoQuote(prefix.substr(0, 256)),
                       ", because --audit-log-exclude-prefixes covers it."),
                /*ineffective=*/true, doubts);
@@ -115,11 +120,13 @@ bool LeadsToDevNull(int fd) {
 
 void DoubtAuditStream(const FlagValues& values, int fd, health::Doubts* doubts) {
   if (LeadsToDevNull(fd)) {
-    AddDoubt("audit-log", " names a stream that leads to /dev/null, so all records are discarded.",
+    AddDoubt(values.FlagOf(&values.audit.path),
+             " names a stream that leads to /dev/null, so all records are discarded.",
              /*ineffective=*/true, doubts);
   }
-  for (const char* flag : {"audit-log-max-bytes", "audit-log-max-files"}) {
-    if (values.Text(flag) == FindFlag(flag).initial) continue;
+  for (const uint64_t* limit : {&values.audit.max_bytes, &values.audit.max_files}) {
+    const Flag& flag = values.FlagOf(limit);
+    if (flag.IsDefault()) continue;
     AddDoubt(flag, " has no effect, because --audit-log names a stream.", false, doubts);
   }
 }
@@ -146,65 +153,56 @@ std::string_view DoubtAboutFileName(const std::string& path) {
 }
 
 void DoubtDestinations(const FlagValues& values, health::Doubts* doubts) {
-  const std::string& path = values.Text("audit-log");
+  const std::string& path = values.audit.path;
   if (const std::optional<int> fd = audit::AuditStreamOf(path)) {
     DoubtAuditStream(values, *fd, doubts);
   } else if (const std::string_view cause = path.empty() ? "" : DoubtAboutFileName(path);
              !cause.empty()) {
-    AddDoubt("audit-log", StrCat(" writes to a local file named ", GoQuote(path), ". ", cause),
+    AddDoubt(values.FlagOf(&values.audit.path),
+             StrCat(" writes to a local file named ", GoQuote(path), ". ", cause),
              /*ineffective=*/BeginsWithUrlScheme(path), doubts);
   }
   // The URL is not quoted, because it may contain credentials.
-  const std::string url = values.Text("backup-url").substr(0, values.Text("backup-url").find('?'));
+  const std::string url = values.backup.url.substr(0, values.backup.url.find('?'));
   if (url.find("://", url.find(':') + 1) != std::string::npos) {
-    AddDoubt("backup-url",
+    AddDoubt(values.FlagOf(&values.backup.url),
              " appears to list several URLs, but is read as one. A backup has one destination.",
              /*ineffective=*/true, doubts);
   } else if (!url.empty() &&
              (url.find('$') != std::string::npos || absl::ascii_isspace(url.back()))) {
-    AddDoubt("backup-url",
+    AddDoubt(values.FlagOf(&values.backup.url),
              " contains a variable or ends with whitespace, which becomes part of the path.", false,
              doubts);
   }
 }
 
-// Returns true if the list in effect lacks a prefix that the `replaced` value has.
-bool DropsPrefix(const FlagValues& values, std::string_view flag, const std::string& replaced) {
-  const auto prefixes_of = [flag](const FlagValues& source) {
-    if (flag != "prefix-quota") return source.List(flag);
-    std::vector<std::string> prefixes;
-    for (const prefix_quota::Quota& quota :
-         ParsePrefixQuotas(source.Text(flag)).value_or(prefix_quota::Quotas())) {
-      prefixes.push_back(quota.prefix);
-    }
-    return prefixes;
+// Returns true if the list in effect lacks a prefix that a replaced value of `flag` has.
+bool DropsPrefix(const Flag& flag) {
+  const auto prefixes_of = [&flag](const std::string& text) -> Strings {
+    if (flag.field.key_type == KeyType::kQuotas) return QuotaPrefixes(text);
+    if (text.empty()) return {};
+    return absl::StrSplit(text, ',');
   };
-  FlagValues earlier;
-  earlier.Put(flag, replaced);
-  const std::vector<std::string> kept = prefixes_of(values);
-  // A repeated key of the configuration file does not keep its earlier value.
-  return replaced.empty() || absl::c_any_of(prefixes_of(earlier), [&](const std::string& prefix) {
-           return !absl::c_linear_search(kept, prefix);
-         });
+  const Strings kept = prefixes_of(flag.field.Text());
+  for (const std::string& replaced : flag.replaced) {
+    // A repeated key of the configuration file does not keep its earlier value.
+    if (replaced.empty()) return true;
+    for (const std::string& prefix : prefixes_of(replaced)) {
+      if (!absl::c_linear_search(kept, prefix)) return true;
+    }
+  }
+  return false;
 }
 
 void DoubtRepetitions(const FlagValues& values, health::Doubts* doubts) {
-  for (const FlagDefinition& flag : AllFlags()) {
-    if (!IsOwnFlag(flag)) continue;
-    const bool protects = flag.name == "prefix-quota" || flag.name == "audit-log-read-prefixes";
-    const bool is_list = protects || flag.name == "audit-log-exclude-prefixes";
-    bool repeated = false;
-    bool drops = false;
-    for (const auto& [name, replaced] : values.replaced()) {
-      if (name != flag.name) continue;
-      repeated = true;
-      drops = drops || (protects && DropsPrefix(values, name, replaced));
-    }
-    if (!repeated) continue;
-    AddDoubt(flag.name,
+  for (const Flag& flag : values.flags) {
+    if (!flag.IsOwn() || flag.replaced.empty()) continue;
+    const KeyType type = flag.field.key_type;
+    const bool is_list = type == KeyType::kQuotas || type == KeyType::kList;
+    AddDoubt(flag,
              StrCat(" is given more than once, and only the last value counts.",
                     is_list ? " Give all entries in one list." : ""),
-             drops, doubts);
+             is_list && flag.traits.protects && DropsPrefix(flag), doubts);
   }
 }
 
@@ -214,44 +212,42 @@ void DoubtValues(const FlagValues& values, health::Doubts* doubts) {
   DoubtPrefixLists(values, doubts);
   DoubtDestinations(values, doubts);
   DoubtRepetitions(values, doubts);
-  const Duration digest = *ParseGoDuration(values.Text("digest-check-time"));
+  const Duration digest = values.config.digest_check_time;
   if (digest > Duration::zero() && digest < std::chrono::milliseconds(1)) {
-    AddDoubt("digest-check-time",
-             StrCat(" is only ", values.Text("digest-check-time"),
+    AddDoubt(values.FlagOf(&values.config.digest_check_time),
+             StrCat(" is only ", FormatGoDuration(digest),
                     ". In the configuration file, a number without a unit means nanoseconds."),
              false, doubts);
   }
 }
 
-void DoubtSettingsBesideFile(FlagValues flags, const std::vector<std::string>& environment,
+void DoubtSettingsBesideFile(FlagValues* flags, const std::vector<std::string>& environment,
                              const FlagValues& file, health::Doubts* doubts) {
-  ReadEnvironment(environment, &flags);
-  const FlagValues defaults;
-  for (const FlagDefinition& flag : AllFlags()) {
-    const std::string& value = flags.Text(flag.name);
-    if (!IsOwnFlag(flag) || value == defaults.Text(flag.name) || value == file.Text(flag.name)) {
-      continue;
-    }
-    AddDoubt(flag.name,
+  ReadEnvironment(environment, flags);
+  for (const Flag& flag : flags->flags) {
+    if (!flag.IsOwn() || flag.IsDefault()) continue;
+    const Flag& key = *file.Find(flag.name);
+    if (flag.field.Text() == key.field.Text()) continue;
+    AddDoubt(flag,
              StrCat(" and ", EnvironmentName(flag.name),
                     " are ignored, because a configuration file is used. Set the key ", flag.name,
                     " in that file."),
-             IsProtection(flag.name) && !file.IsSet(flag.name), doubts);
+             flag.traits.protects && !key.is_set, doubts);
   }
 }
 
 void DoubtVariableNames(const std::vector<std::string>& environment, const FlagValues& values,
                         health::Doubts* doubts) {
-  for (const FlagDefinition& flag : AllFlags()) {
-    if (!IsOwnFlag(flag) || values.IsSet(flag.name)) continue;
+  for (const Flag& flag : values.flags) {
+    if (!flag.IsOwn() || flag.is_set) continue;
     const std::string name = EnvironmentName(flag.name);
     const std::string mistaken = StrCat("KVORUM", name.substr(name.find('_')));
     const auto sets_it = [start = mistaken + "="](const std::string& entry) {
       return entry.starts_with(start) && entry != start;
     };
     if (std::ranges::none_of(environment, sets_it)) continue;
-    AddDoubt(flag.name, StrCat(" is not set: its variable is ", name, ", not ", mistaken, "."),
-             IsProtection(flag.name), doubts);
+    AddDoubt(flag, StrCat(" is not set: its variable is ", name, ", not ", mistaken, "."),
+             flag.traits.protects, doubts);
   }
 }
 

@@ -14,7 +14,8 @@ namespace kvorum::flags {
 void DoubtValues(const FlagValues& values, health::Doubts* doubts);
 
 // Reports own flags and variables that the configuration file with the values `file` displaces.
-void DoubtSettingsBesideFile(FlagValues flags, const std::vector<std::string>& environment,
+// Reads `environment` into `flags` for the comparison.
+void DoubtSettingsBesideFile(FlagValues* flags, const std::vector<std::string>& environment,
                              const FlagValues& file, health::Doubts* doubts);
 
 // Reports variables such as KVORUM_AUDIT_LOG, which kvorum does not read.

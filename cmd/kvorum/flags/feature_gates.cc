@@ -11,44 +11,45 @@
 namespace kvorum::flags {
 namespace {
 
-enum class Stage { kAll, kAlpha, kBeta };
-
-struct Gate {
-  std::string_view name;
-  Stage stage;
-  bool initial;
-};
+using Stage = FeatureGate::Stage;
+using server::Config;
 
 constexpr std::string_view kAllAlpha = "AllAlpha";
 constexpr std::string_view kAllBeta = "AllBeta";
 
 // kvorum implements every gate, except those that control something that it does not have.
-constexpr Gate kGates[] = {
-    {kAllAlpha, Stage::kAll, false},
-    {kAllBeta, Stage::kAll, false},
-    {"CompactHashCheck", Stage::kAlpha, false},
-    {"FastLeaseKeepAlive", Stage::kBeta, true},
-    {"InitialCorruptCheck", Stage::kAlpha, false},
-    {"LeaseCheckpoint", Stage::kAlpha, false},
-    {"LeaseCheckpointPersist", Stage::kAlpha, false},
-    {"PriorityRequest", Stage::kAlpha, false},
+constexpr FeatureGate kGates[] = {
+    {kAllAlpha, Stage::kAll},
+    {kAllBeta, Stage::kAll},
+    {"CompactHashCheck", Stage::kAlpha, &Config::compact_hash_check,
+     "experimental-compact-hash-check-enabled"},
+    {"FastLeaseKeepAlive", Stage::kBeta, &Config::fast_lease_keep_alive},
+    {"InitialCorruptCheck", Stage::kAlpha, &Config::initial_corrupt_check,
+     "experimental-initial-corrupt-check"},
+    {"LeaseCheckpoint", Stage::kAlpha, &Config::lease_checkpoint,
+     "experimental-enable-lease-checkpoint"},
+    {"LeaseCheckpointPersist", Stage::kAlpha, &Config::lease_checkpoint_persist,
+     "experimental-enable-lease-checkpoint-persist"},
+    {"PriorityRequest", Stage::kAlpha, &Config::priority_request},
     // Affects connections to peers, so it has no effect in a single-member cluster.
-    {"SetMemberLocalAddr", Stage::kAlpha, false},
-    {"StopGRPCServiceOnDefrag", Stage::kAlpha, false},
+    {"SetMemberLocalAddr", Stage::kAlpha, &Config::set_member_local_addr},
+    {"StopGRPCServiceOnDefrag", Stage::kAlpha, &Config::stop_grpc_service_on_defrag,
+     "experimental-stop-grpc-service-on-defrag"},
     // Applies only to etcd's bbolt backend.
-    {"TxnModeWriteWithSharedBuffer", Stage::kBeta, true},
+    {"TxnModeWriteWithSharedBuffer", Stage::kBeta, nullptr,
+     "experimental-txn-mode-write-with-shared-buffer"},
 };
 
-using Settings = std::map<std::string, bool, std::less<>>;
+using GateStates = std::map<std::string, bool, std::less<>>;
 
-const Gate* FindGate(std::string_view name) {
-  for (const Gate& gate : kGates) {
+const FeatureGate* FindGate(std::string_view name) {
+  for (const FeatureGate& gate : kGates) {
     if (gate.name == name) return &gate;
   }
   return nullptr;
 }
 
-Status Apply(std::string_view setting, Settings* settings) {
+Status Apply(std::string_view setting, GateStates* settings) {
   const size_t equals = setting.find('=');
   const std::string name(absl::StripAsciiWhitespace(std::string(setting.substr(0, equals))));
   if (equals == std::string_view::npos) {
@@ -66,8 +67,8 @@ Status Apply(std::string_view setting, Settings* settings) {
 }
 
 // Parses one flag value without checking that the gates exist.
-StatusOr<Settings> Parse(std::string_view text) {
-  Settings settings;
+StatusOr<GateStates> Parse(std::string_view text) {
+  GateStates settings;
   for (const std::string& setting :
        std::vector<std::string>(absl::StrSplit(std::string(text), ',', absl::SkipEmpty()))) {
     RETURN_IF_ERROR(Apply(setting, &settings));
@@ -76,18 +77,18 @@ StatusOr<Settings> Parse(std::string_view text) {
 }
 
 // Implements AllAlpha and AllBeta: sets the gates of `stage` that no flag has set so far.
-void SetTheRest(Stage stage, bool on, Settings* settings) {
-  for (const Gate& gate : kGates) {
+void SetTheRest(Stage stage, bool on, GateStates* settings) {
+  for (const FeatureGate& gate : kGates) {
     if (gate.stage == stage) settings->emplace(gate.name, on);
   }
 }
 
-bool Enabled(const Settings& settings, const Gate& gate) {
+bool Enabled(const GateStates& settings, const FeatureGate& gate) {
   const auto it = settings.find(gate.name);
-  return it != settings.end() ? it->second : gate.initial;
+  return it != settings.end() ? it->second : gate.stage == Stage::kBeta;
 }
 
-std::string Text(const Settings& settings) {
+std::string Text(const GateStates& settings) {
   std::string text;
   for (const auto& [name, on] : settings) {
     text += (text.empty() ? "" : ",") + name + (on ? "=true" : "=false");
@@ -95,13 +96,15 @@ std::string Text(const Settings& settings) {
   return text;
 }
 
-Settings ParseCanonical(std::string_view gates) { return Parse(gates).value_or(Settings()); }
+GateStates ParseCanonical(std::string_view gates) { return Parse(gates).value_or(GateStates()); }
 
 }  // namespace
 
+std::span<const FeatureGate> AllFeatureGates() { return kGates; }
+
 StatusOr<std::string> MergeFeatureGates(std::string_view before, std::string_view text) {
-  ASSIGN_OR_RETURN(const Settings given, Parse(text));
-  Settings settings = ParseCanonical(before);
+  ASSIGN_OR_RETURN(const GateStates given, Parse(text));
+  GateStates settings = ParseCanonical(before);
   for (const auto& [name, on] : given) {
     if (FindGate(name) == nullptr) {
       return absl::InvalidArgumentError("unrecognized feature gate: " + name);
@@ -118,20 +121,20 @@ StatusOr<std::string> MergeFeatureGates(std::string_view before, std::string_vie
 }
 
 bool FeatureEnabled(std::string_view gates, std::string_view name) {
-  const Gate* gate = FindGate(name);
+  const FeatureGate* gate = FindGate(name);
   return gate != nullptr && Enabled(ParseCanonical(gates), *gate);
 }
 
-std::vector<server::Feature> AllFeatures(std::string_view gates) {
-  const Settings settings = ParseCanonical(gates);
-  std::vector<server::Feature> features;
-  for (const Gate& gate : kGates) {
+void SetFeatureGates(std::string_view gates, Config* config) {
+  const GateStates settings = ParseCanonical(gates);
+  config->features.clear();
+  for (const FeatureGate& gate : kGates) {
     const bool beta = gate.stage == Stage::kBeta || gate.name == kAllBeta;
-    features.push_back({.name = std::string(gate.name),
-                        .stage = beta ? "BETA" : "ALPHA",
-                        .enabled = Enabled(settings, gate)});
+    if (gate.field != nullptr) config->*gate.field = Enabled(settings, gate);
+    config->features.push_back({.name = std::string(gate.name),
+                                .stage = beta ? "BETA" : "ALPHA",
+                                .enabled = Enabled(settings, gate)});
   }
-  return features;
 }
 
 }  // namespace kvorum::flags

@@ -1,74 +1,96 @@
 #pragma once
-// The table of all etcd 3.7 flags and kvorum's own, each with its type, default, level of support
-// and help text. Command-line parsing, environment variables, validation and --help all use this
-// one table, so they cannot disagree.
+// The table of all etcd 3.7 flags and kvorum's own. One row gives a flag's name, field, help text
+// and key in the configuration file, and the field's initializer is the flag's default. The command
+// line, the environment, the file and --help all use this table, so they cannot disagree.
 //
 // Follows etcd server/embed/config.go and server/etcdmain/config.go.
 
-#include <span>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "base/status.h"
+#include "cmd/kvorum/flags/field.h"
+#include "cmd/kvorum/flags/flags.h"
 
 namespace kvorum::flags {
 
-enum class Kind {
-  kString,
-  kBool,
-  kInt,
-  kUint,
-  kUint32,
-  kDuration,
-  kUrls,           // http, https, unix or unixs URLs, deduplicated and sorted.
-  kCorsOrigins,    // Like kUrls, or "*".
-  kUniqueStrings,  // Deduplicated and sorted.
-  kChoice,         // One of `choices`.
-  kChoices,        // A list of `choices`. Repeated flags accumulate.
-  kFeatureGates,
-  kIgnored,  // Parsed like a boolean flag and then discarded.
-  kRenamed,  // An alias of the flag that `choices` names.
-  kFeature,  // A boolean that sets the feature gate that `choices` names.
+// The fields of all flags.
+struct Settings : ProcessOptions {
+  server::Config config;
+
+  // These values have another type or range than their fields in `config` or in a feature's
+  // options. Resolve (make_config.h) converts them.
+  uint64_t heartbeat_interval_ms = config.heartbeat_interval_ms;
+  uint64_t election_timeout_ms = config.election_timeout_ms;
+  Duration raft_read_timeout = config.raft_timeout;
+  Duration raft_write_timeout = config.raft_timeout;
+  uint64_t bcrypt_cost = config.bcrypt_cost;
+  uint64_t auth_token_ttl_seconds = config.auth_token_ttl / std::chrono::seconds(1);
+  int64_t compaction_batch_limit = static_cast<int64_t>(config.compaction_batch_limit);
+  uint64_t bootstrap_defrag_megabytes = config.bootstrap_defrag_threshold_bytes >> 20;
+  int64_t tracing_sampling_rate = config.tracing.sampled_per_million;
+  std::string feature_gates;
+  std::string metrics = "basic";
+  std::string tls_min_version = "TLS1.2";
+  std::string tls_max_version;
+  bool peer_skip_client_san_verification = false;
+  std::string prefix_quota;
+  std::string backup_retired_keys;
+  std::string backup_bootstrap = "refuse";
+
+  // Only the parser reads these values.
+  std::string config_file;
+  bool version = false;
+  std::string log_format = "json";
+  bool log_rotation = false;
+  std::string log_rotation_json =
+      R"({"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false})";
+
+  // These flags have no effect in kvorum.
+  std::string bbolt_freelist_type = "map";
+  Duration backend_batch_interval = Duration::zero();
+  int64_t backend_batch_limit = 0;
+  bool socket_reuse_address = false;
+  std::string discovery_fallback = "exit";
+  std::string v2_deprecation = "write-only";
 };
 
-enum class Support {
-  // The flag is implemented.
-  kUsed,
-  // The flag is silently ignored. Either it has no effect in etcd while the other flags are at
-  // their defaults, or it tunes something that kvorum does not have.
-  kInert,
-  // The flag has an effect only in etcd. A value other than the default causes a warning.
-  kNoEffect,
+const Settings& Defaults();
+
+struct ConfigKey {
+  std::string_view section;  // For example "discovery-config.client". Empty at the top level.
+  std::string_view name;     // Empty if the key has the flag's name.
+};
+
+// The part of a value that is masked in the server log.
+enum class Secret { kNone, kAll, kAfterColon, kUrlCredentials };
+
+// The optional columns of the table.
+struct FlagTraits {
+  std::optional<ConfigKey> key = ConfigKey();  // nullopt if the configuration file has no such key.
+  // etcd's default, if the field's initializer differs from it. Both must have the same effect.
+  std::string_view etcd_default;
+  // The value that counts as an omitted key in the configuration file.
+  std::optional<std::string_view> unset_in_file;
+  bool was_experimental = false;  // etcd 3.6 also has the flag as --experimental-NAME.
+  bool warn_if_changed = false;   // The flag has an effect only in etcd.
+  bool protects = false;          // A mistake that disables the flag is a health finding.
+  Secret secret = Secret::kNone;
 };
 
 struct FlagDefinition {
-  std::string_view section;  // The section of the help text.
-  std::string_view name;
-  Kind kind;
-  std::string_view initial;  // The default value.
-  Support support;
+  std::string_view section;  // The section of --help. Empty for a hidden flag.
+  std::string_view name;     // Empty for a setting that only the configuration file has.
+  Field field;
   std::string_view help;
-  std::string_view choices = {};  // Separated by '|'.
+  FlagTraits traits;
+
+  // Returns true for a flag that etcd lacks.
+  bool IsOwn() const { return help.starts_with("kvorum only"); }
 };
 
-// Returns the flags in the order of the help text.
-std::span<const FlagDefinition> AllFlags();
-// REQUIRES: `name` is in AllFlags().
-const FlagDefinition& FindFlag(std::string_view name);
-
-// Returns true for a flag that etcd lacks.
-inline bool IsOwnFlag(const FlagDefinition& flag) { return flag.help.starts_with("kvorum only"); }
-
-// Returns the flags that etcd 3.6 accepts and 3.7 rejects. They are not in AllFlags().
-std::span<const FlagDefinition> OldFlags();
-
-// Parses `text` and returns the flag's new value in canonical form, which is the same for all
-// equivalent spellings. `before` is the flag's previous value. An error's message is the part that
-// Go's flag package prints after the colon.
-StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view before,
-                                std::string_view text);
-
-// Returns the flag's variable, such as "ETCD_LISTEN_CLIENT_URLS" for "listen-client-urls".
-std::string EnvironmentName(std::string_view flag);
+// Returns the flags in the order of --help. Their fields point into `settings`.
+std::vector<FlagDefinition> FlagTable(Settings& settings);
 
 }  // namespace kvorum::flags

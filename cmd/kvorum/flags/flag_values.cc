@@ -1,14 +1,15 @@
 #include "cmd/kvorum/flags/flag_values.h"
 
-#include <absl/strings/str_join.h>
-#include <absl/strings/str_split.h>
+#include <absl/strings/ascii.h>
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 
-#include "base/check.h"
 #include "base/go/go_value.h"
 #include "base/strings.h"
+#include "cmd/kvorum/flags/feature_gates.h"
 #include "cmd/kvorum/flags/passwords.h"
 #include "cmd/kvorum/flags/removed_flags.h"
 
@@ -28,13 +29,27 @@ Variable Split(std::string_view entry) {
   return {entry.substr(0, equals), entry.substr(equals + 1)};
 }
 
-// Returns the flags sorted by name, which is the order that Go uses, followed by the old flags.
-std::vector<const FlagDefinition*> FlagsByName() {
-  std::vector<const FlagDefinition*> flags;
-  for (const FlagDefinition& flag : AllFlags()) flags.push_back(&flag);
-  std::sort(flags.begin(), flags.end(), [](auto* a, auto* b) { return a->name < b->name; });
-  for (const FlagDefinition& flag : OldFlags()) flags.push_back(&flag);
+// Returns the flags sorted by name, which is the order that Go uses.
+std::vector<Flag*> FlagsByName(FlagValues* values) {
+  std::vector<Flag*> flags;
+  for (Flag& flag : values->flags) {
+    if (!flag.name.empty()) flags.push_back(&flag);
+  }
+  std::ranges::sort(flags, {}, &Flag::name);
   return flags;
+}
+
+// kvorum's own flags explain the errors that etcd's syntax only names.
+Status ExplainSyntaxError(const Field& field, const Status& error) {
+  if (field.key_type == KeyType::kBytes) return error;
+  std::string expected = "a whole number without a unit";
+  if (field.key_type == KeyType::kUint64) expected = "a whole number without a sign or a unit";
+  if (field.key_type == KeyType::kBoolean) expected = "true or false";
+  if (!field.choices.empty()) expected = StrCat("one of ", field.choices);
+  if (field.key_type == KeyType::kNanoseconds) {
+    expected = "a duration with the unit s, m or h, such as 168h for 7 days";
+  }
+  return Invalid(StrCat(error.message(), ": expected ", expected));
 }
 
 LogLine Line(log::Level level, std::string message, std::string_view key, std::string_view value) {
@@ -76,66 +91,60 @@ void CheckUnused(const std::vector<std::string>& environment, const std::set<std
 
 }  // namespace
 
-FlagValues::FlagValues() {
-  for (const FlagDefinition& flag : AllFlags()) {
-    StatusOr<std::string> value = std::string(flag.initial);
-    // Only durations need canonicalizing. Other defaults, such as "" or "*" for URLs, stay as is.
-    if (flag.kind == Kind::kDuration) value = Canonical(flag, "", flag.initial);
-    CHECK(value.ok()) << flag.name;
-    values_[flag.name] = *std::move(value);
-  }
-  for (const std::string_view setting :
-       {kClientCertAllowedCn, kDiscoveryServerName, kDiscoveryAuthToken}) {
-    values_[setting] = "";
-  }
+std::string EnvironmentName(std::string_view flag) {
+  std::string name(kPrefix);
+  for (const char c : flag) name += c == '-' ? '_' : absl::ascii_toupper(c);
+  return name;
 }
 
-Status FlagValues::Set(const FlagDefinition& flag, std::string_view text) {
-  if (flag.kind == Kind::kRenamed) {
-    RETURN_IF_ERROR(Set(FindFlag(flag.choices), text));
-  } else if (flag.kind == Kind::kFeature) {
-    ASSIGN_OR_RETURN(const bool on, ParseGoBool(text));
-    const std::string gate = StrCat(flag.choices, on ? "=true" : "=false");
-    RETURN_IF_ERROR(Set(FindFlag("feature-gates"), gate));
-  } else {
-    std::string& value = values_[flag.name];
-    ASSIGN_OR_RETURN(std::string canonical, Canonical(flag, value, text));
-    if (IsSet(flag.name) && !value.empty() && value != canonical) {
-      replaced_.emplace_back(flag.name, value);
-    }
-    value = std::move(canonical);
+Status Flag::Set(std::string_view text) {
+  std::string before = field.Text();
+  if (const Status status = field.Parse(text); !status.ok()) {
+    return IsOwn() ? ExplainSyntaxError(field, status) : status;
   }
-  set_.insert(flag.name);
+  if (is_set && !before.empty() && before != field.Text()) replaced.push_back(std::move(before));
+  is_set = true;
   return absl::OkStatus();
 }
 
-void FlagValues::Put(std::string_view flag, std::string value) {
-  const auto it = values_.find(flag);
-  it->second = std::move(value);
-  set_.insert(it->first);
+Status OldFlag::Set(std::string_view text) {
+  if (gate.empty()) {
+    RETURN_IF_ERROR(successor->Set(text));
+  } else {
+    ASSIGN_OR_RETURN(const bool on, ParseGoBool(text));
+    RETURN_IF_ERROR(successor->Set(StrCat(gate, on ? "=true" : "=false")));
+  }
+  is_set = true;
+  return absl::OkStatus();
 }
 
-void FlagValues::PutList(std::string_view flag, std::vector<std::string> elements) {
-  Put(flag, absl::StrJoin(elements, ","));
-  lists_[values_.find(flag)->first] = std::move(elements);
+FlagValues::FlagValues() {
+  for (const FlagDefinition& row : FlagTable(*this)) flags.push_back({row, row.field.Text()});
+  for (Flag& flag : flags) {
+    if (!flag.traits.was_experimental) continue;
+    old_flags.push_back({StrCat("experimental-", flag.name), &flag});
+  }
+  for (const FeatureGate& gate : AllFeatureGates()) {
+    if (gate.old_flag.empty()) continue;
+    old_flags.push_back({std::string(gate.old_flag), &MutableFlagOf(&feature_gates), gate.name});
+  }
+  std::ranges::sort(old_flags, {}, &OldFlag::name);
 }
 
-int64_t FlagValues::Int(std::string_view flag) const { return *ParseGoInt(Text(flag)); }
-
-uint64_t FlagValues::Uint(std::string_view flag) const { return *ParseGoUint(Text(flag)); }
-
-std::vector<std::string> FlagValues::List(std::string_view flag) const {
-  if (const auto it = lists_.find(flag); it != lists_.end()) return it->second;
-  if (Text(flag).empty()) return {};
-  return absl::StrSplit(Text(flag), ',');
+const Flag* FlagValues::Find(std::string_view name) const {
+  const auto flag = std::ranges::find(flags, name, &Flag::name);
+  return name.empty() || flag == flags.end() ? nullptr : &*flag;
 }
 
-Status RequireDefaults(const FlagValues& values, std::string_view prefix, std::string_view needed) {
-  const FlagValues defaults;
-  for (const FlagDefinition& flag : AllFlags()) {
-    if (flag.name.starts_with(prefix) && values.Text(flag.name) != defaults.Text(flag.name)) {
-      return Invalid(StrCat("--", flag.name, " requires ", needed));
-    }
+Status RequireDefault(const Flag& flag, std::string_view needed) {
+  if (flag.IsDefault()) return absl::OkStatus();
+  return Invalid(StrCat("--", flag.name, " requires ", needed));
+}
+
+Status RequireDefaultsWithout(const FlagValues& values, const Flag& needed) {
+  for (const Flag& flag : values.flags) {
+    if (flag.section != needed.section) continue;
+    RETURN_IF_ERROR(RequireDefault(flag, StrCat("--", needed.name)));
   }
   return absl::OkStatus();
 }
@@ -158,27 +167,31 @@ EnvironmentResult ReadEnvironment(const std::vector<std::string>& all, FlagValue
 
   std::set<std::string> used;
   std::set<std::string> flags_given;
-  for (const FlagDefinition* flag : FlagsByName()) {
-    const std::string name = EnvironmentName(flag->name);
-    if (values->IsSet(flag->name)) {
+  const auto read = [&](auto& flag, Secret secret) {
+    const std::string name = EnvironmentName(flag.name);
+    if (flag.is_set) {
       flags_given.insert(name);
-      continue;
+      return;
     }
-    // A variable with an old name does not override a value that was set under the new name.
-    if (flag->kind == Kind::kRenamed && values->IsSet(flag->choices)) continue;
     const auto it = by_name.find(name);
-    if (it == by_name.end() || it->second.empty()) continue;
+    if (it == by_name.end() || it->second.empty()) return;
     used.insert(name);
-    const Status status = values->Set(*flag, it->second);
+    const Status status = flag.Set(it->second);
     if (status.ok()) {
       result.lines.push_back(
           {log::Level::kInfo,
            "recognized and used environment variable",
-           {{"variable-name", name}, {"variable-value", WithoutPassword(flag->name, it->second)}}});
+           {{"variable-name", name}, {"variable-value", WithoutPassword(secret, it->second)}}});
     } else {
       result.status = absl::InvalidArgumentError("invalid value " + GoQuote(it->second) + " for " +
                                                  name + ": " + std::string(status.message()));
     }
+  };
+  for (Flag* flag : FlagsByName(values)) read(*flag, flag->traits.secret);
+  for (OldFlag& flag : values->old_flags) {
+    // A variable with an old name does not override a value that was set under the new name.
+    const bool overridden = !flag.is_set && flag.gate.empty() && flag.successor->is_set;
+    if (!overridden) read(flag, flag.successor->traits.secret);
   }
   CheckUnused(environment, used, flags_given, &result);
   return result;

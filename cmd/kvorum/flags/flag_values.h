@@ -1,67 +1,88 @@
 #pragma once
-// FlagValues: the canonical value of every flag, collected from the command line, the environment
-// or a configuration file.
+// FlagValues: the value of every flag, collected from the command line, the environment or a
+// configuration file. Code reads a value from its typed field, and identifies a flag by the address
+// of that field.
 
-#include <map>
-#include <set>
+#include <algorithm>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/status.h"
+#include "base/strings.h"
 #include "cmd/kvorum/flags/flag_table.h"
 #include "cmd/kvorum/flags/flags.h"
 
 namespace kvorum::flags {
 
-// Settings that exist only in the configuration file: the allowed common names of clients, the name
-// in the discovery service's certificate, and an auth token for that service.
-inline constexpr std::string_view kClientCertAllowedCn = "client-cert-allowed-cn";
-inline constexpr std::string_view kDiscoveryServerName = "discovery-server-name";
-inline constexpr std::string_view kDiscoveryAuthToken = "discovery-auth-token";
-
 // Returns the error for an invalid flag value.
 inline Status Invalid(const std::string& text) { return absl::InvalidArgumentError(text); }
 
-class FlagValues {
- public:
-  // Initializes every flag to its default.
-  FlagValues();
+// Returns the flag's variable, such as "ETCD_LISTEN_CLIENT_URLS" for "listen-client-urls".
+std::string EnvironmentName(std::string_view flag);
 
-  // Parses `text` and sets the flag. An etcd 3.6 flag also sets its replacement.
-  Status Set(const FlagDefinition& flag, std::string_view text);
-  // These set a value from a configuration file. It must be canonical already. List elements may
-  // contain commas.
-  void Put(std::string_view flag, std::string value);
-  void PutList(std::string_view flag, std::vector<std::string> elements);
-  // Returns true if the flag was set on the command line, by a variable or in a file.
-  bool IsSet(std::string_view flag) const { return set_.contains(flag); }
+// A row of the table, and the record of how its field was set.
+struct Flag : FlagDefinition {
+  // Like Field::Parse, but also keeps that record.
+  Status Set(std::string_view text);
+  bool IsDefault() const { return field.Text() == initial; }
 
-  // The flags that a repetition has changed, each with the value that it has lost, or with "" if
-  // that is unknown.
-  using Replaced = std::vector<std::pair<std::string_view, std::string>>;
-  const Replaced& replaced() const { return replaced_; }
-  void NoteRepetition(const FlagDefinition& flag) { replaced_.emplace_back(flag.name, ""); }
-
-  // These return the canonical value. REQUIRES: the flag is in the table and has the matching kind.
-  const std::string& Text(std::string_view flag) const { return values_.find(flag)->second; }
-  bool Bool(std::string_view flag) const { return Text(flag) == "true"; }
-  int64_t Int(std::string_view flag) const;
-  uint64_t Uint(std::string_view flag) const;
-  // Returns the elements of a list, or no elements for "".
-  std::vector<std::string> List(std::string_view flag) const;
-
- private:
-  std::map<std::string_view, std::string> values_;
-  std::map<std::string_view, std::vector<std::string>> lists_;  // The values set by PutList.
-  std::set<std::string_view> set_;
-  Replaced replaced_;
+  std::string initial;  // The default, in canonical form.
+  bool is_set = false;  // True if the flag was set on the command line, by a variable or in a file.
+  Strings replaced;     // The values that a repetition has replaced, with "" for an unknown value.
 };
 
-// Returns an error if a flag with this prefix differs from its default. The default itself is
-// accepted, because templates often spell it out.
-Status RequireDefaults(const FlagValues& values, std::string_view prefix, std::string_view needed);
+// A flag that etcd 3.6 accepts and 3.7 rejects.
+struct OldFlag {
+  Status Set(std::string_view text);
+  KeyType key_type() const { return gate.empty() ? successor->field.key_type : KeyType::kBoolean; }
+
+  std::string name;
+  Flag* successor = nullptr;
+  std::string_view gate;  // If not empty, the flag is a boolean that sets this feature gate.
+  bool is_set = false;
+};
+
+struct FlagValues : Settings {
+  // Initializes every flag to its default.
+  FlagValues();
+  FlagValues(const FlagValues&) = delete;
+  FlagValues& operator=(const FlagValues&) = delete;
+
+  // Returns the flag of a field. REQUIRES: `field` is in this object and has a row in the table.
+  template <typename T>
+  const Flag& FlagOf(const T* field) const {
+    const Field::Pointer pointer = const_cast<T*>(field);
+    const auto flag =
+        std::ranges::find_if(flags, [&](const Flag& f) { return f.field.pointer == pointer; });
+    CHECK(flag != flags.end());
+    return *flag;
+  }
+  template <typename T>
+  Flag& MutableFlagOf(T* field) {
+    return const_cast<Flag&>(FlagOf(field));
+  }
+  // Returns the flag that a user has named, or null if there is none.
+  const Flag* Find(std::string_view name) const;
+
+  std::vector<Flag> flags;         // In the order of the table.
+  std::vector<OldFlag> old_flags;  // Sorted by name.
+};
+
+// Returns the error that `flag` requires `needed`, unless the flag has its default. The default
+// itself is accepted, because templates often spell it out.
+Status RequireDefault(const Flag& flag, std::string_view needed);
+// Applies RequireDefault to all flags in the --help section of `needed`.
+Status RequireDefaultsWithout(const FlagValues& values, const Flag& needed);
+
+// Returns an error if a number or duration is negative.
+template <typename T>
+Status RequireNonNegative(const FlagValues& values, const T* field) {
+  if (*field >= T(0)) return absl::OkStatus();
+  const Flag& flag = values.FlagOf(field);
+  return Invalid(StrCat("--", flag.name, " must be >=0 (set to ", flag.field.Text(), ")"));
+}
 
 // The result of ReadEnvironment.
 struct EnvironmentResult {

@@ -1,5 +1,5 @@
 #pragma once
-// Warnings about flags that are deprecated, renamed or have no effect in kvorum.
+// Warnings about flags that are deprecated, renamed, unsafe or have no effect in kvorum.
 
 #include <vector>
 

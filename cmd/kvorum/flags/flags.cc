@@ -4,11 +4,8 @@
 
 #include "base/go/go_value.h"
 #include "base/strings.h"
-#include "cmd/kvorum/flags/audit_options.h"
-#include "cmd/kvorum/flags/backup_options.h"
 #include "cmd/kvorum/flags/config_file.h"
 #include "cmd/kvorum/flags/default_host.h"
-#include "cmd/kvorum/flags/discovery_options.h"
 #include "cmd/kvorum/flags/doubt_rules.h"
 #include "cmd/kvorum/flags/flag_values.h"
 #include "cmd/kvorum/flags/go_flag.h"
@@ -16,7 +13,6 @@
 #include "cmd/kvorum/flags/log_flags.h"
 #include "cmd/kvorum/flags/make_config.h"
 #include "cmd/kvorum/flags/passwords.h"
-#include "cmd/kvorum/flags/prefix_quota_flag.h"
 #include "cmd/kvorum/flags/removed_flags.h"
 
 namespace kvorum::flags {
@@ -58,14 +54,15 @@ GoFlagSet::Result ReadCommandLine(const std::vector<std::string>& args, FlagValu
   };
   add_check("check-config", &checks->config);
   add_check("preflight", &checks->preflight);
-  const auto add = [&](const FlagDefinition& flag) {
-    const Kind kind = flag.kind == Kind::kRenamed ? FindFlag(flag.choices).kind : flag.kind;
-    const bool is_bool = kind == Kind::kBool || kind == Kind::kIgnored || kind == Kind::kFeature;
-    set.Add(flag.name, is_bool,
-            [&flag, values](std::string_view text) { return values->Set(flag, text); });
-  };
-  for (const FlagDefinition& flag : AllFlags()) add(flag);
-  for (const FlagDefinition& flag : OldFlags()) add(flag);
+  for (Flag& flag : values->flags) {
+    if (flag.name.empty()) continue;
+    set.Add(flag.name, flag.field.key_type == KeyType::kBoolean,
+            [&flag](std::string_view text) { return flag.Set(text); });
+  }
+  for (OldFlag& flag : values->old_flags) {
+    set.Add(flag.name, flag.key_type() == KeyType::kBoolean,
+            [&flag](std::string_view text) { return flag.Set(text); });
+  }
   for (const RemovedFlag& flag : RemovedFlags()) {
     set.Add(flag.name, flag.is_bool, [&flag, warnings](std::string_view text) {
       const Status status = CheckRemovedFlag(flag, text);
@@ -77,7 +74,7 @@ GoFlagSet::Result ReadCommandLine(const std::vector<std::string>& args, FlagValu
 }
 
 std::string ConfigFilePath(const FlagValues& values, const std::vector<std::string>& environment) {
-  if (!values.Text("config-file").empty()) return values.Text("config-file");
+  if (!values.config_file.empty()) return values.config_file;
   constexpr std::string_view kVariable = "ETCD_CONFIG_FILE=";
   for (const std::string& entry : environment) {
     if (entry.starts_with(kVariable)) return entry.substr(kVariable.size());
@@ -94,30 +91,18 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
   if (!log::ParseLevel(LogLevel(values)).ok()) {
     // etcd panics here, which prints plain text.
     outcome.exit_code = kExitSyntax;
-    outcome.err = "panic: unrecognized level: " + GoQuote(values.Text("log-level")) + "\n";
+    outcome.err = "panic: unrecognized level: " + GoQuote(values.config.log_level) + "\n";
     return outcome;
   }
   outcome.log = LogSetup(values);
   if (const Status status = Validate(values); !status.ok()) {
     return Refuse(std::move(outcome), args, status);
   }
-  outcome.config = MakeConfig(values, &outcome.lines);
+  const Settings settings = Resolve(values, &outcome.lines);
+  outcome.config = settings.config;
+  static_cast<ProcessOptions&>(outcome) = settings;
   DoubtValues(values, &outcome.doubts);
   DoubtVariableNames(environment, values, &outcome.doubts);
-  outcome.discovery = DiscoveryOptions(values, &outcome.lines);
-  outcome.backup = BackupOptions(values);
-  outcome.audit = MakeAuditOptions(values);
-  outcome.join = {.enabled = values.Bool("auto-join"),
-                  .insecure = values.Bool("auto-join-insecure"),
-                  .bootstrap = values.Bool("auto-join-bootstrap"),
-                  .expect = values.Uint("auto-join-expect")};
-  outcome.prefix_quotas = *ParsePrefixQuotas(values.Text("prefix-quota"));
-  for (const prefix_quota::Quota& quota : outcome.prefix_quotas) {
-    outcome.config->counted_prefixes.push_back(quota.prefix);
-  }
-  outcome.profiles = values.Bool("enable-pprof");
-  outcome.console = values.Bool("enable-console");
-  outcome.use_proxy_environment = values.Bool("use-proxy-environment");
   outcome.lines.push_back(RunningLine(args));
   DeriveDefaults(default_host, &*outcome.config, &outcome.lines);
   return outcome;
@@ -125,14 +110,13 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
 
 // Flags and variables are ignored, except for the peer connection timeouts. Those have no key in
 // the file, and etcd still reads them from the command line.
-Outcome StartFromFile(const std::string& path, const FlagValues& flags,
+Outcome StartFromFile(const std::string& path, FlagValues* flags,
                       const std::vector<std::string>& args,
                       const std::vector<std::string>& environment,
                       const std::string& default_host) {
   FlagValues values;
-  for (const std::string_view flag : {"raft-read-timeout", "raft-write-timeout"}) {
-    values.Put(flag, flags.Text(flag));
-  }
+  values.raft_read_timeout = flags->raft_read_timeout;
+  values.raft_write_timeout = flags->raft_write_timeout;
   ConfigFileResult file = ReadConfigFile(path, &values);
   Outcome outcome;
   if (!file.status.ok()) return Refuse(std::move(outcome), args, file.status);
@@ -201,12 +185,12 @@ Outcome ReadAllSettings(const std::vector<std::string>& args,
     return Refuse(std::move(outcome), args,
                   absl::InvalidArgumentError(GoQuote(read.words[0]) + " is not a valid flag"));
   }
-  if (values.Bool("version")) {
+  if (values.version) {
     outcome.out = VersionText();
     return outcome;
   }
   if (const std::string path = ConfigFilePath(values, environment); !path.empty()) {
-    return StartFromFile(path, values, args, environment, default_host);
+    return StartFromFile(path, &values, args, environment, default_host);
   }
 
   EnvironmentResult variables = ReadEnvironment(environment, &values);

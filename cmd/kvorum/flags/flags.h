@@ -43,23 +43,25 @@ struct LogLine {
   std::vector<std::pair<std::string, Value>> fields;  // At most two.
 };
 
-struct Outcome {
-  // If this is set, the server starts with it. Otherwise the process exits with `exit_code`.
-  std::optional<server::Config> config;
-  // How to discover config->initial_cluster. Valid if `config` is set.
-  server::discovery::Options discovery;
-  // The options of the features. Valid if `config` is set.
+// The settings that apply to the process or to a feature, and not to the member.
+struct ProcessOptions {
+  server::discovery::Options discovery;  // How to discover Config::initial_cluster.
   audit::Options audit;
   backup::Options backup;
   join::Options join;
   prefix_quota::Quotas prefix_quotas;
+  bool profiles = false;  // --enable-pprof
+  bool console = false;
+  bool use_proxy_environment = false;
+};
+
+// The ProcessOptions are valid if `config` is set.
+struct Outcome : ProcessOptions {
+  // If this is set, the server starts with it. Otherwise the process exits with `exit_code`.
+  std::optional<server::Config> config;
   int exit_code = 0;
   std::string out;  // Text for stdout.
   std::string err;  // Text for stderr.
-  // --enable-pprof. It is not in `config`, because it applies to the process and not to the member.
-  bool profiles = false;
-  bool console = false;                // --enable-console, which applies to the process too.
-  bool use_proxy_environment = false;  // --use-proxy-environment, likewise.
   // --check-config. It is not in the flag table, so no variable or configuration key can set it and
   // make a service exit successfully instead of serving.
   bool check_config = false;

@@ -1,7 +1,9 @@
 #include "cmd/kvorum/flags/help.h"
 
+#include <absl/strings/str_replace.h>
+
 #include "base/build_info.h"
-#include "cmd/kvorum/flags/flag_table.h"
+#include "cmd/kvorum/flags/flag_values.h"
 #include "server/version.h"
 
 namespace kvorum::flags {
@@ -16,6 +18,13 @@ std::string GoArch() {
 #else
   return "unknown";
 #endif
+}
+
+// Returns the default. A duration loses its trailing zero units, as in "2h" for "2h0m0s".
+std::string DefaultInHelp(const Flag& flag) {
+  if (!flag.traits.etcd_default.empty()) return std::string(flag.traits.etcd_default);
+  if (flag.field.key_type != KeyType::kNanoseconds) return flag.initial;
+  return absl::StrReplaceAll(flag.initial, {{"h0m0s", "h"}, {"m0s", "m"}});
 }
 
 }  // namespace
@@ -51,15 +60,16 @@ The variable GOMAXPROCS sets the number of CPUs to use, overriding the affinity 
 std::string FlagListText() {
   std::string text;
   std::string_view section;
-  for (const FlagDefinition& flag : AllFlags()) {
+  const FlagValues defaults;
+  for (const Flag& flag : defaults.flags) {
     if (flag.section.empty()) continue;
     if (flag.section != section) {
       section = flag.section;
       text += "\n" + std::string(section) + ":\n";
     }
-    text += "  --" + std::string(flag.name) + " '" + std::string(flag.initial) + "'\n    " +
+    text += "  --" + std::string(flag.name) + " '" + DefaultInHelp(flag) + "'\n    " +
             std::string(flag.help) + "\n";
-    if (flag.support == Support::kNoEffect) text += "    Has no effect in kvorum.\n";
+    if (flag.traits.warn_if_changed) text += "    Has no effect in kvorum.\n";
   }
   return text + "\n";
 }

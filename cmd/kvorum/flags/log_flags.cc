@@ -93,7 +93,7 @@ Status CheckJournal(const std::vector<std::string>& outputs) {
 }  // namespace
 
 Status ValidateLogging(const FlagValues& values) {
-  const std::string& logger = values.Text("logger");
+  const std::string& logger = values.config.logger;
   if (logger != "zap" && logger != "capnslog") {
     return Invalid("unknown logger option " + GoQuote(logger));
   }
@@ -101,24 +101,24 @@ Status ValidateLogging(const FlagValues& values) {
   if (outputs.size() > 1 && Has(outputs, kDefaultOutput)) {
     return Invalid("multi logoutput for \"default\" is not supported yet");
   }
-  if (values.Bool("enable-log-rotation")) {
+  if (values.log_rotation) {
     RETURN_IF_ERROR(CheckRotatedOutputs(outputs));
-    RETURN_IF_ERROR(ParseRotation(values.Text("log-rotation-config-json")).status());
+    RETURN_IF_ERROR(ParseRotation(values.log_rotation_json).status());
   }
   RETURN_IF_ERROR(CheckJournal(outputs));
-  const std::string& format = values.Text("log-format");
+  const std::string& format = values.log_format;
   if (format.empty() || format == "json" || format == "console") return absl::OkStatus();
   return Invalid("unknown log format: " + format + ", supported values json, console");
 }
 
 std::string LogLevel(const FlagValues& values) {
-  const std::string level = ToLower(values.Text("log-level"));
+  const std::string level = ToLower(values.config.log_level);
   if (level == "warning") return "warn";
   return level.empty() ? "info" : level;
 }
 
 std::vector<std::string> LogOutputs(const FlagValues& values) {
-  std::vector<std::string> outputs = values.List("log-outputs");
+  std::vector<std::string> outputs = values.config.log_outputs;
   if (outputs.empty()) outputs.push_back(kDefaultOutput);
   return outputs;
 }
@@ -126,14 +126,14 @@ std::vector<std::string> LogOutputs(const FlagValues& values) {
 log::Setup LogSetup(const FlagValues& values) {
   log::Setup setup;
   setup.level = *log::ParseLevel(LogLevel(values));
-  if (values.Text("log-format") == "console") setup.format = log::LineFormat::kConsole;
+  if (values.log_format == "console") setup.format = log::LineFormat::kConsole;
   setup.outputs = LogOutputs(values);
   std::replace(setup.outputs.begin(), setup.outputs.end(), std::string(kDefaultOutput),
                std::string("stderr"));
   // /dev/null disables all other outputs.
   if (Has(setup.outputs, kDiscard)) setup.outputs = {kDiscard};
-  if (values.Bool("enable-log-rotation")) {
-    setup.rotation = *ParseRotation(values.Text("log-rotation-config-json"));
+  if (values.log_rotation) {
+    setup.rotation = *ParseRotation(values.log_rotation_json);
   }
   return setup;
 }

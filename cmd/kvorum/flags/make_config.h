@@ -1,6 +1,7 @@
 #pragma once
-// Builds a Config from validated flag values.
+// Converts validated flag values to the settings that the server runs with.
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,8 +11,18 @@
 
 namespace kvorum::flags {
 
-// Appends warnings to `lines`. REQUIRES: `values` is validated.
-server::Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines);
+// Returns true if the initial cluster comes from discovery. A discovery flag overrides the default
+// of --initial-cluster, but not an explicit value.
+bool IsFound(const FlagValues& values);
+
+// Parses "TLS1.2" or "TLS1.3". Returns nullopt for "", and InvalidArgument with etcd's message for
+// anything else.
+StatusOr<std::optional<tls::Version>> TlsVersion(const std::string& text);
+
+// Returns a copy of the settings in which special values, such as 0 for the default, are replaced,
+// and the fields without a flag of their own are filled in. Appends warnings to `lines`.
+// REQUIRES: `values` is validated.
+Settings Resolve(const FlagValues& values, std::vector<LogLine>* lines);
 
 // Fills in the defaults that depend on other settings. The data directory and the initial cluster
 // are derived from the name. If the server listens on 0.0.0.0, the advertised URLs use

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cmd/kvorum/flags/flag_values.h"
+
 namespace kvorum::flags {
 namespace {
 
@@ -25,11 +27,11 @@ std::string WithoutUrlCredentials(std::string_view url) {
 
 }  // namespace
 
-std::string WithoutPassword(std::string_view flag, std::string_view value) {
-  if (flag == "backup-url") return WithoutUrlCredentials(value);
+std::string WithoutPassword(Secret secret, std::string_view value) {
+  if (secret == Secret::kUrlCredentials) return WithoutUrlCredentials(value);
   size_t password = value.size();  // The offset at which the password begins.
-  if (flag == "discovery-password") password = 0;
-  if (const size_t colon = value.find(':'); flag == "discovery-user" && colon < value.size()) {
+  if (secret == Secret::kAll) password = 0;
+  if (const size_t colon = value.find(':'); secret == Secret::kAfterColon && colon < value.size()) {
     password = colon + 1;
   }
   if (password == value.size()) return std::string(value);
@@ -43,16 +45,19 @@ std::string VariableWithoutPassword(const std::string& entry) {
 }
 
 std::vector<std::string> WithoutPasswords(std::vector<std::string> args) {
+  const FlagValues table;
   for (size_t i = 0; i < args.size(); ++i) {
     const std::string arg = args[i];
     const size_t name = arg.starts_with("--") ? 2 : 1;
     if (!arg.starts_with('-')) continue;
     const size_t equals = arg.find('=');
-    const std::string flag = arg.substr(name, equals == std::string::npos ? equals : equals - name);
+    const Flag* flag = table.Find(arg.substr(name, equals == arg.npos ? equals : equals - name));
+    if (flag == nullptr) continue;
+    const Secret secret = flag->traits.secret;
     if (equals != std::string::npos) {
-      args[i] = arg.substr(0, equals + 1) + WithoutPassword(flag, arg.substr(equals + 1));
+      args[i] = arg.substr(0, equals + 1) + WithoutPassword(secret, arg.substr(equals + 1));
     } else if (i + 1 < args.size()) {
-      args[i + 1] = WithoutPassword(flag, args[i + 1]);
+      args[i + 1] = WithoutPassword(secret, args[i + 1]);
     }
   }
   return args;

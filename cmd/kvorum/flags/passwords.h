@@ -5,10 +5,12 @@
 #include <string_view>
 #include <vector>
 
+#include "cmd/kvorum/flags/flag_table.h"
+
 namespace kvorum::flags {
 
-// Returns the flag's `value` with any password replaced by "***".
-std::string WithoutPassword(std::string_view flag, std::string_view value);
+// Returns `value` with its secret part replaced by "***".
+std::string WithoutPassword(Secret secret, std::string_view value);
 
 // Masks the passwords in a whole command line.
 std::vector<std::string> WithoutPasswords(std::vector<std::string> args);

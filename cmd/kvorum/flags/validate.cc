@@ -9,11 +9,10 @@
 #include "base/utf8.h"
 #include "cmd/kvorum/flags/audit_options.h"
 #include "cmd/kvorum/flags/backup_options.h"
-#include "cmd/kvorum/flags/discovery_options.h"
 #include "cmd/kvorum/flags/feature_gates.h"
 #include "cmd/kvorum/flags/flag_values.h"
+#include "cmd/kvorum/flags/make_config.h"
 #include "cmd/kvorum/flags/prefix_quota_flag.h"
-#include "cmd/kvorum/flags/tls_config.h"
 #include "cmd/kvorum/flags/url_checks.h"
 
 namespace kvorum::flags {
@@ -23,16 +22,17 @@ constexpr uint64_t kMaxElectionTimeoutMs = 50000;
 constexpr int64_t kMinMemoryLimitBytes = 128 << 20;
 
 Status ValidateUrls(const FlagValues& values) {
-  for (std::string_view flag : {"listen-peer-urls", "listen-client-urls", "listen-client-http-urls",
-                                "listen-metrics-urls"}) {
-    RETURN_IF_ERROR(CheckBindUrls(values.List(flag)));
-  }
-  const std::vector<std::string> peer = values.List("initial-advertise-peer-urls");
+  const server::Config& config = values.config;
+  RETURN_IF_ERROR(CheckBindUrls(config.listen_peer_urls));
+  RETURN_IF_ERROR(CheckBindUrls(config.listen_client_urls));
+  RETURN_IF_ERROR(CheckBindUrls(config.listen_client_http_urls));
+  RETURN_IF_ERROR(CheckBindUrls(config.listen_metrics_urls));
+  const Strings& peer = config.initial_advertise_peer_urls;
   if (const Status status = CheckHostUrls(peer); !status.ok()) {
     return Invalid("--initial-advertise-peer-urls " + GoQuote(absl::StrJoin(peer, ",")) +
                    " must be \"host:port\" (" + std::string(status.message()) + ")");
   }
-  const std::vector<std::string> client = values.List("advertise-client-urls");
+  const Strings& client = config.advertise_client_urls;
   if (const Status status = CheckHostUrls(client); !status.ok()) {
     return Invalid("--advertise-client-urls " + GoQuote(absl::StrJoin(client, ",")) +
                    " must be in the format \"host:port\", \"unix:/path/to/socket\" or "
@@ -44,25 +44,25 @@ Status ValidateUrls(const FlagValues& values) {
 
 // The flag is restricted to these choices already, but a configuration file can contain any string.
 Status ValidateClusterState(const FlagValues& values) {
-  const std::string& state = values.Text("initial-cluster-state");
+  const std::string& state = values.config.initial_cluster_state;
   if (state == "new" || state == "existing") return absl::OkStatus();
   return Invalid("unexpected clusterState " + GoQuote(state));
 }
 
 Status ValidateDiscovery(const FlagValues& values) {
   // An explicitly empty list counts as a list with one empty endpoint.
-  const bool endpoints = values.IsSet("discovery-endpoints");
-  const bool service = !values.Text("discovery-srv").empty();
-  const bool cluster = !values.Text("initial-cluster").empty() && !IsFound(values);
+  const bool endpoints = values.FlagOf(&values.discovery.service.endpoints).is_set;
+  const bool service = !values.discovery.domain.empty();
+  const bool cluster = !values.config.initial_cluster.empty() && !IsFound(values);
   if (static_cast<int>(cluster) + static_cast<int>(service) + static_cast<int>(endpoints) > 1) {
     return Invalid(
         "multiple discovery or bootstrap flags are set. Choose one of \"initial-cluster\", "
         "\"discovery-endpoints\" or \"discovery-srv\"");
   }
-  if (values.Text("discovery-token").empty() == endpoints) {
+  if (values.discovery.token.empty() == endpoints) {
     return Invalid("both --discovery-token and --discovery-endpoints must be set");
   }
-  std::vector<std::string> list = values.List("discovery-endpoints");
+  std::vector<std::string> list = values.discovery.service.endpoints;
   if (endpoints && list.empty()) list.push_back("");
   for (const std::string& endpoint : list) {
     if (endpoint.find_first_not_of(" \t") != std::string::npos) continue;
@@ -72,8 +72,8 @@ Status ValidateDiscovery(const FlagValues& values) {
 }
 
 Status ValidateTimes(const FlagValues& values) {
-  const uint64_t heartbeat = values.Uint("heartbeat-interval");
-  const uint64_t election = values.Uint("election-timeout");
+  const uint64_t heartbeat = values.heartbeat_interval_ms;
+  const uint64_t election = values.election_timeout_ms;
   if (heartbeat == 0) return Invalid("--heartbeat-interval must be >0 (set to 0ms)");
   if (election == 0) return Invalid("--election-timeout must be >0 (set to 0ms)");
   if (heartbeat > election / 5) {
@@ -90,7 +90,7 @@ Status ValidateTimes(const FlagValues& values) {
 }
 
 Status ValidateCompaction(const FlagValues& values) {
-  const std::string& mode = values.Text("auto-compaction-mode");
+  const std::string& mode = values.config.auto_compaction_mode;
   if (mode.empty()) return Invalid("undefined auto-compaction-mode");
   if (mode != "periodic" && mode != "revision") {
     return Invalid("unknown auto-compaction-mode " + GoQuote(mode));
@@ -100,54 +100,50 @@ Status ValidateCompaction(const FlagValues& values) {
 
 // Below the minimum, even an empty member would reject requests.
 Status ValidateMemory(const FlagValues& values) {
-  const int64_t limit = values.Int("memory-limit-bytes");
+  const int64_t limit = values.config.memory_limit_bytes;
   if (limit == 0 || limit >= kMinMemoryLimitBytes) return absl::OkStatus();
   return Invalid(
       StrCat("--memory-limit-bytes[", limit, "] should be 0 or at least ", kMinMemoryLimitBytes));
 }
 
 Status ValidateFeatures(const FlagValues& values) {
-  const int64_t rate = values.Int("distributed-tracing-sampling-rate");
-  if (values.Bool("enable-distributed-tracing") && (rate < 0 || rate > 1000000)) {
+  const int64_t rate = values.tracing_sampling_rate;
+  if (values.config.tracing.enabled && (rate < 0 || rate > 1000000)) {
     return Invalid(std::string("distributed tracing configurition is not valid: (tracing sampling "
                                "rate must be ") +
                    (rate < 0 ? "positive)" : "less than 1000000)"));
   }
-  const std::string& gates = values.Text("feature-gates");
-  if (FeatureEnabled(gates, "LeaseCheckpointPersist") &&
-      !FeatureEnabled(gates, "LeaseCheckpoint")) {
+  server::Config gates;
+  SetFeatureGates(values.feature_gates, &gates);
+  if (gates.lease_checkpoint_persist && !gates.lease_checkpoint) {
     return Invalid(
         "enabling feature gate LeaseCheckpointPersist requires enabling feature gate "
         "LeaseCheckpoint");
   }
-  const std::string& all = values.Text("corrupt-check-time");
-  if (all.starts_with('-')) return Invalid("--corrupt-check-time must be >=0 (set to " + all + ")");
-  const std::string& digest = values.Text("digest-check-time");
-  if (digest.starts_with('-')) {
-    return Invalid("--digest-check-time must be >=0 (set to " + digest + ")");
-  }
-  const std::string& check = values.Text("compact-hash-check-time");
-  if (check == "0s" || check.starts_with('-')) {
-    return Invalid("--compact-hash-check-time must be >0 (set to " + check + ")");
+  RETURN_IF_ERROR(RequireNonNegative(values, &values.config.corrupt_check_time));
+  RETURN_IF_ERROR(RequireNonNegative(values, &values.config.digest_check_time));
+  if (const Duration check = values.config.compact_hash_check_time; check <= Duration::zero()) {
+    return Invalid("--compact-hash-check-time must be >0 (set to " + FormatGoDuration(check) + ")");
   }
   return absl::OkStatus();
 }
 
 Status ValidateConsole(const FlagValues& values) {
-  if (!values.Bool("enable-console") || values.Bool("enable-grpc-gateway")) return absl::OkStatus();
+  if (!values.console || values.config.enable_grpc_gateway) return absl::OkStatus();
   return Invalid(
       "--enable-console requires --enable-grpc-gateway, because the console calls the JSON API");
 }
 
 Status ValidateTls(const FlagValues& values) {
-  const std::string& min = values.Text("tls-min-version");
-  const std::string& max = values.Text("tls-max-version");
+  const std::string& min = values.tls_min_version;
+  const std::string& max = values.tls_max_version;
   ASSIGN_OR_RETURN(const auto low, TlsVersion(min));
   ASSIGN_OR_RETURN(const auto high, TlsVersion(max));
   if (low && high && *low > *high) {
     return Invalid("min version (" + min + ") is greater than max version (" + max + ")");
   }
-  if (low == tls::Version::kTls13 && !values.Text("cipher-suites").empty()) {
+  if (low == tls::Version::kTls13 &&
+      !values.FlagOf(&values.config.client_tls.cipher_suites).IsDefault()) {
     return Invalid("cipher suites cannot be configured when only TLS1.3 is enabled");
   }
   return absl::OkStatus();
@@ -155,10 +151,13 @@ Status ValidateTls(const FlagValues& values) {
 
 // These values are written to the Raft log. Invalid UTF-8 there makes etcd 3.7 exit at every start.
 Status ValidateTexts(const FlagValues& values) {
-  for (const char* flag : {"name", "initial-advertise-peer-urls", "advertise-client-urls"}) {
-    const std::string& text = values.Text(flag);
-    if (!IsUtf8(text))
-      return Invalid(StrCat("--", flag, " ", GoQuote(text), " is not valid UTF-8"));
+  const server::Config& config = values.config;
+  for (const Flag* flag :
+       {&values.FlagOf(&config.name), &values.FlagOf(&config.initial_advertise_peer_urls),
+        &values.FlagOf(&config.advertise_client_urls)}) {
+    const std::string text = flag->field.Text();
+    if (IsUtf8(text)) continue;
+    return Invalid(StrCat("--", flag->name, " ", GoQuote(text), " is not valid UTF-8"));
   }
   return absl::OkStatus();
 }
@@ -170,12 +169,13 @@ Status Validate(const FlagValues& values) {
   RETURN_IF_ERROR(ValidateClusterState(values));
   RETURN_IF_ERROR(ValidateDiscovery(values));
   RETURN_IF_ERROR(ValidateTimes(values));
-  if (values.IsSet("listen-client-urls") && !values.IsSet("advertise-client-urls")) {
+  if (values.FlagOf(&values.config.listen_client_urls).is_set &&
+      !values.FlagOf(&values.config.advertise_client_urls).is_set) {
     return Invalid(kAdvertiseClientUrlsMissing);
   }
   RETURN_IF_ERROR(ValidateCompaction(values));
   RETURN_IF_ERROR(ValidateMemory(values));
-  RETURN_IF_ERROR(ParsePrefixQuotas(values.Text("prefix-quota")).status());
+  RETURN_IF_ERROR(ParsePrefixQuotas(values.prefix_quota).status());
   RETURN_IF_ERROR(ValidateFeatures(values));
   RETURN_IF_ERROR(ValidateTls(values));
   RETURN_IF_ERROR(ValidateBackup(values));

@@ -14,7 +14,7 @@ namespace kvorum::flags {
 namespace {
 
 TEST(AuditOptionsTest, TheDefaultsAreThoseOfTheOptions) {
-  const audit::Options options = MakeAuditOptions(FlagValues());
+  const audit::Options options = ParseFlags({"kvorum"}, {}).audit;
   EXPECT_EQ(options.path, "");
   EXPECT_EQ(options.max_bytes, audit::Options().max_bytes);
   EXPECT_EQ(options.max_files, audit::Options().max_files);

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cmd/kvorum/flags/config_keys.h"
+#include "cmd/kvorum/flags/flag_values.h"
 #include "cmd/kvorum/flags/flags.h"
 #include "tests/cmd/kvorum/flags/expectations.h"
 #include "tests/testing/temp_dir.h"
@@ -79,7 +79,7 @@ class ConfigFileTest : public ::testing::Test {
 
 TEST_F(ConfigFileTest, EachKeyAcceptsAndRejectsTheSameValuesAsEtcd) {
   const std::vector<Expectation> expectations = ReadExpectations("config_keys.txt");
-  ASSERT_GT(expectations.size(), AllConfigKeys().size());
+  ASSERT_GT(expectations.size(), FlagValues().flags.size());
   for (const auto& [yaml, error] : expectations) {
     EXPECT_EQ(Error("tls-min-version: TLS1.3\ncipher-suites: [a]\n" + yaml + "\n"),
               error.empty() ? kNeverStartsError : error)

@@ -1,10 +1,11 @@
-#include "cmd/kvorum/flags/discovery_options.h"
+// Tests the --discovery-* flags.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <fstream>
 
+#include "cmd/kvorum/flags/flags.h"
 #include "tests/testing/temp_dir.h"
 
 namespace kvorum::flags {

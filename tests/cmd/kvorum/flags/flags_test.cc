@@ -12,7 +12,7 @@
 #include "base/strings.h"
 #include "cmd/kvorum/flags/default_host.h"
 #include "cmd/kvorum/flags/feature_gates.h"
-#include "cmd/kvorum/flags/flag_table.h"
+#include "cmd/kvorum/flags/flag_values.h"
 #include "server/version.h"
 #include "tests/cmd/kvorum/flags/expectations.h"
 
@@ -89,7 +89,7 @@ TEST(FlagsTest, EachValueIsAcceptedOrRejectedAsByEtcd) {
       EXPECT_EQ(Refusal(args), error.empty() ? kNeverStartsError : error) << setting;
       continue;
     }
-    const bool is_bool = FindFlag(name).kind == Kind::kBool;
+    const bool is_bool = FlagValues().Find(name)->field.key_type == KeyType::kBoolean;
     EXPECT_EQ(SyntaxError(args), StrCat(is_bool ? "invalid boolean " : "invalid ", value,
                                         is_bool ? "-" : "flag -", name, ":", error.substr(3)));
     if (equals + 1 == setting.size()) continue;  // An empty variable counts as unset.
@@ -386,11 +386,12 @@ TEST(FlagsTest, NewVariableNameOverridesTheOldOne) {
 }
 
 TEST(FlagsTest, EveryOldNameMapsToAFlagOrFeature) {
-  for (const FlagDefinition& flag : OldFlags()) {
-    const bool feature = flag.kind == Kind::kFeature;
-    const std::string initial(feature ? "true" : FindFlag(flag.choices).initial);
-    std::vector<std::string> args = {"--" + std::string(flag.name) + "=" + initial};
-    if (flag.choices == "LeaseCheckpointPersist") {
+  const FlagValues defaults;
+  EXPECT_EQ(defaults.old_flags.size(), 23u) << "the flags of etcd 3.6 do not change";
+  for (const OldFlag& flag : defaults.old_flags) {
+    const std::string initial = flag.gate.empty() ? flag.successor->initial : "true";
+    std::vector<std::string> args = {StrCat("--", flag.name, "=", initial)};
+    if (flag.gate == "LeaseCheckpointPersist") {
       args.push_back("--feature-gates=LeaseCheckpoint=true");
     }
     EXPECT_TRUE(Start(args).config.has_value()) << flag.name << Start(args).err;
@@ -772,12 +773,12 @@ TEST(FlagsTest, HttpAndMetricsSettings) {
 }
 
 TEST(FlagsTest, EveryFlagIsAcceptedAtItsDefault) {
-  for (const FlagDefinition& flag : AllFlags()) {
-    if (flag.name == "version") continue;
+  const FlagValues defaults;
+  for (const Flag& flag : defaults.flags) {
+    if (flag.name.empty() || flag.name == "version") continue;
     // Setting these flags has an effect even with the default value.
     if (flag.name == "listen-client-urls" || flag.name == "discovery-endpoints") continue;
-    const Outcome outcome =
-        Start({"--" + std::string(flag.name) + "=" + std::string(flag.initial)});
+    const Outcome outcome = Start({StrCat("--", flag.name, "=", flag.initial)});
     EXPECT_TRUE(outcome.config.has_value()) << flag.name << " " << outcome.err;
   }
 }
