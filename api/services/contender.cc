@@ -157,12 +157,12 @@ bool Contender::IsCurrentGeneration() const {
 
 Task<Error> Contender::AwaitTurn() {
   waiters_.BeginWaiting(key_);
-  RetryDelay delay(&call_.loop());
+  Backoff backoff;
   for (;;) {
     FoundKey predecessor;
     Error error = co_await TryTakeTurn(&predecessor);
     if (IsTransient(error) || error == Error::kAuthOldRevision) {
-      co_await delay.Wait();
+      co_await Sleep(call_.loop(), backoff.Next(kWaiterBackoff));
       continue;
     }
     if (error != Error::kOk || !predecessor.kv) co_return error;
@@ -206,11 +206,11 @@ Task<grpc::Status> Contender::Finish(grpc::Status status) {
   if (timed_out_) call_.Stop(status);
   const size_t bytes = kCleanupOverheadBytes + kKeyCopiesPerCleanup * key_.size();
   state_.cleanup_bytes += bytes;
-  RetryDelay delay(&call_.loop());
+  Backoff backoff;
   Error error = co_await TryCleanUp();
   while (DelaysCleanup(error) && !state_.stopped && state_.cleanup_bytes <= kMaxCleanupBytes) {
     call_.Stop(status);
-    co_await delay.Wait();
+    co_await Sleep(call_.loop(), backoff.Next(kWaiterBackoff));
     error = co_await TryCleanUp();
   }
   state_.cleanup_bytes -= bytes;

@@ -22,7 +22,6 @@ namespace {
 constexpr int64_t kLeaseSeconds = 60;
 // The server chooses the number of operations in these txns, so --max-txn-ops does not apply.
 constexpr int64_t kMaxWaiterTxnOps = 2;
-constexpr Duration kMaxWaiterRetryDelay = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -74,10 +73,6 @@ bool IsTransient(Error error) {
   return IsTimeout(error) || error == Error::kTooManyRequests || error == Error::kNoLeader ||
          error == Error::kLeaderChanged || error == Error::kProposalDropped ||
          error == Error::kRebuilding || error == Error::kNotRecorded;
-}
-
-Task<bool> RetryDelay::Wait() {
-  return Sleep(loop_, std::exchange(delay_, std::min(2 * delay_, kMaxWaiterRetryDelay)));
 }
 
 WaiterQueue::WaiterQueue(StreamCall* call, WaiterQueueState* state, std::string_view name)
@@ -282,7 +277,7 @@ Task<Error> WaiterQueue::ReadOnce(const RangeRequest& request, server::RangeResu
 // An RPC that waits retries for as long as it lasts, and any other for the request timeout.
 Task<Error> WaiterQueue::Read(RangeRequest request, FoundKey* found) {
   const TimePoint last_retry = SystemClock().Now() + server_.config().request_timeout();
-  RetryDelay delay(&call_.loop());
+  Backoff backoff;
   server::RangeResult result;
   for (;;) {
     if (call_.over()) co_return Error::kContextCanceled;
@@ -292,7 +287,7 @@ Task<Error> WaiterQueue::Read(RangeRequest request, FoundKey* found) {
                              ? IsTransient(error)
                              : error == Error::kTooManyRequests && SystemClock().Now() < last_retry;
     if (!retries) co_return error;
-    co_await delay.Wait();
+    co_await Sleep(call_.loop(), backoff.Next(kWaiterBackoff));
   }
   found->revision = result.revision.value();
   found->kv.reset();

@@ -24,6 +24,7 @@
 #include "api/rpc/await_server.h"
 #include "api/rpc/call.h"
 #include "api/services/waiter_queue_state.h"
+#include "base/backoff.h"
 #include "proto/rpc.pb.h"
 #include "server/server.h"
 
@@ -47,16 +48,9 @@ bool IsTimeout(server::Error error);
 // Returns true if `error` is caused by overload, a leader change or a snapshot install.
 bool IsTransient(server::Error error);
 
-// Exponential backoff between the attempts of one operation.
-class RetryDelay {
- public:
-  explicit RetryDelay(EventLoop* loop) : loop_(*loop) {}
-  Task<bool> Wait();
-
- private:
-  EventLoop& loop_;
-  Duration delay_ = std::chrono::milliseconds(5);
-};
+// The delays between the attempts of one operation.
+inline constexpr BackoffPolicy kWaiterBackoff = {.min = std::chrono::milliseconds(5),
+                                                 .max = std::chrono::milliseconds(500)};
 
 class WaiterQueue {
  public:

@@ -15,9 +15,9 @@
 
 #include "api/tracing/otlp.h"
 #include "api/wire/errors.h"
+#include "base/backoff.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
-#include "base/random.h"
 #include "base/serialize.h"
 #include "net/dial/rpc_timeout.h"
 
@@ -78,12 +78,6 @@ size_t CountSpans(const std::vector<EndedSpans>& batch) {
   size_t count = 0;
   for (const EndedSpans& spans : batch) count += spans.spans.size();
   return count;
-}
-
-// Returns 50 to 150 % of `backoff`, so that members do not retry in step.
-Duration WithJitter(Duration backoff) {
-  const uint64_t jitter = NewSystemRandom()->Uniform(static_cast<uint64_t>(backoff.count()) + 1);
-  return backoff / 2 + Duration(static_cast<Duration::rep>(jitter));
 }
 
 }  // namespace
@@ -166,9 +160,10 @@ void SpanExporter::Send(const std::vector<EndedSpans>& batch) {
   const grpc::ByteBuffer request(&bytes, 1);
   const TimePoint limit = clocks.now + options_.retry_limit;
   grpc::Status status = Export(request);
-  for (Duration backoff = options_.first_backoff; !status.ok(); backoff *= 2) {
+  for (Backoff backoff; !status.ok();) {
     const std::optional<Duration> throttle = MinRetryDelay(status);
-    if (!throttle || !AwaitRetry(WithJitter(backoff), *throttle, limit)) break;
+    const Duration delay = backoff.Next({.min = options_.first_backoff});
+    if (!throttle || !AwaitRetry(delay / 2 + Jitter(delay), *throttle, limit)) break;
     status = Export(request);
   }
   if (!status.ok()) Drop(CountSpans(batch));

@@ -82,11 +82,10 @@ std::optional<DefragmentPolicy::Reason> DefragmentPolicy::Decide(const SpaceStat
 void DefragmentPolicy::OnFinished(bool ok, Duration took, TimePoint now) {
   fragmented_since_.reset();
   if (!ok) {
-    backoff_ = std::clamp(2 * backoff_, kFirstActionBackoff, kMaxActionBackoff);
-    urgent_from_ = now + backoff_;
+    urgent_from_ = now + backoff_.Next({.min = kFirstActionBackoff, .max = kMaxActionBackoff});
     return;
   }
-  backoff_ = Duration::zero();
+  backoff_.Reset();
   last_took_ = took;
   urgent_from_ = now + kUrgentActionPause;
   routine_from_ = now + std::max(kRoutineDefragmentPause, kRoutinePauseFactor * took);

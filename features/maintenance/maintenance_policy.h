@@ -11,6 +11,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/types.h"
 #include "server/peer/handler.h"
@@ -46,7 +47,7 @@ class DefragmentPolicy {
   TimePoint urgent_from_ = TimePoint::min();
   TimePoint routine_from_ = TimePoint::min();
   Duration last_took_{0};
-  Duration backoff_{0};
+  Backoff backoff_;
 };
 
 // Decides when the leader compacts ahead of the auto-compaction schedule.

@@ -3,11 +3,11 @@
 #include <sys/socket.h>
 #include <sys/uio.h>
 
-#include <algorithm>
 #include <chrono>
 
 #include <boost/asio/steady_timer.hpp>
 
+#include "base/backoff.h"
 #include "base/check.h"
 
 namespace kvorum::tls {
@@ -15,9 +15,9 @@ namespace {
 
 using Error = Stream::Error;
 
-// The first and the longest interval between checks for the end of a reload.
-constexpr std::chrono::milliseconds kReloadPollMin(1);
-constexpr std::chrono::milliseconds kReloadPollMax(32);
+// The intervals between checks for the end of a reload.
+constexpr BackoffPolicy kReloadPolls = {.min = std::chrono::milliseconds(1),
+                                        .max = std::chrono::milliseconds(32)};
 
 // Drives a handshake to completion. The stream must outlive it.
 class HandshakeDriver : public std::enable_shared_from_this<HandshakeDriver> {
@@ -25,21 +25,21 @@ class HandshakeDriver : public std::enable_shared_from_this<HandshakeDriver> {
   HandshakeDriver(Stream* stream, std::function<void(Error)> done, Stream::Scheduler schedule)
       : stream_(*stream), done_(std::move(done)), schedule_(std::move(schedule)) {}
 
-  void Start(std::chrono::milliseconds poll = kReloadPollMin) {
-    if (stream_.session()->WaitsForReload()) return StartAfter(poll);
+  void Start() {
+    if (stream_.session()->WaitsForReload()) return StartAfter(polls_.Next(kReloadPolls));
     if (schedule_) return StepWhen(Stream::Socket::wait_read);
     boost::asio::post(stream_.get_executor(), [self = shared_from_this()] { self->Step(); });
   }
 
  private:
   // A timer is used because the reload can outlast the event loop, and so must not post to it.
-  void StartAfter(std::chrono::milliseconds poll) {
+  void StartAfter(Duration poll) {
     auto timer = std::make_shared<boost::asio::steady_timer>(stream_.get_executor(), poll);
-    timer->async_wait([self = shared_from_this(), timer, poll](Error) {
+    timer->async_wait([self = shared_from_this(), timer](Error) {
       if (!self->stream_.socket().is_open()) {
         return self->done_(boost::asio::error::operation_aborted);
       }
-      self->Start(std::min(2 * poll, kReloadPollMax));
+      self->Start();
     });
   }
   void StepWhen(Stream::Socket::wait_type event) {
@@ -66,6 +66,7 @@ class HandshakeDriver : public std::enable_shared_from_this<HandshakeDriver> {
   Stream& stream_;
   const std::function<void(Error)> done_;
   const Stream::Scheduler schedule_;
+  Backoff polls_;
 };
 
 }  // namespace

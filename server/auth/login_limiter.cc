@@ -4,6 +4,7 @@
 #include <initializer_list>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/random.h"
 #include "base/sha256.h"
 #include "base/strings.h"
@@ -22,13 +23,13 @@ std::string DigestOf(std::initializer_list<std::string_view> parts) {
 }
 
 Duration DelayAfter(uint64_t failures) {
-  if (failures < LoginLimiter::kFreeFailures) return Duration::zero();
-  Duration delay = LoginLimiter::kFirstDelay;
-  for (uint64_t n = LoginLimiter::kFreeFailures; n < failures; ++n) {
-    if (delay >= LoginLimiter::kLongestDelay) break;
-    delay *= 2;
+  constexpr BackoffPolicy kPolicy = {.min = LoginLimiter::kFirstDelay,
+                                     .max = LoginLimiter::kLongestDelay};
+  Backoff backoff;
+  for (uint64_t n = LoginLimiter::kFreeFailures; n <= failures; ++n) {
+    if (backoff.Next(kPolicy) == kPolicy.max) break;
   }
-  return delay;
+  return backoff.delay();
 }
 
 }  // namespace

@@ -12,16 +12,17 @@ void DivergenceChecker::Arm() {
 }
 
 TimePoint DivergenceChecker::Step(TimePoint now) {
+  constexpr BackoffPolicy kIntervals = {.min = kFirstInterval, .max = kMaxInterval};
   if (checking_.load()) return TimePoint::max();
   if (armed_.exchange(false)) {
-    interval_ = kFirstInterval;
-    check_at_ = std::min(check_at_, now + interval_);
+    interval_.Reset();
+    check_at_ = std::min(check_at_, now + interval_.Next(kIntervals));
   }
-  if (interval_ == Duration::zero()) return TimePoint::max();
-  if (check_at_ == TimePoint::max()) check_at_ = now + interval_;  // A check has just ended.
+  if (!interval_.active()) return TimePoint::max();
+  const bool check_has_ended = check_at_ == TimePoint::max();
+  if (check_has_ended) check_at_ = now + interval_.Next(kIntervals);
   if (now < check_at_) return check_at_;
   check_at_ = TimePoint::max();
-  interval_ = std::min(2 * interval_, kMaxInterval);
   checking_.store(true);
   // Peers hash their own latest revision: one that rejected a write never reaches ours.
   deps_.peers->Query(

@@ -16,6 +16,7 @@
 #include <functional>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/types.h"
 #include "proto/rpc.pb.h"
@@ -64,7 +65,7 @@ class DivergenceChecker final : public Job {
   std::atomic<uint64_t> checks_ = 0;
 
   // Used only by Step.
-  Duration interval_ = Duration::zero();  // Zero until the first Arm.
+  Backoff interval_;  // Inactive until the first Arm.
   TimePoint check_at_ = TimePoint::max();
 };
 

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/member.h"
@@ -17,7 +18,8 @@
 namespace kvorum::server::discovery {
 namespace {
 
-constexpr int kDoublingsMax = 8;
+constexpr BackoffPolicy kDiscoveryBackoff = {.min = std::chrono::seconds(2),
+                                             .max = std::chrono::seconds(256)};
 
 // Normalizes the key as Go's path.Join does, because a token may contain or end with slashes.
 std::string KeyOf(const std::string& token, std::string_view rest) {
@@ -108,7 +110,7 @@ class Join {
       if (!absl::IsUnavailable(waited)) return waited;
       LOG_WARN("lost the connection to the discovery service while waiting for peers",
                {"error", waited});
-      BackOff("watch for peers", 1);
+      BackOff("watch for peers", kDiscoveryBackoff.min);
     }
   }
 
@@ -116,10 +118,10 @@ class Join {
   // Retries `step` with backoff for as long as it returns Unavailable.
   template <typename Step>
   auto Persist(std::string_view name, Step step) -> decltype(step()) {
-    for (int retries = 1;; ++retries) {
+    for (Backoff backoff;;) {
       auto outcome = step();
       if (!absl::IsUnavailable(StatusOf(outcome))) return outcome;
-      BackOff(name, retries);
+      BackOff(name, backoff.Next(kDiscoveryBackoff));
     }
   }
   static const Status& StatusOf(const Status& status) { return status; }
@@ -128,8 +130,7 @@ class Join {
     return outcome.status();
   }
 
-  void BackOff(std::string_view step, int retries) {
-    const Duration pause = std::chrono::seconds(1 << std::min(retries, kDoublingsMax));
+  void BackOff(std::string_view step, Duration pause) {
     LOG_WARN("retry connecting to discovery service", {"reason", step}, {"backoff", pause});
     sleep_(pause);
   }

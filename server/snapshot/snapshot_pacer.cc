@@ -12,26 +12,22 @@ void SnapshotPacer::OnBegun(MemberId to) {
 
 void SnapshotPacer::OnTaken(MemberId to) {
   absl::MutexLock lock(&mutex_);
-  members_[to].backoff = Duration::zero();
+  members_[to].backoff.Reset();
 }
 
 void SnapshotPacer::OnFailed(MemberId to) {
+  // Cheap attempts need no long pause, however often they fail.
+  constexpr int kMaxPausePerAttemptTime = 1024;
   Duration pause;
   {
     absl::MutexLock lock(&mutex_);
     Member& member = members_[to];
-    member.backoff = NextBackoff(member);
-    pause = std::max(member.backoff, kMinPause);
+    const Duration took = std::min<Duration>(clock_.Now() - member.begun, kMaxPause);
+    const Duration limit = std::min(kMaxPausePerAttemptTime * took, kMaxPause);
+    pause = std::max(member.backoff.Next({.min = took, .max = limit}), kMinPause);
     ++member.unreported;
   }
   delayed_.After(pause, [this, to] { ReportOne(to); });
-}
-
-Duration SnapshotPacer::NextBackoff(const Member& member) const {
-  // Cheap attempts need no long pause, however often they fail.
-  constexpr int kMaxPausePerAttemptTime = 1024;
-  const Duration took = std::min<Duration>(clock_.Now() - member.begun, kMaxPause);
-  return std::min(std::clamp(2 * member.backoff, took, kMaxPausePerAttemptTime * took), kMaxPause);
 }
 
 void SnapshotPacer::ReportOne(MemberId to) {
@@ -50,7 +46,7 @@ void SnapshotPacer::OnProcessEnded(MemberId id) {
     absl::MutexLock lock(&mutex_);
     const auto it = members_.find(id);
     if (it == members_.end()) return;
-    it->second.backoff = Duration::zero();
+    it->second.backoff.Reset();
     unreported = std::exchange(it->second.unreported, 0);
   }
   for (; unreported > 0; --unreported) report_(id);

@@ -16,6 +16,7 @@
 #include <functional>
 #include <map>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/types.h"
 #include "server/stages/delayed_calls.h"
@@ -42,10 +43,9 @@ class SnapshotPacer {
  private:
   struct Member {
     TimePoint begun;
-    Duration backoff{0};  // The last delay, before kMinPause applies. Zero after a success.
-    int unreported = 0;   // Failures not yet reported to Raft.
+    Backoff backoff;     // The delays before kMinPause applies.
+    int unreported = 0;  // Failures not yet reported to Raft.
   };
-  Duration NextBackoff(const Member& member) const;
   void ReportOne(MemberId to);
 
   const Clock& clock_;

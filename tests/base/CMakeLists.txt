@@ -2,6 +2,7 @@ set(precompiled_headers gtest_headers)
 
 kvorum_test(base_test
   SOURCES
+    backoff_test.cc
     bytes_test.cc
     check_test.cc
     crc32c_test.cc

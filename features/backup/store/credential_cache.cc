@@ -17,12 +17,12 @@ void CredentialCache::Record(const StatusOr<IssuedCredentials>& result, bool is_
         Status(transient ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition,
                StrCat(now < expiry_ ? "cannot refresh the S3 credentials: " : "no S3 credentials: ",
                       status.message()));
-    next_refresh_ = now + (is_local ? std::min(retry_delay_, kFileInterval) : retry_delay_);
-    retry_delay_ = std::min(2 * retry_delay_, kMaxRetryDelay);
+    const Duration delay = backoff_.Next({.min = kFirstRetryDelay, .max = kMaxRetryDelay});
+    next_refresh_ = now + (is_local ? std::min(delay, kFileInterval) : delay);
     return;
   }
   error_ = absl::OkStatus();
-  retry_delay_ = kFirstRetryDelay;
+  backoff_.Reset();
   credentials_ = result->credentials;
   if (!result->lifetime) {
     expiry_ = TimePoint::max();

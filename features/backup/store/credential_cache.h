@@ -5,6 +5,7 @@
 #include <chrono>
 #include <optional>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/status.h"
 #include "features/backup/store/credentials.h"
@@ -40,7 +41,7 @@ class CredentialCache {
   TimePoint expiry_ = TimePoint::min();
   TimePoint next_refresh_ = TimePoint::min();
   TimePoint ignore_rejections_until_ = TimePoint::min();
-  Duration retry_delay_ = kFirstRetryDelay;
+  Backoff backoff_;
   bool is_local_ = true;
   Status error_;
 };

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/random.h"
+#include "base/backoff.h"
 #include "base/strings.h"
 #include "features/backup/store/blocking_client.h"
 #include "features/backup/store/credential_chain.h"
@@ -90,8 +90,8 @@ StatusOr<S3Response> S3Client::Send(S3Request request) {
     digests.md5 = ContentMd5(request.body).value_or("");
   }
   const TimePoint start = SystemClock().Now();
-  Duration backoff = options_.first_backoff;
-  for (int attempt = 1;; ++attempt, backoff = std::min(2 * backoff, options_.max_backoff)) {
+  Backoff backoff;
+  for (int attempt = 1;; ++attempt) {
     const StatusOr<Credentials> credentials = credentials_.Get();
     StatusOr<S3Response> response =
         credentials.ok() ? Attempt(request, digests, *credentials, attempt) : credentials.status();
@@ -101,8 +101,9 @@ StatusOr<S3Response> S3Client::Send(S3Request request) {
                            (absl::IsUnauthenticated(status) && credentials_.Replace(*credentials));
     RETURN_IF_ERROR(cancellation_.status());
     if (!retriable || !MayRetry(status, attempt, SystemClock().Now() - start)) return response;
-    const Duration jitter(NewSystemRandom()->Uniform(backoff.count() / 2 + 1));
-    RETURN_IF_ERROR(cancellation_.Pause(backoff - jitter));
+    const Duration delay =
+        backoff.Next({.min = options_.first_backoff, .max = options_.max_backoff});
+    RETURN_IF_ERROR(cancellation_.Pause(delay - Jitter(delay / 2)));
   }
 }
 

@@ -11,7 +11,6 @@ namespace {
 constexpr size_t kBaseChunkBytes = 1 << 20;
 // Replaying an entry costs about as much as importing this many bytes of a base snapshot.
 constexpr uint64_t kBaseBytesPerEntry = 64;
-constexpr int kMaxBackoffChecks = 6;
 constexpr int kPollsPerSegment = 10;
 
 }  // namespace
@@ -38,12 +37,10 @@ TimePoint BaseUploader::Step(TimePoint now) {
   if (!more.ok() || !*more) progress_.Report(Progress::Activity::kBases, more.status());
   if (!more.ok()) {
     transfer_.reset();
-    backoff_ = std::min(2 * backoff_ + schedule.segment_interval,
-                        kMaxBackoffChecks * schedule.check_interval);
-    return member_.clock->Now() + backoff_;
+    return member_.clock->Now() + backoff_.Next(UploaderBackoff(schedule));
   }
   if (*more) return server::AfterPause(*member_.clock, now);
-  backoff_ = Duration::zero();
+  backoff_.Reset();
   // Nothing is restorable without a base snapshot, so one must follow a new timeline promptly.
   const bool urgent = progress_.timeline().NeedsBase();
   return now + schedule.segment_interval / (urgent ? kPollsPerSegment : 1);
@@ -60,7 +57,7 @@ StatusOr<bool> BaseUploader::Work(TimePoint now) {
     return false;
   }
   // Deletions come first after a failure, because the target may be full.
-  const bool failed = backoff_ > Duration::zero();
+  const bool failed = backoff_.active();
   // A new uploader first compares its key with that of its predecessor's base snapshot.
   const bool audit_first = !housekeeper_.has_audited() && !timeline.NeedsBase();
   // A base snapshot that takes longer than the interval is always due, so it waits for deletions.
@@ -140,7 +137,7 @@ Status BaseUploader::ContinueTransfer(TimePoint now) {
   transfer_.reset();
   uploaded_at_ = now;
   housekeeper_.OnBaseUploaded();
-  backoff_ = Duration::zero();
+  backoff_.Reset();
   progress_.Report(Progress::Activity::kBases, absl::OkStatus());
   return absl::OkStatus();
 }

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "base/backoff.h"
 #include "base/random.h"
 #include "features/backup/format/envelope.h"
 #include "features/backup/upload/committed_log.h"
@@ -58,7 +59,7 @@ class BaseUploader : public server::Job {
 
   std::optional<Transfer> transfer_;
   std::optional<TimePoint> uploaded_at_;  // When this process last uploaded a base snapshot.
-  Duration backoff_{0};
+  Backoff backoff_;
   std::atomic<bool> stopped_ = false;
 };
 

@@ -21,7 +21,7 @@ constexpr int kPausePerHashTime = 100;
 constexpr uint64_t kDeletionsPerStep = 1000;
 constexpr Duration kAbandonedAfter = std::chrono::hours(24);
 // The alert on failures needs one every five minutes.
-constexpr int kMaxChoreBackoffChecks = 6;
+constexpr int kMaxBackoffChecks = 6;
 
 // REQUIRES: `later` starts inside `earlier`.
 StatusOr<bool> SegmentsDiffer(const Target& target, const std::string& timeline,
@@ -51,6 +51,11 @@ StatusOr<bool> HasConflict(const Target& target, const std::string& timeline, In
 }
 
 }  // namespace
+
+BackoffPolicy UploaderBackoff(const Schedule& schedule) {
+  return {.increment = schedule.segment_interval,
+          .max = kMaxBackoffChecks * schedule.check_interval};
+}
 
 Housekeeper::Housekeeper(const LocalMember& member, const ApplyHistory& history, Progress& progress,
                          const Timekeeper& timekeeper, Random& random)
@@ -82,7 +87,7 @@ bool Housekeeper::Work(TimePoint now, const TimelineState& timeline) {
 
 void Housekeeper::Reset() {
   for (Chore* const chore : {&audit_, &hash_, &deletion_}) {
-    chore->backoff = Duration::zero();
+    chore->backoff.Reset();
     progress_.Dismiss(chore->activity);
   }
   audit_.due = TimePoint::min();
@@ -98,11 +103,12 @@ void Housekeeper::OnBaseUploaded() {
 
 void Housekeeper::Conclude(Chore& chore, const Status& status, TimePoint next) {
   progress_.Report(chore.activity, status);
-  const Schedule& schedule = target_.schedule;
-  chore.backoff = status.ok() ? Duration::zero()
-                              : std::min(2 * chore.backoff + schedule.segment_interval,
-                                         kMaxChoreBackoffChecks * schedule.check_interval);
-  chore.due = status.ok() ? next : member_.clock->Now() + chore.backoff;
+  if (status.ok()) {
+    chore.backoff.Reset();
+    chore.due = next;
+  } else {
+    chore.due = member_.clock->Now() + chore.backoff.Next(UploaderBackoff(target_.schedule));
+  }
 }
 
 Status Housekeeper::Audit(const TimelineState& timeline) {

@@ -9,12 +9,16 @@
 #include <optional>
 #include <string>
 
+#include "base/backoff.h"
 #include "base/random.h"
 #include "features/backup/upload/member.h"
 #include "features/backup/upload/progress.h"
 #include "features/backup/upload/timekeeper.h"
 
 namespace kvorum::backup {
+
+// Returns the delays after a failed chore or base snapshot.
+BackoffPolicy UploaderBackoff(const Schedule& schedule);
 
 class Housekeeper {
  public:
@@ -38,7 +42,7 @@ class Housekeeper {
   struct Chore {
     Progress::Activity activity;
     TimePoint due;
-    Duration backoff{0};
+    Backoff backoff = {};
   };
   // A hash waits for the segments up to its revision. Otherwise a clone could leave a hash in the
   // timeline without a segment by which the cluster would notice that clone.

@@ -70,12 +70,12 @@ TimePoint SegmentUploader::Step(TimePoint now) {
   const StatusOr<bool> more =
       finishing && !leads && !progress_.uploading() ? false : Work(now, leads);
   if (more.ok()) {
-    backoff_ = Duration::zero();
+    backoff_.Reset();
   } else {
     progress_.Report(Progress::Activity::kSegments, more.status());
     const Duration limit = leads ? kMaxLeaderBackoff * interval : schedule_.check_interval;
-    backoff_ = std::min(2 * backoff_ + interval, std::max(limit, interval));
-    retry_at_ = member_.clock->Now() + backoff_;
+    retry_at_ = member_.clock->Now() +
+                backoff_.Next({.increment = interval, .max = std::max(limit, interval)});
   }
   if (more.value_or(false)) return now;
   if (!more.ok() || !progress_.uploading()) log_.Close();
@@ -95,8 +95,8 @@ StatusOr<bool> SegmentUploader::Work(TimePoint now, bool leads) {
   if (!leads && !member_.ready()) return false;
   TimelineState timeline = progress_.timeline();
   if (IsIdle(now, leads, timeline)) return false;
-  bool check = now >= next_check_ || backoff_ > Duration::zero() ||
-               (progress_.uploading() && timeline.name.empty());
+  bool check =
+      now >= next_check_ || backoff_.active() || (progress_.uploading() && timeline.name.empty());
   if (!check && progress_.uploading()) {
     ASSIGN_OR_RETURN(const bool known, EndsAsKnown(timeline));
     check = !known;
@@ -128,7 +128,7 @@ bool SegmentUploader::IsIdle(TimePoint now, bool leads, const TimelineState& tim
   const int skipped = leads || has_problems_ ? 0 : kSkippedIdleChecks;
   return now < next_check_ + skipped * schedule_.check_interval &&
          LastToUpload(timeline) <= timeline.end() && !timeline.NeedsBase() && open_gaps_.empty() &&
-         leads == progress_.uploading() && backoff_ == Duration::zero() && !unconfirmed_;
+         leads == progress_.uploading() && !backoff_.active() && !unconfirmed_;
 }
 
 StatusOr<bool> SegmentUploader::EndsAsKnown(const TimelineState& timeline) {

@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/random.h"
 #include "base/threads/notification.h"
 #include "features/backup/upload/committed_log.h"
@@ -120,7 +121,7 @@ class SegmentUploader : public server::Job {
   std::optional<PendingTimeline> pending_;
   std::vector<GapName> listed_gaps_;
   std::deque<GapName> open_gaps_;  // Those that this member has not yet tried to fill.
-  Duration backoff_{0};
+  Backoff backoff_;
   TimePoint retry_at_ = TimePoint::min();
   std::atomic<bool> finishing_ = false;
   Notification finished_;
