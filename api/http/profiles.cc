@@ -8,6 +8,7 @@
 
 #include "api/http/cpu_profile.h"
 #include "api/http/pprof_file.h"
+#include "base/check.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 
@@ -50,13 +51,14 @@ Duration ProfileTime(const http::Request& request) {
 }
 
 StatusOr<std::unique_ptr<Profiles>> Profiles::New() {
-  ASSIGN_OR_RETURN(std::unique_ptr<http::TaskThread> thread, http::TaskThread::Start("profile"));
+  std::unique_ptr<Profiles> profiles(new Profiles());
+  RETURN_IF_ERROR(profiles->thread_.EnsureThread());
   if (CpuProfile::Available()) {
     LOG_INFO("pprof is enabled", {"path", "/debug/pprof"});
   } else {
     LOG_WARN("flag has no effect in a build with a sanitizer", {"flag", "enable-pprof"});
   }
-  return std::unique_ptr<Profiles>(new Profiles(std::move(thread)));
+  return profiles;
 }
 
 void Profiles::Mount(HttpRouter* router) {
@@ -93,11 +95,12 @@ void Profiles::Make(std::shared_ptr<http::Exchange> exchange) {
   exchange->OnGone([gone = std::weak_ptr(end)] {
     if (const std::shared_ptr<End> end = gone.lock()) end->Call();
   });
-  thread_->Post([end = std::move(end), exchange = std::move(exchange)]() mutable {
+  const bool queued = thread_.Run([end = std::move(end), exchange = std::move(exchange)]() mutable {
     StatusOr<std::string> profile = Record(ProfileTime(exchange->request()), *end);
     end = nullptr;  // Lets the client start a new profile as soon as it has the response.
     exchange->Respond(ProfileReply(std::move(profile)));
   });
+  CHECK(queued);
 }
 
 StatusOr<std::string> Profiles::Record(Duration time, const End& end) {

@@ -11,13 +11,14 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <cstdint>
 #include <memory>
 
 #include "api/http/router.h"
 #include "base/clock.h"
 #include "base/status.h"
 #include "base/threads/notification.h"
-#include "net/http/task_thread.h"
+#include "base/threads/worker_pool.h"
 
 namespace kvorum::api {
 
@@ -26,7 +27,7 @@ Duration ProfileTime(const http::Request& request);
 
 class Profiles {
  public:
-  // Fails as http::TaskThread::Start does.
+  // Fails as StartThread does.
   static StatusOr<std::unique_ptr<Profiles>> New();
 
   // Call this before the router's first Handle. This object must outlive its exchanges.
@@ -45,7 +46,7 @@ class Profiles {
     Notification called_;
   };
 
-  explicit Profiles(std::unique_ptr<http::TaskThread> thread) : thread_(std::move(thread)) {}
+  Profiles() { thread_.Start(1, {.name = "profile"}); }
 
   // Returns the signal for a new profile, or null if another one is running.
   std::shared_ptr<End> Claim();
@@ -54,7 +55,7 @@ class Profiles {
 
   absl::Mutex mutex_;
   std::weak_ptr<End> current_ ABSL_GUARDED_BY(mutex_);
-  const std::unique_ptr<http::TaskThread> thread_;
+  WorkerPool thread_{/*queue_length=*/SIZE_MAX};
 };
 
 }  // namespace kvorum::api

@@ -80,7 +80,7 @@ class AuthService final : public Service {
   // no budget covers them, so this is limited like the queue of a pool.
   std::atomic<size_t> queued_guesses_ = 0;
   WorkerPool passwords_;
-  WorkerPool guesses_;
+  WorkerPool guesses_;  // Runs throttled logins, so that they cannot delay other logins.
 };
 
 }  // namespace kvorum::api

@@ -1,6 +1,5 @@
 #include "base/log/log_rotation.h"
 
-#include <pthread.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -29,7 +28,7 @@ class RotatingOutput final : public Output {
  public:
   RotatingOutput(std::string path, const Rotation& rotation, const Clock& clock, int fd)
       : path_(std::move(path)), rotation_(rotation), clock_(clock), fd_(fd) {
-    pruner_.Start(1, WorkerPool::Priority::kLow);
+    pruner_.Start(1, {.name = "log-backups", .low_priority = true});
     struct stat info = {};
     if (fstat(fd_, &info) == 0 && S_ISREG(info.st_mode)) {
       bytes_ = info.st_size;
@@ -84,7 +83,6 @@ class RotatingOutput final : public Output {
 
   void Tidy() {
     (void)pruner_.Run([this] {
-      pthread_setname_np(pthread_self(), "log-backups");
       const Status status = PruneBackups(path_, rotation_, clock_.WallNow());
       if (!status.ok())
         LOG_WARN("failed to remove or compress rotated log files", {"error", status});

@@ -17,99 +17,118 @@ metrics::Counter& pool_thread_failures_total = metrics::Default().AddCounter(
     "The number of times that a thread pool could not start a thread because of a system limit.");
 
 // A new thread inherits its creator's nice value, and may not lower it without privileges. A
-// low-priority worker therefore never starts a thread.
+// low-priority worker therefore never grows a pool.
 thread_local bool t_low_priority_worker = false;
-
-// The names are label values of kvorum_thread_cpu_seconds_total, so they must not change.
-const char* WorkerName(WorkerPool::Priority priority) {
-  return priority == WorkerPool::Priority::kClient ? "read" : "read-yielding";
-}
 
 }  // namespace
 
-// The first thread starts now, so that the pool works even if the thread limit is reached later.
-void WorkerPool::Start(size_t max_threads, Priority priority) {
-  absl::MutexLock lock(&mutex_);
-  running_ = true;
-  max_threads_ = max_threads;
-  priority_ = priority;
-  if (Runtime::Get() == nullptr) Grow(1);
+void WorkerPool::Start(size_t max_threads, const Options& options) {
+  State& state = *state_;
+  absl::MutexLock lock(&state.mutex);
+  state.running = true;
+  state.max_threads = max_threads;
+  state.options = options;
+  if (Runtime::Get() == nullptr && options.lifetime == Lifetime::kJoined) state.Grow(1);
+}
+
+Status WorkerPool::EnsureThread() {
+  State& state = *state_;
+  absl::MutexLock lock(&state.mutex);
+  if (!state.running || state.threads > 0 || Runtime::Get() != nullptr) return absl::OkStatus();
+  return state.AddThread();
 }
 
 bool WorkerPool::Run(std::function<void()> work) {
-  absl::MutexLock lock(&mutex_);
-  if (!running_ || queue_.size() >= queue_length_) return false;
-  if (Runtime* const runtime = Runtime::Get()) return RunAsTask(*runtime, std::move(work));
-  Grow(queue_.size() + 1);
-  if (threads_.empty()) return false;
-  queue_.push_back(std::move(work));
-  not_empty_.Signal();
+  State& state = *state_;
+  absl::MutexLock lock(&state.mutex);
+  if (!state.running || state.queue.size() >= state.queue_length) return false;
+  if (Runtime* const runtime = Runtime::Get()) return state.RunAsTask(*runtime, std::move(work));
+  state.Grow(state.queue.size() + 1);
+  if (state.threads == 0) return false;
+  state.queue.push_back(std::move(work));
+  state.not_empty.Signal();
   return true;
 }
 
 void WorkerPool::Stop() {
-  std::vector<std::thread> threads;
+  State& state = *state_;
+  std::vector<std::thread> joinable;
   {
-    absl::MutexLock lock(&mutex_);
-    running_ = false;
-    threads.swap(threads_);
-    not_empty_.SignalAll();
+    absl::MutexLock lock(&state.mutex);
+    state.running = false;
+    joinable.swap(state.joinable);
+    state.not_empty.SignalAll();
   }
-  for (std::thread& thread : threads) thread.join();
+  for (std::thread& thread : joinable) thread.join();
   if (Runtime::Get() == nullptr) return;
-  absl::MutexLock lock(&mutex_);
-  while (busy_ > 0) task_ended_.Wait(mutex_);
-}
-
-bool WorkerPool::RunAsTask(Runtime& runtime, std::function<void()> work) {
-  if (busy_ >= queue_length_) return false;
-  ++busy_;
-  runtime.Spawn(WorkerName(priority_), [this, work = std::move(work)]() mutable {
-    std::exchange(work, nullptr)();
-    absl::MutexLock lock(&mutex_);
-    --busy_;
-    task_ended_.SignalAll();
-  });
-  return true;
+  absl::MutexLock lock(&state.mutex);
+  while (state.busy > 0) state.task_ended.Wait(state.mutex);
 }
 
 size_t WorkerPool::thread_count() const {
-  absl::MutexLock lock(&mutex_);
-  return threads_.size();
+  State& state = *state_;
+  absl::MutexLock lock(&state.mutex);
+  return state.threads;
 }
 
-void WorkerPool::Grow(size_t wanted) {
+void WorkerPool::State::Grow(size_t wanted) {
   if (t_low_priority_worker) return;
-  while (threads_.size() < max_threads_ && threads_.size() < busy_ + wanted) {
-    const TimePoint now = SystemClock().Now();
-    if (!threads_.empty() && now < retry_at_) return;
-    StatusOr<std::thread> thread =
-        StartThread(WorkerName(priority_), [this, priority = priority_] { Loop(priority); });
-    if (!thread.ok()) {
-      pool_thread_failures_total.Add();
-      retry_at_ = now + kThreadRetryDelay;
-      return;
-    }
-    threads_.push_back(*std::move(thread));
+  while (threads < max_threads && threads < busy + wanted) {
+    if (threads > 0 && SystemClock().Now() < retry_at) return;
+    if (!AddThread().ok()) return;
   }
 }
 
-void WorkerPool::Loop(Priority priority) {
-  t_low_priority_worker = priority == Priority::kLow;
-  if (t_low_priority_worker) LowerThreadPriority();
+Status WorkerPool::State::AddThread() {
+  StatusOr<std::thread> thread = StartThread(
+      options.name, [self = shared_from_this(), low = options.low_priority] { self->Loop(low); });
+  if (!thread.ok()) {
+    pool_thread_failures_total.Add();
+    retry_at = SystemClock().Now() + kThreadRetryDelay;
+    return thread.status();
+  }
+  ++threads;
+  if (options.lifetime == Lifetime::kJoined) {
+    joinable.push_back(*std::move(thread));
+  } else {
+    thread->detach();
+  }
+  return absl::OkStatus();
+}
+
+void WorkerPool::State::Loop(bool low_priority) {
+  t_low_priority_worker = low_priority;
+  if (low_priority) LowerThreadPriority();
   for (bool was_busy = false;; was_busy = true) {
-    std::function<void()> work;
+    std::function<void()> work;  // Destroyed without the lock, because that may block.
     {
-      absl::MutexLock lock(&mutex_);
-      if (was_busy) --busy_;
-      while (queue_.empty() && running_) not_empty_.Wait(&mutex_);
-      if (queue_.empty()) return;
-      work = std::move(queue_.front());
-      queue_.pop_front();
-      ++busy_;
+      absl::MutexLock lock(&mutex);
+      if (was_busy) --busy;
+      while (queue.empty() && running && options.lifetime != Lifetime::kTransient) {
+        not_empty.Wait(&mutex);
+      }
+      if (queue.empty()) {
+        --threads;
+        return;
+      }
+      work = std::move(queue.front());
+      queue.pop_front();
+      ++busy;
     }
     work();
   }
+}
+
+bool WorkerPool::State::RunAsTask(Runtime& runtime, std::function<void()> work) {
+  if (busy >= queue_length) return false;
+  ++busy;
+  runtime.Spawn(options.name, [this, work = std::move(work)]() mutable {
+    std::exchange(work, nullptr)();
+    absl::MutexLock lock(&mutex);
+    --busy;
+    task_ended.SignalAll();
+  });
+  return true;
 }
 
 }  // namespace kvorum

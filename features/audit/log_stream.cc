@@ -1,16 +1,12 @@
 #include "features/audit/log_stream.h"
 
-#include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
-
 #include <atomic>
 #include <climits>
 #include <string>
-#include <utility>
 
+#include "base/check.h"
 #include "base/log/shared_stream.h"
-#include "base/threads/cond_var.h"
-#include "base/threads/start_thread.h"
+#include "base/threads/notification.h"
 
 namespace kvorum::audit {
 namespace {
@@ -28,80 +24,41 @@ Status ReaderIsBlocked() {
 
 }  // namespace
 
-struct LogStream::Shared {
-  explicit Shared(int descriptor) : fd(descriptor) {}
-
-  void Run() {
-    for (;;) {
-      std::string batch;
-      {
-        absl::MutexLock lock(&mutex);
-        while (!busy && !closed) changed.Wait(mutex);
-        if (!busy) return;
-        batch = std::exchange(lines, {});
-      }
-      const Status status = Write(batch);
-      absl::MutexLock lock(&mutex);
-      result = status;
-      busy = false;
-      changed.SignalAll();
-    }
-  }
-
-  Status Write(std::string_view batch) {
+// Shared with the thread, which may outlive the LogStream.
+struct LogStream::Batch {
+  Status Write(int fd, std::string_view lines, bool after_failure) const {
     // A full disk under a redirected stream can leave a partial line.
-    if (failed) RETURN_IF_ERROR(log::WriteWholeLines(fd, "\n"));
-    failed = true;
-    while (!batch.empty() && !abandoned) {
-      const std::string_view chunk = AtomicChunk(batch);
+    if (after_failure) RETURN_IF_ERROR(log::WriteWholeLines(fd, "\n"));
+    while (!lines.empty() && !abandoned) {
+      const std::string_view chunk = AtomicChunk(lines);
       RETURN_IF_ERROR(log::WriteWholeLines(fd, chunk));
-      batch.remove_prefix(chunk.size());
+      lines.remove_prefix(chunk.size());
     }
-    failed = false;
     return absl::OkStatus();
   }
 
-  const int fd;
-  bool failed = false;                  // Accessed only by the thread.
-  std::atomic<bool> abandoned = false;  // Set if Append no longer waits for the current batch.
-
-  absl::Mutex mutex;
-  CondVar changed;
-  std::string lines ABSL_GUARDED_BY(mutex);
-  Status result ABSL_GUARDED_BY(mutex);
-  bool busy ABSL_GUARDED_BY(mutex) = false;
-  bool closed ABSL_GUARDED_BY(mutex) = false;
+  std::atomic<bool> abandoned = false;  // Set if Append no longer waits for this batch.
+  Status result;                        // Valid after `done`.
+  Notification done;
 };
 
-LogStream::LogStream(int fd, Duration timeout)
-    : shared_(std::make_shared<Shared>(fd)), timeout_(timeout) {}
-
-LogStream::~LogStream() {
-  Shared& shared = *shared_;
-  absl::MutexLock lock(&shared.mutex);
-  shared.closed = true;
-  shared.changed.SignalAll();
+LogStream::LogStream(int fd, Duration timeout) : fd_(fd), timeout_(timeout) {
+  thread_.Start(1, {.name = "audit-stream", .lifetime = WorkerPool::Lifetime::kDetached});
 }
 
 Status LogStream::Append(std::string_view lines) {
-  if (!started_) {
-    ASSIGN_OR_RETURN(std::thread thread,
-                     StartThread("audit-stream", [state = shared_] { state->Run(); }));
-    thread.detach();
-    started_ = true;
-  }
-  Shared& shared = *shared_;
-  absl::MutexLock lock(&shared.mutex);
-  if (shared.busy) return ReaderIsBlocked();
-  shared.lines = lines;
-  shared.abandoned = false;
-  shared.busy = true;
-  shared.changed.SignalAll();
-  const TimePoint deadline = SystemClock().Now() + timeout_;
-  while (shared.busy && shared.changed.WaitUntil(shared.mutex, deadline)) {
-  }
-  if (!shared.busy) return shared.result;
-  shared.abandoned = true;
+  RETURN_IF_ERROR(thread_.EnsureThread());
+  if (last_ != nullptr && !last_->done.WaitFor(Duration::zero())) return ReaderIsBlocked();
+  const bool after_failure = last_ != nullptr && !last_->result.ok();
+  last_ = std::make_shared<Batch>();
+  const bool queued =
+      thread_.Run([batch = last_, fd = fd_, copy = std::string(lines), after_failure] {
+        batch->result = batch->Write(fd, copy, after_failure);
+        batch->done.Notify();
+      });
+  CHECK(queued);
+  if (last_->done.WaitFor(timeout_)) return last_->result;
+  last_->abandoned = true;
   return ReaderIsBlocked();
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/status.h"
+#include "base/threads/worker_pool.h"
 
 namespace kvorum::audit {
 
@@ -19,20 +20,18 @@ class LogStream {
  public:
   // `fd` must stay open until the process exits, or until no write can be in progress.
   explicit LogStream(int fd, Duration timeout = std::chrono::seconds(5));
-  ~LogStream();
-  LogStream(const LogStream&) = delete;
-  LogStream& operator=(const LogStream&) = delete;
 
   // Writes whole lines. Fails if the reader has not accepted them within the timeout, and at once
   // while such a write is still blocked. After a failure, the first lines may have been written.
   Status Append(std::string_view lines);
 
  private:
-  struct Shared;
+  struct Batch;
 
-  const std::shared_ptr<Shared> shared_;
+  const int fd_;
   const Duration timeout_;
-  bool started_ = false;
+  std::shared_ptr<Batch> last_;  // Null before the first Append.
+  WorkerPool thread_;
 };
 
 }  // namespace kvorum::audit

@@ -22,7 +22,6 @@ kvorum_library(kvorum_http
     server.cc
     server_connection.cc
     socket.cc
-    task_thread.cc
     tls_handshaker.cc
     url.cc
     websocket_exchange.cc

@@ -1,13 +1,11 @@
 #include "net/http/resolver.h"
 
-#include <thread>
 #include <utility>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
 #include "base/net/lookup_host.h"
-#include "base/threads/start_thread.h"
 
 namespace kvorum::http {
 namespace {
@@ -28,6 +26,10 @@ Resolver::Found QuerySystemResolver(const std::string& host) {
 
 }  // namespace
 
+Resolver::Resolver(LookUp look_up) : look_up_(std::move(look_up)) {
+  threads_.Start(SIZE_MAX, {.name = "peer-lookup", .lifetime = WorkerPool::Lifetime::kTransient});
+}
+
 // Never destroyed, because a detached thread may use it until the process exits.
 const std::shared_ptr<Resolver>& Resolver::System() {
   static const auto* const system = new auto(std::make_shared<Resolver>(QuerySystemResolver));
@@ -41,14 +43,9 @@ void Resolver::Find(const std::string& host, Done done) {
     it->second.push_back(std::move(done));
     if (!is_first) return;
   }
-  auto thread = StartThread("peer-lookup", [self = shared_from_this(), host] {
-    self->Complete(host, self->look_up_(host));
-  });
-  if (thread.ok()) {
-    thread->detach();
-  } else {
-    Complete(host, {.error = boost::asio::error::try_again});
-  }
+  const bool queued = threads_.Run(
+      [self = shared_from_this(), host] { self->Complete(host, self->look_up_(host)); });
+  if (!queued) Complete(host, {.error = boost::asio::error::try_again});
 }
 
 void Resolver::Complete(const std::string& host, const Found& found) {

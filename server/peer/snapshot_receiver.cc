@@ -4,15 +4,17 @@
 #include <absl/synchronization/mutex.h>
 
 #include <atomic>
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "net/http/task_thread.h"
+#include "base/threads/worker_pool.h"
 #include "server/peer/codec.h"
 #include "server/peer/metrics.h"
 
@@ -27,7 +29,8 @@ constexpr auto kReceive = SnapshotMeter::Direction::kReceive;
 
 }  // namespace
 
-// The pool of workers, each lent to one request at a time, and the count of active requests.
+// The workers, and the count of active requests. A worker is one thread that is lent to one request
+// at a time, so it has deleted the file of a failed request before it begins the next.
 struct SnapshotReceivers::Shared {
   Shared(const PeerContext* the_context, std::function<bool(MemberId)> the_is_peer)
       : context(the_context),
@@ -35,19 +38,21 @@ struct SnapshotReceivers::Shared {
         headers{{"X-Etcd-Cluster-ID", HexId(context->identity.cluster())}} {}
 
   // Fails if all workers are busy and no further thread can be started.
-  StatusOr<http::TaskThread*> Borrow() {
+  StatusOr<WorkerPool*> Borrow() {
     absl::MutexLock lock(&mutex);
     if (idle.empty() && workers.size() < kMaxIncomingSnapshots) {
-      ASSIGN_OR_RETURN(auto started, http::TaskThread::Start("peer-snap-recv"));
+      auto started = std::make_unique<WorkerPool>(/*queue_length=*/SIZE_MAX);
+      started->Start(1, {.name = "peer-snap-recv"});
+      RETURN_IF_ERROR(started->EnsureThread());
       workers.push_back(std::move(started));
       idle.push_back(workers.back().get());
     }
     if (idle.empty()) return absl::ResourceExhaustedError("too many snapshots at the same time");
-    http::TaskThread* const worker = idle.back();
+    WorkerPool* const worker = idle.back();
     idle.pop_back();
     return worker;
   }
-  void Return(http::TaskThread* worker) {
+  void Return(WorkerPool* worker) {
     absl::MutexLock lock(&mutex);
     idle.push_back(worker);
   }
@@ -57,8 +62,8 @@ struct SnapshotReceivers::Shared {
   const http::Headers headers;  // Added to every response.
   std::atomic<size_t> requests = 0;
   absl::Mutex mutex;
-  std::vector<std::unique_ptr<http::TaskThread>> workers ABSL_GUARDED_BY(mutex);
-  std::vector<http::TaskThread*> idle ABSL_GUARDED_BY(mutex);
+  std::vector<std::unique_ptr<WorkerPool>> workers ABSL_GUARDED_BY(mutex);
+  std::vector<WorkerPool*> idle ABSL_GUARDED_BY(mutex);
 };
 
 // Handles one request. Its worker has at most one task, and the event loop does not touch this
@@ -73,7 +78,8 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
   ~Reception() {
     --shared_->requests;
     if (worker_ == nullptr) return;
-    worker_->Post([receiver = std::shared_ptr<SnapshotReceiver>(std::move(receiver_))] {});
+    // Run fails only during Stop, and this thread then deletes the file.
+    (void)worker_->Run([receiver = std::shared_ptr<SnapshotReceiver>(std::move(receiver_))] {});
     shared_->Return(worker_);
   }
 
@@ -106,12 +112,13 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
   // Runs `task` on the worker, then `next` on the event loop. `next` is dropped if the transport
   // has stopped.
   void Block(std::function<void()> task, std::function<void()> next) {
-    worker_->Post(
+    const bool queued = worker_->Run(
         [self = shared_from_this(), task = std::move(task), next = std::move(next)]() mutable {
           task();
           const std::shared_ptr<http::IoLoop> loop = self->context().accept_loop;
           loop->Post([self = std::move(self), next = std::move(next)] { next(); });
         });
+    CHECK(queued);
   }
 
   void TakeEnvelope() {
@@ -154,7 +161,7 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
              {"remote-snapshot-sender-id", from_}, {"incoming-snapshot-index", index()},
              {"incoming-snapshot-message-size-bytes", message_bytes_},
              {"incoming-snapshot-message-size", HumanBytes(message_bytes_)});
-    const StatusOr<http::TaskThread*> worker = shared_->Borrow();
+    const StatusOr<WorkerPool*> worker = shared_->Borrow();
     if (!worker.ok()) {
       SaveFailed(worker.status());
       return;
@@ -273,7 +280,7 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
   Status status_;       // Result of the worker's last task.
   std::unique_ptr<SnapshotMeter> meter_;
   std::unique_ptr<SnapshotReceiver> receiver_;
-  http::TaskThread* worker_ = nullptr;  // borrowed
+  WorkerPool* worker_ = nullptr;  // borrowed
 };
 
 SnapshotReceivers::SnapshotReceivers(const PeerContext* context,
@@ -287,7 +294,7 @@ void SnapshotReceivers::Handle(std::shared_ptr<http::Exchange> exchange) {
 }
 
 void SnapshotReceivers::Stop() {
-  std::vector<std::unique_ptr<http::TaskThread>> workers;
+  std::vector<std::unique_ptr<WorkerPool>> workers;
   {
     absl::MutexLock lock(&shared_->mutex);
     workers.swap(shared_->workers);

@@ -174,6 +174,7 @@ class Transport final : public Peers, private PeerRegistry {
   std::unique_ptr<http::Acceptor> acceptor_;
   SnapshotSenders senders_{&context_};
   PeerClient client_;
+  // The pools are separate, so that unresponsive peers delay no TLS handshake.
   WorkerPool query_threads_;  // Runs the monitors' blocking requests.
   WorkerPool lookups_;        // Runs DNS lookups for TlsHandshaker.
   std::unique_ptr<http::IoThread> accept_thread_;

@@ -31,7 +31,8 @@ void ReadPool::Start(size_t cpus) {
   const size_t threads = std::clamp(cpus, kMinThreads, kMaxThreads);
   urgent_.Start(threads);
   short_.Start(threads);
-  low_priority_.Start(std::min(threads, kMaxLowPriorityThreads), WorkerPool::Priority::kLow);
+  low_priority_.Start(std::min(threads, kMaxLowPriorityThreads),
+                      {.name = "read-yielding", .low_priority = true});
 }
 
 void ReadPool::Stop() {

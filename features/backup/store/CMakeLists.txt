@@ -12,7 +12,6 @@ kvorum_library(kvorum_backup_store
     credential_process.cc
     credential_source.cc
     credentials.cc
-    detached_threads.cc
     file_store.cc
     gated_store.cc
     object_directory.cc
@@ -27,6 +26,7 @@ kvorum_library(kvorum_backup_store
     service_url.cc
     signature.cc
     store_url.cc
+    timed_calls.cc
     xml.cc
   DEPS
     kvorum_http kvorum_protojson kvorum_tls kvorum_base absl::strings

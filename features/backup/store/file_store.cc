@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "features/backup/store/detached_threads.h"
 #include "features/backup/store/object_directory.h"
 #include "features/backup/store/object_name.h"
+#include "features/backup/store/timed_calls.h"
 
 namespace kvorum::backup {
 namespace {
@@ -23,13 +23,13 @@ class FileStore final : public ObjectStore {
         directory_(std::make_shared<ObjectDirectory>(env, root, options.reserve_bytes)) {}
 
   StatusOr<std::unique_ptr<ObjectWriter>> NewWriter(const std::string& name, uint64_t) override {
-    RETURN_IF_ERROR(threads_.CheckCancelled());
+    RETURN_IF_ERROR(calls_.CheckCancelled());
     RETURN_IF_ERROR(CheckObjectName(name));
     return std::make_unique<Writer>(*this, name);
   }
 
   StatusOr<std::unique_ptr<ObjectReader>> NewReader(const std::string& name) override {
-    RETURN_IF_ERROR(threads_.CheckCancelled());
+    RETURN_IF_ERROR(calls_.CheckCancelled());
     RETURN_IF_ERROR(CheckObjectName(name));
     return std::make_unique<Reader>(*this, name);
   }
@@ -55,7 +55,7 @@ class FileStore final : public ObjectStore {
                [objects = directory_, before] { return objects->DeleteAbandonedUploads(before); });
   }
 
-  void Cancel() override { threads_.Cancel(); }
+  void Cancel() override { calls_.Cancel(); }
 
  private:
   class Writer final : public ObjectWriter {
@@ -65,11 +65,11 @@ class FileStore final : public ObjectStore {
           name_(std::move(name)),
           upload_(std::make_shared<ObjectDirectory::Upload>(store.directory_)) {}
     ~Writer() override {
-      if (upload_ != nullptr) store_.Release(std::move(upload_));
+      if (upload_ != nullptr) store_.calls_.Release(std::move(upload_));
     }
 
     Status Append(std::string_view bytes) override {
-      RETURN_IF_ERROR(store_.threads_.CheckCancelled());
+      RETURN_IF_ERROR(store_.calls_.CheckCancelled());
       while (!bytes.empty()) {
         const size_t size = std::min(bytes.size(), kFileChunkBytes - buffer_.size());
         buffer_.append(bytes.substr(0, size));
@@ -107,11 +107,11 @@ class FileStore final : public ObjectStore {
    public:
     Reader(FileStore& store, std::string name) : store_(store), name_(std::move(name)) {}
     ~Reader() override {
-      if (!at_end_) store_.Release(std::move(source_));
+      if (!at_end_) store_.calls_.Release(std::move(source_));
     }
 
     StatusOr<std::string> Read(size_t size) override {
-      RETURN_IF_ERROR(store_.threads_.CheckCancelled());
+      RETURN_IF_ERROR(store_.calls_.CheckCancelled());
       RETURN_IF_ERROR(failure_);
       std::string bytes;
       do {
@@ -164,7 +164,7 @@ class FileStore final : public ObjectStore {
   };
 
   Status Run(std::string_view action, std::string_view name, std::function<Status()> work) {
-    const Status status = threads_.Run(std::move(work), timeout_);
+    const Status status = calls_.Run(std::move(work), timeout_);
     if (status.ok()) return status;
     // Most errors of Env name their path already.
     const std::string path = JoinPath(root_, name);
@@ -172,15 +172,10 @@ class FileStore final : public ObjectStore {
     return WithContext(status, StrCat(action, " ", path));
   }
 
-  // Drops `owner` on another thread, because closing or removing a file may block.
-  void Release(std::shared_ptr<void> owner) {
-    threads_.Post([owner = std::move(owner)] {});
-  }
-
   const std::string root_;
   const Duration timeout_;
   const std::shared_ptr<ObjectDirectory> directory_;
-  DetachedThreads threads_;
+  TimedCalls calls_;
 };
 
 }  // namespace

@@ -1,5 +1,5 @@
 #pragma once
-// The ObjectStore of a file:// URL. It runs the calls of an ObjectDirectory on DetachedThreads, so
+// The ObjectStore of a file:// URL. It runs the calls of an ObjectDirectory through TimedCalls, so
 // that a hung mount blocks no caller for longer than a timeout and does not prevent a shutdown.
 
 #include <cstdint>

@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <memory>
+#include <thread>
 
 #include "base/metrics/metrics.h"
 #include "tests/testing/no_more_threads.h"
@@ -93,7 +95,7 @@ TEST(WorkerPoolTest, LowPriorityWorkerDoesNotStartThreads) {
   clients.Start(8);
   EXPECT_TRUE(clients.Run(block));
   WorkerPool backups;
-  backups.Start(1, WorkerPool::Priority::kLow);
+  backups.Start(1, {.low_priority = true});
   EXPECT_TRUE(backups.Run([&] { EXPECT_TRUE(clients.Run(block)); }));
   backups.Stop();
   EXPECT_EQ(clients.thread_count(), 1u);
@@ -119,6 +121,46 @@ TEST(WorkerPoolTest, RejectsWorkWhenFullOrNotRunning) {
   release.Notify();
   pool.Stop();
   EXPECT_FALSE(pool.Run([] {}));
+}
+
+TEST(WorkerPoolTest, EnsureThreadReportsTheThreadLimit) {
+  WorkerPool pool;
+  pool.Start(2, {.lifetime = WorkerPool::Lifetime::kDetached});
+  EXPECT_EQ(pool.thread_count(), 0u);
+  {
+    const NoMoreThreads full;
+    EXPECT_TRUE(absl::IsResourceExhausted(pool.EnsureThread()));
+  }
+  EXPECT_TRUE(pool.EnsureThread().ok());
+  EXPECT_TRUE(pool.EnsureThread().ok());
+  EXPECT_EQ(pool.thread_count(), 1u);
+}
+
+TEST(WorkerPoolTest, DetachedThreadsFinishTheQueueAfterThePoolIsDestroyed) {
+  for (const auto lifetime : {WorkerPool::Lifetime::kDetached, WorkerPool::Lifetime::kTransient}) {
+    const auto release = std::make_shared<absl::Notification>();
+    const auto done = std::make_shared<absl::Notification>();
+    {
+      WorkerPool pool;
+      pool.Start(1, {.lifetime = lifetime});
+      ASSERT_TRUE(pool.Run([release] { release->WaitForNotification(); }));
+      ASSERT_TRUE(pool.Run([done] { done->Notify(); }));
+    }
+    EXPECT_FALSE(done->HasBeenNotified());
+    release->Notify();
+    done->WaitForNotification();
+  }
+}
+
+TEST(WorkerPoolTest, TransientThreadsExitWhenIdleAndStartAgain) {
+  WorkerPool pool;
+  pool.Start(4, {.lifetime = WorkerPool::Lifetime::kTransient});
+  std::atomic<int> done = 0;
+  for (int round = 1; round <= 3; ++round) {
+    ASSERT_TRUE(pool.Run([&] { ++done; }));
+    while (pool.thread_count() > 0) std::this_thread::yield();
+    EXPECT_EQ(done, round);
+  }
 }
 
 }  // namespace

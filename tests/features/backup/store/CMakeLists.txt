@@ -15,6 +15,7 @@ kvorum_test(backup_store_test
     s3_timeouts_test.cc
     signature_test.cc
     store_url_test.cc
+    timed_calls_test.cc
     xml_test.cc
   DEPS kvorum_backup_store kvorum_testing)
 kvorum_test(backup_minio_test
