@@ -1,5 +1,6 @@
 #pragma once
-// EventLoop is one thread that serves sockets, timers and coroutines.
+// EventLoop is one thread that serves sockets, timers and coroutines. Peers and outgoing requests
+// use the simpler http::IoLoop, whose header gives the reason.
 //
 // An awaited operation finishes either by completing a Tag or by resuming a coroutine handle. Both
 // happen on the loop's thread, whichever thread finished the operation. The stages of the server

@@ -1,7 +1,10 @@
 #pragma once
 // MessageBudget accounts for the memory of all client messages, from their first byte until their
 // RPC is answered. Only large messages are counted. Another instance, the budget of calls, accounts
-// for every open RPC.
+// for every open RPC, and the JSON gateway has one for its incomplete request bodies.
+//
+// Unlike ResponseBudget, it rejects instead of waiting, because partial messages already hold
+// memory and could wait for each other forever.
 //
 // Thread-safe. Far from the limit, threads rarely write a shared cache line.
 
@@ -66,6 +69,27 @@ class WholeMessage {
 
   MessageBudget& budget_;
   const size_t bytes_;
+};
+
+// Charges a message that is still arriving to the budget, for the lifetime of this object.
+class PartialMessage {
+ public:
+  explicit PartialMessage(MessageBudget* budget) : budget_(*budget) {}
+  ~PartialMessage() { Resize(0); }
+  PartialMessage(const PartialMessage&) = delete;
+  PartialMessage& operator=(const PartialMessage&) = delete;
+
+  // Sets the charge to `bytes`. Returns false, and changes nothing, if the budget is too small.
+  bool Resize(size_t bytes) {
+    if (bytes > bytes_ && !budget_.Take(bytes - bytes_)) return false;
+    if (bytes < bytes_) budget_.GiveBack(bytes_ - bytes);
+    bytes_ = bytes;
+    return true;
+  }
+
+ private:
+  MessageBudget& budget_;
+  size_t bytes_ = 0;
 };
 
 // Accounts for one connection's messages that are incomplete or not yet consumed by a handler. The

@@ -42,6 +42,7 @@ class ConsoleEndpoint final : public api::HttpRoutes {
                  const std::vector<std::string>& addresses) override;
 
  private:
+  // Unlike the budgets of api/wire/, this rejects a host at a fixed limit of its own.
   struct HeldBytes {
     absl::Mutex mutex;
     size_t total ABSL_GUARDED_BY(mutex) = 0;

@@ -1,7 +1,7 @@
 #pragma once
 // BodyReader reads whole request bodies into memory, with one limit per body and one for the total.
 //
-// Threads: the accept loop.
+// Threads: the accept loop, so the total is a plain counter and not an api::MessageBudget.
 
 #include <cstddef>
 #include <functional>

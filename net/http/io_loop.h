@@ -6,6 +6,9 @@
 // The loop therefore always drains completely: no callback is lost, and none runs after Run
 // returns.
 //
+// It is separate from api::EventLoop, whose time slices, batched wakeups and second epoll set pay
+// off for thousands of clients, but would only delay the messages of a few peers.
+//
 // Threads: Post, Finish and IoThread::Stop may be called on any thread, and everything else only on
 // the loop's thread.
 

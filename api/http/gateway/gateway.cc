@@ -42,6 +42,7 @@ Gateway::Shared::Shared(const Options& options, GatewayRoutes routes)
     : options(options),
       routes(std::move(routes)),
       slots(options.max_concurrent_streams),
+      request_budget(options.max_held_bytes),
       response_budgets(options.max_held_bytes),
       workers(options.conversion_threads) {}
 
@@ -151,14 +152,14 @@ Task<grpc::Status> Gateway::ReadRequest(http::Exchange& exchange, const GatewayR
                                         ByteBuffer* request) {
   JsonFramer framer(max_value_bytes());
   auto state = JsonFramer::State::kMore;
-  Holding holding(this);
+  PartialMessage partial(&shared_.request_budget);
   http::BodyChunk chunk;
   do {
     chunk = co_await BodyRead(&exchange, &loop_);
     std::string_view bytes = chunk.bytes;
     if (state == JsonFramer::State::kMore) state = framer.Feed(&bytes);
     if (state == JsonFramer::State::kError) co_return FramerStatus(framer);
-    if (!holding.Resize(framer.held_bytes())) co_return TooMuchHeld();
+    if (!partial.Resize(framer.held_bytes())) co_return TooMuchHeld();
   } while (chunk.state == http::BodyChunk::State::kMore);
   if (chunk.state == http::BodyChunk::State::kBroken) {
     co_return grpc::Status(StatusCode::INVALID_ARGUMENT, std::string(chunk.error));

@@ -22,7 +22,6 @@
 // that they delay no keepalive. Follows grpc-gateway's runtime and etcd server/embed/serve.go
 // (registerGateway).
 
-#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -37,6 +36,7 @@
 #include "api/http/gateway/routes.h"
 #include "api/http/router.h"
 #include "api/transport/local_call.h"
+#include "api/wire/message_budget.h"
 #include "base/threads/notification.h"
 
 namespace kvorum::api {
@@ -63,7 +63,7 @@ class Gateway {
     const Options options;
     const GatewayRoutes routes;
     CallSlots slots;
-    std::atomic<size_t> held_bytes = 0;  // The size of the incomplete request bodies.
+    MessageBudget request_budget;  // For the incomplete request bodies.
     LargeResponses::Budgets response_budgets;
     JsonWorkers workers;
   };
@@ -94,25 +94,6 @@ class Gateway {
 
    private:
     Gateway& gateway_;
-  };
-
-  // One call's share of Shared::held_bytes.
-  class Holding {
-   public:
-    explicit Holding(Gateway* gateway) : gateway_(*gateway) {}
-    Holding(const Holding&) = delete;
-    ~Holding() { Resize(0); }
-    // Sets the share to `bytes`. Returns false if the total then exceeds the limit.
-    bool Resize(size_t bytes) {
-      std::atomic<size_t>& total = gateway_.shared_.held_bytes;
-      if (bytes != bytes_) total += bytes - bytes_;
-      bytes_ = bytes;
-      return bytes == 0 || total <= gateway_.options_.max_held_bytes;
-    }
-
-   private:
-    Gateway& gateway_;
-    size_t bytes_ = 0;
   };
 
   void Handle(std::shared_ptr<http::Exchange> exchange);

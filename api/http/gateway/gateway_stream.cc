@@ -71,7 +71,7 @@ Task<grpc::Status> GatewayStream::Run(std::shared_ptr<GatewayStream> self) {
 Detached GatewayStream::SendBody(std::shared_ptr<GatewayStream> self) {
   const EventLoop::Hold hold(&self->loop());
   JsonFramer framer(self->gateway_.max_value_bytes());
-  Gateway::Holding holding(&self->gateway_);
+  PartialMessage partial(&self->gateway_.shared_.request_budget);
   bool open = true;
   bool at_end = false;
   while (!at_end) {
@@ -83,7 +83,7 @@ Detached GatewayStream::SendBody(std::shared_ptr<GatewayStream> self) {
     at_end = chunk.state == http::BodyChunk::State::kEnd;
     if (!open) continue;
     open = co_await self->SendValues(framer, chunk.bytes, at_end);
-    if (!holding.Resize(framer.held_bytes())) {
+    if (!partial.Resize(framer.held_bytes())) {
       self->failure_ = TooMuchHeld();
       self->Cancel();
       co_return;
