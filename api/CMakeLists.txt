@@ -12,7 +12,6 @@ kvorum_library(kvorum_api
     http/gateway/gateway.cc
     http/gateway/gateway_stream.cc
     http/gateway/json_framer.cc
-    http/gateway/json_printer.cc
     http/gateway/large_responses.cc
     http/gateway/messages.cc
     http/gateway/metadata.cc

@@ -1,8 +1,12 @@
 #pragma once
-// The HTTP forms of an RPC's status and timeout, which the JSON gateway and `kvorumctl console`
-// share. Follows grpc-gateway's runtime/errors.go and runtime/context.go.
+// The HTTP forms of an RPC's status, stream and timeout, which the JSON gateway and `kvorumctl
+// console` share. Follows grpc-gateway's runtime/errors.go and runtime/context.go.
 
+#include <absl/strings/numbers.h>
+
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -63,6 +67,14 @@ inline std::string RpcErrorJson(int code, std::string_view message) {
   return json + "}";
 }
 
+// A stream has one line for each message, and a last line for its error.
+inline std::string RpcResultLine(std::string_view json) {
+  return StrCat("{\"result\":", json, "}\n");
+}
+inline std::string RpcErrorLine(int code, std::string_view message) {
+  return StrCat("{\"error\":", RpcErrorJson(code, message), "}\n");
+}
+
 // Returns the duration of a timeout unit (H, M, S, m, u or n), or nullopt for any other character.
 inline std::optional<Duration> GrpcTimeoutUnit(char unit) {
   switch (unit) {
@@ -81,6 +93,16 @@ inline std::optional<Duration> GrpcTimeoutUnit(char unit) {
     default:
       return std::nullopt;
   }
+}
+
+// Parses a Grpc-Timeout header, and limits it to `longest` in both directions. Returns nullopt if
+// the header is invalid.
+inline std::optional<Duration> ParseTimeoutHeader(const std::string& text, Duration longest) {
+  const std::optional<Duration> unit = text.empty() ? std::nullopt : GrpcTimeoutUnit(text.back());
+  int64_t count = 0;
+  if (!unit || !absl::SimpleAtoi(text.substr(0, text.size() - 1), &count)) return std::nullopt;
+  const int64_t limit = longest / *unit;
+  return *unit * std::clamp(count, -limit, limit);
 }
 
 }  // namespace kvorum::http

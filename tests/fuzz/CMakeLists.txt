@@ -38,7 +38,7 @@ kvorum_fuzz(diagnose_fuzz.cc DEPS kvorum_console)
 kvorum_fuzz(flags_fuzz.cc DEPS kvorum_flags)
 kvorum_fuzz(gateway_fuzz.cc
   DEPS kvorum_proto kvorum_protojson
-  API http/gateway/json_framer.cc http/gateway/json_printer.cc)
+  API http/gateway/json_framer.cc)
 kvorum_fuzz(http2_fuzz.cc
   DEPS absl::cord absl::inlined_vector gRPC::grpc++ kvorum_proto PkgConfig::PC_NGHTTP2
   API

@@ -2,9 +2,9 @@
 #include <string>
 
 #include "api/http/gateway/json_framer.h"
-#include "api/http/gateway/json_printer.h"
 #include "base/check.h"
 #include "net/protojson/json_parser.h"
+#include "net/protojson/json_printer.h"
 #include "proto/rpc.pb.h"
 #include "tests/fuzz/target.h"
 
@@ -18,7 +18,7 @@ template <typename Message>
 void Read(const std::string& value) {
   Message message;
   if (!protojson::ParseJson(value, &message).ok()) return;
-  const StatusOr<std::string> json = PrintJson(message);
+  const StatusOr<std::string> json = protojson::PrintJson(message);
   CHECK_OK(json.status());
   Message again;
   CHECK_OK(protojson::ParseJson(*json, &again));

@@ -7,6 +7,7 @@
 #include "api/http/gateway/metadata.h"
 #include "api/http/gateway/replies.h"
 #include "api/wire/errors.h"
+#include "net/http/rpc_mapping.h"
 
 namespace kvorum::api {
 namespace {
@@ -132,7 +133,7 @@ Task<bool> GatewayStream::ForwardResponses() {
     const auto print = [&]() -> StatusOr<std::string> {
       ASSIGN_OR_RETURN(const std::string json,
                        PrintResponse(bytes, route_.descriptor->output_type()));
-      return "{\"result\":" + json + "}\n";
+      return http::RpcResultLine(json);
     };
     StatusOr<std::string> line =
         co_await gateway_.shared_.workers.Run(&loop(), bytes.size(), print);

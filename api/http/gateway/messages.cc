@@ -1,10 +1,10 @@
 #include "api/http/gateway/messages.h"
 
-#include "api/http/gateway/json_printer.h"
 #include "api/wire/wire.h"
 #include "base/check.h"
 #include "base/strings.h"
 #include "net/protojson/json_parser.h"
+#include "net/protojson/json_printer.h"
 
 namespace kvorum::api {
 
@@ -28,7 +28,7 @@ StatusOr<std::string> PrintResponse(const ByteBuffer& bytes, const Descriptor* t
   const std::unique_ptr<Message> message = NewMessage(type);
   const grpc::Status decoded = Decode(bytes, message.get());
   if (!decoded.ok()) return absl::InternalError(decoded.error_message());
-  return PrintJson(*message);
+  return protojson::PrintJson(*message);
 }
 
 http::Headers ResponseHeaders() {

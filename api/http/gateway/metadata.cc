@@ -2,7 +2,6 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
-#include <absl/strings/numbers.h>
 
 #include <algorithm>
 #include <optional>
@@ -72,16 +71,10 @@ grpc::Status AddPair(const std::string& name, const std::string& value, CallCont
 // A timeout of 0 sets no deadline. Timeouts are capped at one year.
 grpc::Status SetTimeout(const std::string& text, CallContext* context) {
   constexpr Duration kLongest = std::chrono::hours(24 * 365);
-  const std::optional<Duration> unit =
-      text.size() < 2 ? std::nullopt : http::GrpcTimeoutUnit(text.back());
-  int64_t count = 0;
-  if (!unit || !absl::SimpleAtoi(text.substr(0, text.size() - 1), &count)) {
-    return Invalid("invalid grpc-timeout: " + text);
-  }
-  if (count == 0) return grpc::Status::OK;
-  const int64_t longest = kLongest / *unit;
-  const Duration timeout = *unit * std::clamp<int64_t>(count, 0, longest);
-  context->deadline = SystemClock().Now() + timeout;
+  const std::optional<Duration> timeout = http::ParseTimeoutHeader(text, kLongest);
+  if (!timeout) return Invalid("invalid grpc-timeout: " + text);
+  if (*timeout == Duration::zero()) return grpc::Status::OK;
+  context->deadline = SystemClock().Now() + std::max(*timeout, Duration::zero());
   return grpc::Status::OK;
 }
 

@@ -1,6 +1,5 @@
 #include "api/http/gateway/replies.h"
 
-#include "api/http/gateway/json_printer.h"
 #include "net/http/rpc_mapping.h"
 
 namespace kvorum::api {
@@ -34,12 +33,12 @@ http::Reply ErrorReply(const grpc::Status& status) {
   if (status.error_code() == StatusCode::UNAUTHENTICATED) {
     reply.headers.emplace_back("WWW-Authenticate", status.error_message());
   }
-  reply.body = ErrorJson(status.error_code(), status.error_message());
+  reply.body = http::RpcErrorJson(status.error_code(), status.error_message());
   return reply;
 }
 
 std::string ErrorLine(const grpc::Status& status) {
-  return "{\"error\":" + ErrorJson(status.error_code(), status.error_message()) + "}\n";
+  return http::RpcErrorLine(status.error_code(), status.error_message());
 }
 
 }  // namespace kvorum::api

@@ -25,7 +25,7 @@ bool IsLearnerOrLeaderless(Connection& connection, TimePoint deadline) {
   grpc::health::v1::HealthCheckResponse response;
   const Status status = connection.Call("/grpc.health.v1.Health/Check", request, &response,
                                         {.deadline = deadline, .require_leader = true});
-  return IsNoLeader(status) || ToStd(status.message()).ends_with("not supported for learner");
+  return IsNoLeader(status) || IsLearnerRejection(status);
 }
 
 }  // namespace

@@ -32,13 +32,13 @@ Status ReadAnonymousHeader(Connection& connection, const ClusterCheck& check,
 Status CheckCluster(Connection& connection, const ClusterCheck& check) {
   etcdserverpb::WatchResponse response;
   Status status = ReadAnonymousHeader(connection, check, &response);
-  const std::string_view message = ToStd(status.message());
-  if (message.ends_with("not supported for learner")) {
+  if (IsLearnerRejection(status)) {
     if (check.expects_learner) return absl::OkStatus();
     return absl::UnavailableError("this URL leads to a learner instead of this member");
   }
-  if (absl::IsUnavailable(status) && !message.starts_with("etcdserver: ")) {
-    return absl::UnavailableError(ExplainConnectionError(message, connection.uses_tls()));
+  if (IsConnectionFailure(status)) {
+    return absl::UnavailableError(
+        ExplainConnectionError(ToStd(status.message()), connection.uses_tls()));
   }
   if (!status.ok()) return status;
   const ClusterId found(response.header().cluster_id());

@@ -77,6 +77,14 @@ void AddMetadata(const CallOptions& options, grpc::ClientContext* context) {
 
 bool IsNoLeader(const Status& status) { return status.message() == "etcdserver: no leader"; }
 
+bool IsLearnerRejection(const Status& status) {
+  return ToStd(status.message()).ends_with("not supported for learner");
+}
+
+bool IsConnectionFailure(const Status& status) {
+  return absl::IsUnavailable(status) && !ToStd(status.message()).starts_with("etcdserver: ");
+}
+
 bool NeedsLogin(const Status& status) {
   return status.message() == "etcdserver: invalid auth token" ||
          status.message() == "etcdserver: revision of auth store is old";

@@ -35,6 +35,10 @@ struct CallOptions {
 
 // Returns true for the error of a member that rejects an RPC because of `require_leader`.
 bool IsNoLeader(const Status& status);
+// Returns true for the error of a learner that does not serve the RPC.
+bool IsLearnerRejection(const Status& status);
+// Returns true if `status` describes a failed connection, as opposed to a member's response.
+bool IsConnectionFailure(const Status& status);
 // Returns true if an RPC was rejected because its token has expired or is outdated.
 bool NeedsLogin(const Status& status);
 

@@ -29,10 +29,6 @@ Message* MutableFieldFor(Message* outer, const Message& inner) {
   return outer->GetReflection()->MutableMessage(outer, FieldFor(*outer, inner));
 }
 
-bool IsConnectionFailure(const Status& status) {
-  return absl::IsUnavailable(status) && !ToStd(status.message()).starts_with("etcdserver: ");
-}
-
 }  // namespace
 
 Status MemberRoute::Call(const std::string& method, const Message& request, Message* response,

@@ -9,6 +9,8 @@
 #include "base/threads/notification.h"
 #include "cmd/kvorumctl/client/cluster_check.h"
 #include "cmd/kvorumctl/client/connection_errors.h"
+#include "net/http/rpc_mapping.h"
+#include "net/protojson/json_printer.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl::console {
@@ -25,7 +27,7 @@ Status ReadWatchResponse(const RpcCall& call, Stream& stream, TimePoint deadline
   const Cancellation::Hook hook(&call.cancellation, [&stream] { stream.Cancel(); });
   const StatusOr<bool> received = stream.Read(response, deadline);
   if (received.ok()) return *received ? Status() : absl::DeadlineExceededError("no response");
-  if (!IsUnreachable(received.status())) return received.status();
+  if (!IsConnectionFailure(received.status())) return received.status();
   // The usual explanations concern TLS settings, which are correct if a response has arrived.
   return absl::UnavailableError(
       response->has_header()
@@ -49,8 +51,8 @@ Status WriteWatchLine(http::Exchange& exchange, std::string line) {
 Status ForwardWatch(const RpcCall& call, Stream& stream, WatchResponse response, TimePoint deadline,
                     http::Exchange& exchange) {
   while (true) {
-    ASSIGN_OR_RETURN(const std::string json, PrintMessage(response));
-    RETURN_IF_ERROR(WriteWatchLine(exchange, "{\"result\":" + json + "}\n"));
+    ASSIGN_OR_RETURN(const std::string json, protojson::PrintJson(response));
+    RETURN_IF_ERROR(WriteWatchLine(exchange, http::RpcResultLine(json)));
     RETURN_IF_ERROR(ReadWatchResponse(call, stream, deadline, &response));
   }
 }
@@ -68,7 +70,7 @@ StatusOr<http::Reply> RpcRelay::TryCall(const RpcCall& call) {
   RETURN_IF_ERROR(Run(call, [&](const CallOptions& options) {
     return call.connection.Call(call.route.method, *request, response.get(), options);
   }));
-  ASSIGN_OR_RETURN(std::string json, PrintMessage(*response));
+  ASSIGN_OR_RETURN(std::string json, protojson::PrintJson(*response));
   http::Reply reply = JsonReply(http::kOk, std::move(json));
   if (call.route.response == &etcdserverpb::MemberListResponse::default_instance()) {
     const auto& list = static_cast<const etcdserverpb::MemberListResponse&>(*response);
@@ -90,7 +92,7 @@ void RpcRelay::Watch(const RpcCall& call, http::Exchange& exchange) {
   const StatusOr<std::unique_ptr<Stream>> stream = OpenWatch(call, &first);
   if (!stream.ok()) {
     http::Reply reply = ErrorReply(stream.status());
-    if (!IsUnreachable(stream.status())) reply.body = ErrorLine(stream.status());
+    if (!IsConnectionFailure(stream.status())) reply.body = ErrorLine(stream.status());
     return exchange.Respond(std::move(reply));
   }
   exchange.StartResponse(http::kOk, JsonReply(http::kOk, "").headers);
@@ -173,8 +175,7 @@ StatusOr<std::string> RpcRelay::LogIn(const RpcCall& call) {
     token = absl::UnavailableError("no endpoint of this cluster can be reached");
     if (!Verify(call, *connection).ok()) continue;
     token = client_.RequestToken(*connection, &call.cancellation);
-    const bool is_learner = ToStd(token.status().message()).ends_with("not supported for learner");
-    if (!is_learner && !IsUnreachable(token.status())) break;
+    if (!IsLearnerRejection(token.status()) && !IsConnectionFailure(token.status())) break;
   }
   return token;
 }

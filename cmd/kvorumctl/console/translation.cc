@@ -1,19 +1,17 @@
 #include "cmd/kvorumctl/console/translation.h"
 
 #include <absl/strings/escaping.h>
-#include <absl/strings/numbers.h>
-#include <google/protobuf/util/json_util.h>
 
-#include <algorithm>
 #include <chrono>
-#include <cstdint>
 #include <utility>
 
 #include "base/strings.h"
+#include "cmd/kvorumctl/client/connection.h"
 #include "cmd/kvorumctl/client/options.h"
 #include "features/console/site.h"
 #include "net/http/rpc_mapping.h"
 #include "net/protojson/json_parser.h"
+#include "net/protojson/json_printer.h"
 #include "proto/kvorum.pb.h"
 #include "proto/rpc.pb.h"
 
@@ -23,19 +21,8 @@ namespace {
 constexpr int kBadGateway = 502;
 constexpr Duration kLongestTimeout = std::chrono::hours(24);
 
-StatusOr<Duration> ParseTimeoutHeader(const std::string& text) {
-  const std::optional<Duration> unit = http::GrpcTimeoutUnit(text.back());
-  int64_t count = 0;
-  if (!unit || !absl::SimpleAtoi(text.substr(0, text.size() - 1), &count) || count < 0) {
-    return absl::InvalidArgumentError("invalid grpc-timeout: " + text);
-  }
-  return *unit * std::min(count, kLongestTimeout / *unit);
-}
-
-std::string ErrorObject(const Status& error) {
-  const std::string_view message =
-      absl::IsDeadlineExceeded(error) ? "context deadline exceeded" : ToStd(error.message());
-  return http::RpcErrorJson(error.raw_code(), message);
+std::string_view GatewayMessage(const Status& error) {
+  return absl::IsDeadlineExceeded(error) ? "context deadline exceeded" : ToStd(error.message());
 }
 
 }  // namespace
@@ -47,8 +34,11 @@ StatusOr<CallHeaders> ReadCallHeaders(const http::Request& request) {
     return absl::InvalidArgumentError("the Authorization header has an unprintable character");
   }
   if (const std::string text = request.HeaderText("grpc-timeout"); !text.empty()) {
-    ASSIGN_OR_RETURN(const Duration timeout, ParseTimeoutHeader(text));
-    if (timeout > Duration::zero()) headers.timeout = timeout;
+    const std::optional<Duration> timeout = http::ParseTimeoutHeader(text, kLongestTimeout);
+    if (!timeout || *timeout < Duration::zero()) {
+      return absl::InvalidArgumentError("invalid grpc-timeout: " + text);
+    }
+    if (*timeout > Duration::zero()) headers.timeout = timeout;
   }
   return headers;
 }
@@ -64,19 +54,6 @@ StatusOr<std::unique_ptr<google::protobuf::Message>> ParseRpcRequest(const RpcRo
   return request;
 }
 
-StatusOr<std::string> PrintMessage(const google::protobuf::Message& message) {
-  google::protobuf::util::JsonPrintOptions options;
-  options.preserve_proto_field_names = true;
-  std::string json;
-  const auto printed = google::protobuf::util::MessageToJsonString(message, &json, options);
-  if (!printed.ok()) return absl::InternalError(printed.ToString());
-  return json;
-}
-
-bool IsUnreachable(const Status& error) {
-  return absl::IsUnavailable(error) && !ToStd(error.message()).starts_with("etcdserver: ");
-}
-
 http::Reply JsonReply(int status, std::string json) {
   http::Reply reply = {
       .status = status, .headers = kvorum::console::SecurityHeaders(), .body = std::move(json)};
@@ -86,11 +63,13 @@ http::Reply JsonReply(int status, std::string json) {
 }
 
 http::Reply ErrorReply(const Status& error) {
-  return JsonReply(IsUnreachable(error) ? kBadGateway : http::HttpStatusOfRpc(error.code()),
-                   ErrorObject(error));
+  return JsonReply(IsConnectionFailure(error) ? kBadGateway : http::HttpStatusOfRpc(error.code()),
+                   http::RpcErrorJson(error.raw_code(), GatewayMessage(error)));
 }
 
-std::string ErrorLine(const Status& error) { return "{\"error\":" + ErrorObject(error) + "}\n"; }
+std::string ErrorLine(const Status& error) {
+  return http::RpcErrorLine(error.raw_code(), GatewayMessage(error));
+}
 
 StatusOr<std::string> CertificateHeader(const tls::Validity& served) {
   kvorumpb::Certificate certificate;
@@ -98,7 +77,7 @@ StatusOr<std::string> CertificateHeader(const tls::Validity& served) {
   certificate.set_subject(served.subject);
   certificate.set_not_before(served.not_before);
   certificate.set_not_after(served.not_after);
-  ASSIGN_OR_RETURN(const std::string json, PrintMessage(certificate));
+  ASSIGN_OR_RETURN(const std::string json, protojson::PrintJson(certificate));
   return absl::Base64Escape(json);
 }
 

@@ -29,15 +29,11 @@ StatusOr<CallHeaders> ReadCallHeaders(const http::Request& request);
 // ignored. Returns InvalidArgument for malformed JSON, and for a watch without a create_request.
 StatusOr<std::unique_ptr<google::protobuf::Message>> ParseRpcRequest(const RpcRoute& route,
                                                                      const std::string& json);
-// Prints `message` with the field names of its proto file.
-StatusOr<std::string> PrintMessage(const google::protobuf::Message& message);
-
-// Returns true if `error` describes a failed connection, as opposed to a member's response.
-bool IsUnreachable(const Status& error);
 
 // Returns a response of the proxy itself, with the console's security headers.
 http::Reply JsonReply(int status, std::string json);
-// Returns {"code":...,"message":...} with the gateway's HTTP status, or 502 if IsUnreachable.
+// Returns {"code":...,"message":...} with the gateway's HTTP status, or 502 for a failed
+// connection.
 http::Reply ErrorReply(const Status& error);
 // Returns the last line of a stream that has failed: {"error":{...}}.
 std::string ErrorLine(const Status& error);

@@ -7,8 +7,9 @@
 #include <string>
 
 #include "api/http/gateway/json_framer.h"
-#include "api/http/gateway/json_printer.h"
 #include "base/strings.h"
+#include "net/http/rpc_mapping.h"
+#include "net/protojson/json_printer.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::protojson {
@@ -214,7 +215,7 @@ TEST(JsonPrinterTest, PrintsResponsesNestedAsDeepAsRequests) {
   etcdserverpb::TxnResponse* inner = &response;
   for (int i = 1; i < 29; ++i) inner = inner->add_responses()->mutable_response_txn();
   inner->add_responses()->mutable_response_range()->add_kvs()->set_key("a");
-  EXPECT_TRUE(api::PrintJson(response).ok());
+  EXPECT_TRUE(protojson::PrintJson(response).ok());
 }
 
 TEST(JsonPrinterTest, OutputMatchesEtcd) {
@@ -225,23 +226,23 @@ TEST(JsonPrinterTest, OutputMatchesEtcd) {
   kv->set_key("\xfb\xff\xbf");
   kv->set_create_revision(3);
   response.set_more(true);
-  EXPECT_EQ(*api::PrintJson(response),
+  EXPECT_EQ(*protojson::PrintJson(response),
             R"({"header":{"cluster_id":"18446744073709551615","revision":"-1"},)"
             R"("kvs":[{"key":"+/+/","create_revision":"3"}],"more":true})");
-  EXPECT_EQ(*api::PrintJson(etcdserverpb::RangeResponse()), "{}");
+  EXPECT_EQ(*protojson::PrintJson(etcdserverpb::RangeResponse()), "{}");
   etcdserverpb::HashKVResponse hash;
   hash.set_hash(UINT32_MAX);
-  EXPECT_EQ(*api::PrintJson(hash), R"({"hash":4294967295})");
+  EXPECT_EQ(*protojson::PrintJson(hash), R"({"hash":4294967295})");
   etcdserverpb::StatusResponse status;
   status.mutable_downgradeinfo();
   status.set_dbsize(1);
-  EXPECT_EQ(*api::PrintJson(status), R"({"dbSize":"1","downgradeInfo":{}})");
+  EXPECT_EQ(*protojson::PrintJson(status), R"({"dbSize":"1","downgradeInfo":{}})");
 }
 
 TEST(JsonPrinterTest, Errors) {
-  EXPECT_EQ(api::ErrorJson(5, "a\"b\\\n\x01<\xc3\xa4\xff"),
+  EXPECT_EQ(http::RpcErrorJson(5, "a\"b\\\n\x01<\xc3\xa4\xff"),
             "{\"code\":5,\"message\":\"a\\\"b\\\\\\n\\u0001<\xc3\xa4\xef\xbf\xbd\"}");
-  EXPECT_EQ(api::ErrorJson(2, ""), "{\"code\":2}");
+  EXPECT_EQ(http::RpcErrorJson(2, ""), "{\"code\":2}");
 }
 
 // Every mutated body must be either accepted or rejected, and an accepted body must survive a print
@@ -286,7 +287,7 @@ TEST(JsonFuzzTest, ParsesOrRejectsCorruptBodies) {
     if (!ParseJson(value, message).ok()) continue;
     ++taken;
     std::unique_ptr<google::protobuf::Message> again(message->New());
-    const StatusOr<std::string> printed = api::PrintJson(*message);
+    const StatusOr<std::string> printed = protojson::PrintJson(*message);
     ASSERT_TRUE(printed.ok()) << body;
     ASSERT_TRUE(ParseJson(*printed, again.get()).ok()) << *printed;
     EXPECT_TRUE(google::protobuf::util::MessageDifferencer::Equals(*message, *again)) << body;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "cmd/kvorumctl/console/routes.h"
+#include "net/protojson/json_printer.h"
 #include "tests/testing/expect_ok.h"
 
 namespace kvorum::ctl::console {
@@ -14,7 +15,7 @@ namespace {
 
 StatusOr<std::string> ParseAndPrint(const char* path, const std::string& json) {
   ASSIGN_OR_RETURN(const auto request, ParseRpcRequest(*FindRpcRoute(path), json));
-  return PrintMessage(*request);
+  return protojson::PrintJson(*request);
 }
 
 StatusOr<CallHeaders> CallHeadersOf(const http::Headers& headers) {

@@ -1,10 +1,8 @@
-#include "api/http/gateway/json_printer.h"
+#include "net/protojson/json_printer.h"
 
 #include <google/protobuf/util/json_util.h>
 
-#include "net/http/rpc_mapping.h"
-
-namespace kvorum::api {
+namespace kvorum::protojson {
 
 StatusOr<std::string> PrintJson(const google::protobuf::Message& message) {
   google::protobuf::util::JsonPrintOptions options;
@@ -15,8 +13,4 @@ StatusOr<std::string> PrintJson(const google::protobuf::Message& message) {
   return json;
 }
 
-std::string ErrorJson(int code, std::string_view message) {
-  return http::RpcErrorJson(code, message);
-}
-
-}  // namespace kvorum::api
+}  // namespace kvorum::protojson
