@@ -8,6 +8,7 @@ kvorum_library(kvorum_base
     files/env_posix.cc
     files/missing_space.cc
     files/pinned_env.cc
+    files/replace_file.cc
     files/unsynced_env.cc
     files/unused_path.cc
     go/escape_controls.cc

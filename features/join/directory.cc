@@ -13,6 +13,7 @@
 
 #include "base/crc32c.h"
 #include "base/files/durable_dirs.h"
+#include "base/files/replace_file.h"
 #include "base/files/unused_path.h"
 #include "base/log/log.h"
 #include "base/serialize.h"
@@ -158,11 +159,8 @@ StatusOr<std::optional<Record>> Directory::ReadRecord() {
 }
 
 Status Directory::WriteRecord(const Record& record) {
-  const std::string temporary = record_path() + ".tmp";
   RETURN_IF_ERROR(CreateDurableDirs(env_, paths_.member));
-  RETURN_IF_ERROR(env_.WriteFile(temporary, EncodeRecord(record)));
-  RETURN_IF_ERROR(env_.Rename(temporary, record_path()));
-  return env_.SyncDir(paths_.member);
+  return ReplaceFile(env_, record_path(), EncodeRecord(record));
 }
 
 Status Directory::RemoveRecord() {

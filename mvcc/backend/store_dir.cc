@@ -6,6 +6,7 @@
 #include <charconv>
 #include <vector>
 
+#include "base/files/replace_file.h"
 #include "base/files/unused_path.h"
 #include "base/go/go_quote.h"
 #include "base/log/log.h"
@@ -171,12 +172,10 @@ StatusOr<std::unique_ptr<Backend>> CreateStoreDir(const StoreDirOptions& options
 }
 
 Status PublishStoreDir(Env& env, const std::string& member_dir, uint64_t n) {
-  const std::string temp = JoinPath(member_dir, kNameFileTemp);
   // The directory entry must be durable before STORE refers to it.
   RETURN_IF_ERROR(env.SyncDir(member_dir));
-  RETURN_IF_ERROR(env.WriteFile(temp, StoreDirName(n) + "\n"));
-  RETURN_IF_ERROR(env.Rename(temp, JoinPath(member_dir, kNameFile)));
-  return env.SyncDir(member_dir);
+  return ReplaceFile(env, JoinPath(member_dir, kNameFile), StoreDirName(n) + "\n",
+                     JoinPath(member_dir, kNameFileTemp));
 }
 
 Status RemoveStoreDir(Env& env, const std::string& member_dir, uint64_t n) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/files/copy_file.h"
+#include "base/files/replace_file.h"
 #include "base/files/unused_path.h"
 
 namespace kvorum::mvcc {
@@ -63,10 +64,7 @@ StatusOr<std::optional<std::string>> FindKeptStore(Env& env, const std::string& 
 
 Status ReplaceStoreFile(Env& env, const std::string& dir, const std::string& name,
                         std::string_view bytes) {
-  const std::string temp = JoinPath(dir, kRollbackTempName);
-  RETURN_IF_ERROR(env.WriteFile(temp, bytes));
-  RETURN_IF_ERROR(env.Rename(temp, JoinPath(dir, name)));
-  return env.SyncDir(dir);
+  return ReplaceFile(env, JoinPath(dir, name), bytes, JoinPath(dir, kRollbackTempName));
 }
 
 template <typename Filter>

@@ -3,6 +3,7 @@
 #include <sstream>
 
 #include "base/crc32c.h"
+#include "base/files/replace_file.h"
 #include "base/strings.h"
 
 namespace kvorum::server {
@@ -37,11 +38,7 @@ StatusOr<DirectoryIds> ReadDirectoryIds(Env& env, const std::string& member_dir)
 }
 
 Status WriteDirectoryIds(Env& env, const std::string& member_dir, const DirectoryIds& ids) {
-  const std::string path = JoinPath(member_dir, kDirectoryIdsFile);
-  const std::string temporary = path + ".tmp";
-  RETURN_IF_ERROR(env.WriteFile(temporary, DirectoryIdsText(ids)));
-  RETURN_IF_ERROR(env.Rename(temporary, path));
-  return env.SyncDir(member_dir);
+  return ReplaceFile(env, JoinPath(member_dir, kDirectoryIdsFile), DirectoryIdsText(ids));
 }
 
 Status CreateDirectoryId(Env& env, const std::string& member_dir, MemberId self, Random& random) {

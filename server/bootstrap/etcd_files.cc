@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/files/replace_file.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/meta.h"
@@ -69,10 +70,7 @@ Status PublishEtcdDatabase(Env& env, const DataPaths& paths, const std::string& 
   ASSIGN_OR_RETURN(const std::optional<uint64_t> older,
                    ReadTransactionNumber(env, paths.etcd_database()));
   if (older) StrAppend(&numbers, *older, "\n");
-  const std::string temp = NumberFile(paths) + ".tmp";
-  RETURN_IF_ERROR(env.WriteFile(temp, numbers));
-  RETURN_IF_ERROR(env.Rename(temp, NumberFile(paths)));
-  RETURN_IF_ERROR(env.SyncDir(paths.member));
+  RETURN_IF_ERROR(ReplaceFile(env, NumberFile(paths), numbers));
   RETURN_IF_ERROR(env.Rename(part, paths.etcd_database()));
   RETURN_IF_ERROR(env.SyncDir(paths.snap));
   return UpdateEtcdBlocker(env, paths);

@@ -12,6 +12,7 @@ kvorum_test(base_test
     files/env_posix_test.cc
     files/env_test.cc
     files/pinned_env_test.cc
+    files/replace_file_test.cc
     files/unsynced_env_test.cc
     files/unused_path_test.cc
     go/go_duration_test.cc

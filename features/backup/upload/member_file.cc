@@ -1,11 +1,12 @@
 #include "features/backup/upload/member_file.h"
 
+#include "base/files/replace_file.h"
 #include "base/log/log.h"
 
 namespace kvorum::backup {
 
 MemberFile::MemberFile(Env& env, const server::DataPaths& paths, std::string_view name)
-    : env_(env), directory_(paths.member), path_(JoinPath(paths.member, name)) {}
+    : env_(env), path_(JoinPath(paths.member, name)) {}
 
 StatusOr<std::string> MemberFile::Read() const {
   StatusOr<std::string> bytes = env_.ReadFile(path_);
@@ -14,9 +15,7 @@ StatusOr<std::string> MemberFile::Read() const {
 }
 
 bool MemberFile::Write(std::string_view bytes) {
-  Status status = env_.WriteFile(path_ + ".tmp", bytes);
-  if (status.ok()) status = env_.Rename(path_ + ".tmp", path_);
-  if (status.ok()) status = env_.SyncDir(directory_);
+  const Status status = ReplaceFile(env_, path_, bytes);
   if (!status.ok() && !failing_) {
     LOG_WARN("failed to record the state of the backup", {"error", status});
   }

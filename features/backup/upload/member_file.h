@@ -26,7 +26,6 @@ class MemberFile {
 
  private:
   Env& env_;
-  const std::string directory_;
   const std::string path_;
   bool failing_ = false;
 };
