@@ -77,4 +77,13 @@ std::string GoJsonString(std::string_view text) {
   return out;
 }
 
+std::string GoJsonArray(const std::vector<std::string>& texts) {
+  std::string out = "[";
+  for (const std::string& text : texts) {
+    if (out.size() > 1) out.push_back(',');
+    AppendJsonString(&out, text, JsonDialect::kGo);
+  }
+  return out + "]";
+}
+
 }  // namespace kvorum

@@ -4,6 +4,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace kvorum {
 
@@ -20,5 +21,7 @@ void AppendJsonString(std::string* out, std::string_view text, JsonDialect diale
 
 // Returns `text` as a quoted JSON string in the dialect kGo.
 std::string GoJsonString(std::string_view text);
+// Returns a JSON array of such strings.
+std::string GoJsonArray(const std::vector<std::string>& texts);
 
 }  // namespace kvorum

@@ -1,5 +1,6 @@
 #include "base/sha256.h"
 
+#include <absl/strings/escaping.h>
 #include <openssl/evp.h>
 
 #include "base/check.h"
@@ -25,6 +26,12 @@ std::string Sha256::Finish() {
       1);
   CHECK_EQ(length, kSize);
   return digest;
+}
+
+std::string HexSha256(std::string_view bytes) {
+  Sha256 sum;
+  sum.Update(bytes);
+  return absl::BytesToHexString(sum.Finish());
 }
 
 }  // namespace kvorum

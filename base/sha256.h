@@ -33,4 +33,7 @@ class Sha256 {
   const std::unique_ptr<EVP_MD_CTX, Free> context_;
 };
 
+// Returns the digest of `bytes` in lower-case hexadecimal.
+std::string HexSha256(std::string_view bytes);
+
 }  // namespace kvorum

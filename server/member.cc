@@ -16,14 +16,7 @@ using Json = nlohmann::json;
 
 // Encodes a list of strings as Go does. An empty vector stands for a nil slice, which is `null`.
 std::string UrlList(const std::vector<std::string>& urls) {
-  if (urls.empty()) return "null";
-  std::string out = "[";
-  for (const std::string& url : urls) {
-    if (out.size() > 1) out.push_back(',');
-    out += GoJsonString(url);
-  }
-  out.push_back(']');
-  return out;
+  return urls.empty() ? "null" : GoJsonArray(urls);
 }
 
 bool ReadStrings(const Json& object, const char* key, std::vector<std::string>* out) {

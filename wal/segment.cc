@@ -3,20 +3,15 @@
 #include <absl/strings/str_format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/log/log.h"
+#include "base/parse_number.h"
 
 namespace kvorum::wal {
 namespace {
 
 constexpr std::string_view kSuffix = ".wal";
 constexpr size_t kHexDigits = 16;
-
-bool ParseHex(std::string_view text, uint64_t* value) {
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), *value, 16);
-  return error == std::errc() && end == text.end();
-}
 
 }  // namespace
 
@@ -29,14 +24,10 @@ std::optional<SegmentName> SegmentName::Parse(std::string_view name) {
       !name.ends_with(kSuffix)) {
     return std::nullopt;
   }
-  SegmentName parsed;
-  uint64_t index = 0;
-  if (!ParseHex(name.substr(0, kHexDigits), &parsed.seq) ||
-      !ParseHex(name.substr(kHexDigits + 1, kHexDigits), &index)) {
-    return std::nullopt;
-  }
-  parsed.first_index = Index(index);
-  return parsed;
+  const auto seq = ParseNumber<uint64_t>(name.substr(0, kHexDigits), 16);
+  const auto index = ParseNumber<uint64_t>(name.substr(kHexDigits + 1, kHexDigits), 16);
+  if (!seq || !index) return std::nullopt;
+  return SegmentName{.seq = *seq, .first_index = Index(*index)};
 }
 
 StatusOr<std::vector<SegmentName>> ListSegments(Env& env, const std::string& dir) {

@@ -11,12 +11,6 @@ namespace {
 
 constexpr uint64_t kChunkBytes = 1 << 20;
 
-Status CopyWholeFile(Env& env, const std::string& from, const std::string& to) {
-  ASSIGN_OR_RETURN(const auto file, env.Open(from, OpenMode::kRead));
-  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  return CopyFile(env, *file, size, to);
-}
-
 }  // namespace
 
 Status CopyFile(Env& env, File& from, uint64_t size, const std::string& to) {
@@ -35,6 +29,12 @@ Status CopyFile(Env& env, File& from, uint64_t size, const std::string& to) {
   }
   RETURN_IF_ERROR(copy->Truncate(offset));
   return copy->Sync();
+}
+
+Status CopyWholeFile(Env& env, const std::string& from, const std::string& to) {
+  ASSIGN_OR_RETURN(const auto file, env.Open(from, OpenMode::kRead));
+  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  return CopyFile(env, *file, size, to);
 }
 
 Status LinkOrCopyFile(Env& env, const std::string& from, const std::string& to) {

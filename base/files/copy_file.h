@@ -12,6 +12,7 @@ namespace kvorum {
 // Copies the first `size` bytes of `from` to the file `to`, replacing its contents. Syncs the file
 // but not its directory. Long runs of zeros become holes in a sparse file.
 Status CopyFile(Env& env, File& from, uint64_t size, const std::string& to);
+Status CopyWholeFile(Env& env, const std::string& from, const std::string& to);
 
 // Creates a hard link, or falls back to CopyFile if that fails. Does not sync the directory.
 Status LinkOrCopyFile(Env& env, const std::string& from, const std::string& to);

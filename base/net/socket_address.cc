@@ -5,9 +5,9 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include <charconv>
 #include <cstddef>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 
 namespace kvorum {
@@ -65,10 +65,8 @@ SocketAddress LocalAddress(int fd) {
 }
 
 StatusOr<uint16_t> ParsePort(std::string_view text) {
-  uint16_t port = 0;
-  const char* const last = text.data() + text.size();
-  const auto [end, error] = std::from_chars(text.data(), last, port);
-  if (text.empty() || (error == std::errc() && end == last)) return port;
+  if (text.empty()) return uint16_t{0};
+  if (const std::optional<uint16_t> port = ParseNumber<uint16_t>(text)) return *port;
   return absl::InvalidArgumentError(StrCat("address ", text, ": invalid port"));
 }
 

@@ -5,11 +5,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <cstdint>
 #include <cstdlib>
 
+#include "base/parse_number.h"
 #include "base/threads/cgroup_quota.h"
 
 namespace kvorum {
@@ -49,10 +49,8 @@ size_t CpuBudget() {
 
 std::optional<size_t> ParseGomaxprocs(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);
-  int32_t value = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value);
-  if (error != std::errc() || stop != end || value <= 0) return std::nullopt;
+  const int32_t value = ParseNumber<int32_t>(text).value_or(0);
+  if (value <= 0) return std::nullopt;
   return static_cast<size_t>(value);
 }
 

@@ -10,6 +10,7 @@
 #include "base/go/urls.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
+#include "base/sha256.h"
 #include "base/strings.h"
 #include "base/threads/notification.h"
 #include "features/join/members.h"
@@ -91,7 +92,7 @@ Joiner::Joiner(Deps deps)
       config_(*deps_.config),
       election_timeout_(ElectionTimeout(config_)),
       directory_(deps_.env, server::DataPaths::Of(config_)),
-      responder_(std::make_shared<Responder>(Digest(config_.initial_cluster_token))) {
+      responder_(std::make_shared<Responder>(HexSha256(config_.initial_cluster_token))) {
   view_.list_has_names = !deps_.hooks.discover;
   view_.expected_size = deps_.options.expect;
   view_.may_found_alone = deps_.options.bootstrap;
@@ -481,7 +482,7 @@ bool Joiner::SurveyPeers() {
 
 StatusOr<bool> Joiner::BindToList() {
   const std::string digest =
-      Digest(StrCat(responder_->token_digest(), ConfirmationText(view_), " ", config_.name));
+      HexSha256(StrCat(responder_->token_digest(), ConfirmationText(view_), " ", config_.name));
   if (record_.list_digest == digest) return true;
   if (!record_.list_digest.empty()) {
     RETURN_IF_ERROR(SaveWithNewId(record_, IsPromotable(record_.id)));

@@ -1,7 +1,5 @@
 #include "features/join/messages.h"
 
-#include <absl/strings/escaping.h>
-
 #include <algorithm>
 #include <array>
 #include <limits>
@@ -11,7 +9,6 @@
 #include <nlohmann/json.hpp>
 
 #include "base/go/urls.h"
-#include "base/sha256.h"
 #include "base/strings.h"
 #include "features/join/join_port.h"
 
@@ -238,12 +235,6 @@ StatusOr<Response> ParseResponse(std::string_view json) {
                                 .detail = in.Text("detail")}};
   RETURN_IF_ERROR(error);
   return response;
-}
-
-std::string Digest(std::string_view text) {
-  Sha256 sum;
-  sum.Update(text);
-  return absl::BytesToHexString(sum.Finish());
 }
 
 }  // namespace kvorum::join

@@ -108,7 +108,4 @@ std::string Encode(const Response& response);
 StatusOr<Request> ParseRequest(std::string_view json);
 StatusOr<Response> ParseResponse(std::string_view json);
 
-// Returns the SHA-256 of `text` in hex.
-std::string Digest(std::string_view text);
-
 }  // namespace kvorum::join

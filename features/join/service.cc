@@ -4,6 +4,7 @@
 
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
+#include "base/sha256.h"
 #include "base/strings.h"
 #include "features/join/members.h"
 #include "server/fatal.h"
@@ -50,7 +51,7 @@ void ReportChange(server::MemberChange::Kind kind, const server::MemberInfo& mem
 Service::Service(const Deps& deps)
     : deps_(deps),
       config_(deps.server->config()),
-      token_digest_(Digest(config_.initial_cluster_token)),
+      token_digest_(HexSha256(config_.initial_cluster_token)),
       initial_last_index_(deps.raft->node().GetBasicStatus().last_index),
       initial_commit_(deps.raft->node().committed()),
       has_data_(deps.has_data),

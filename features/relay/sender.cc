@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/constant_time.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "base/url_credentials.h"
@@ -11,14 +12,6 @@ namespace kvorum::relay {
 namespace {
 
 using grpc::StatusCode;
-
-// Takes the same time wherever the tickets differ.
-bool IsSameTicket(const std::string& a, const std::string& b) {
-  if (a.size() != b.size()) return false;
-  int difference = 0;
-  for (size_t i = 0; i < a.size(); ++i) difference |= a[i] ^ b[i];
-  return difference == 0;
-}
 
 grpc::Status MemberError(StatusCode code, MemberId id, std::string_view text) {
   return RelayError(code, StrCat("member ", HexId(id), " ", text));
@@ -84,7 +77,8 @@ http::Reply Sender::ServeFetch(const http::Request& request) {
   if (!envelope) return Refusal(400, "malformed relay request");
   if (envelope->cluster == environment_.cluster() && envelope->to == environment_.self()) {
     for (auto& [id, pending] : pending_) {
-      if (pending.to != envelope->from || !IsSameTicket(pending.ticket, envelope->ticket)) continue;
+      if (pending.to != envelope->from || !ConstantTimeEquals(pending.ticket, envelope->ticket))
+        continue;
       pending.ticket.clear();
       pending.fetch_timer = nullptr;
       environment_.Prefer(pending.to, pending.urls[pending.url]);

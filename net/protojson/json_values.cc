@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/parse_number.h"
 #include "net/protojson/json_scanner.h"
 
 namespace kvorum::protojson {
@@ -79,12 +80,7 @@ template <typename T>
 std::optional<T> Parse(std::string_view number) {
   if (number.empty()) return std::nullopt;
   const std::optional<std::string> digits = PlainDigits(Split(number));
-  if (!digits) return std::nullopt;
-  T value = 0;
-  const char* const last = digits->data() + digits->size();
-  const auto [end, error] = std::from_chars(digits->data(), last, value);
-  if (error != std::errc() || end != last) return std::nullopt;
-  return value;
+  return digits ? ParseNumber<T>(*digits) : std::nullopt;
 }
 
 int Base64Digit(char c, bool url) {

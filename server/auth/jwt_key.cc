@@ -10,6 +10,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/constant_time.h"
 #include "base/strings.h"
 #include "net/tls/file_hints.h"
 #include "net/tls/pem_blocks.h"
@@ -264,8 +265,7 @@ StatusOr<std::string> JwtKey::Sign(std::string_view text) const {
 bool JwtKey::Verify(std::string_view text, std::string_view signature) const {
   if (method_.family == Family::kHmac) {
     const std::string mac = Mac(method_, secret_, text);
-    return !mac.empty() && mac.size() == signature.size() &&
-           CRYPTO_memcmp(mac.data(), signature.data(), mac.size()) == 0;
+    return !mac.empty() && ConstantTimeEquals(mac, signature);
   }
   std::string der;
   if (method_.family == Family::kEcdsa) {

@@ -1,9 +1,9 @@
 #include "server/auth/simple_tokens.h"
 
-#include <charconv>
 #include <iterator>
 
 #include "base/check.h"
+#include "base/parse_number.h"
 #include "base/random.h"
 #include "base/strings.h"
 
@@ -64,10 +64,8 @@ Index SimpleTokens::EntryOf(std::string_view token) const {
   }
   const std::string_view rest = token.substr(kPrefixLength);
   if (rest.size() < 2 || rest[0] != '.' || rest[1] == '0') return Index(0);
-  uint64_t index = 0;
-  const char* const end = rest.data() + rest.size();
-  const auto [stop, error] = std::from_chars(rest.data() + 1, end, index);
-  return error == std::errc() && stop == end ? Index(index + 1) : Index(0);
+  const std::optional<uint64_t> index = ParseNumber<uint64_t>(rest.substr(1));
+  return index ? Index(*index + 1) : Index(0);
 }
 
 std::optional<AuthInfo> SimpleTokens::Find(std::string_view token, uint64_t revision) {

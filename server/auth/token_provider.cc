@@ -1,6 +1,5 @@
 #include "server/auth/token_provider.h"
 
-#include <absl/strings/escaping.h>
 #include <absl/strings/str_split.h>
 
 #include <map>
@@ -66,9 +65,7 @@ StatusOr<std::unique_ptr<TokenProvider>> TokenProvider::New(const std::string& o
 }
 
 std::string TokenFingerprint(std::string_view token) {
-  Sha256 sum;
-  sum.Update(token);
-  return absl::BytesToHexString(sum.Finish()).substr(0, kFingerprintDigits);
+  return HexSha256(token).substr(0, kFingerprintDigits);
 }
 
 }  // namespace kvorum::server

@@ -21,9 +21,7 @@ StatusOr<std::vector<std::string>> NamesWithEnding(Env& env, const std::string& 
 
 Status CopyLogFile(Env& env, const std::string& from, const std::string& to, LogCopyMode mode) {
   if (mode == LogCopyMode::kLinkIfPossible) return LinkOrCopyFile(env, from, to);
-  ASSIGN_OR_RETURN(const auto file, env.Open(from, OpenMode::kRead));
-  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  return CopyFile(env, *file, size, to);
+  return CopyWholeFile(env, from, to);
 }
 
 }  // namespace

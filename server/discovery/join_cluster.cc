@@ -4,13 +4,13 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <utility>
 #include <vector>
 
 #include "base/backoff.h"
 #include "base/log/log.h"
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "server/member.h"
 #include "server/membership/initial_cluster.h"
@@ -143,12 +143,8 @@ class Join {
       return found.status();
     }
     if (found->rows.empty()) return absl::NotFoundError("discovery: size key not found");
-    const std::string& text = found->rows[0].value;
-    int size = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), size);
-    if (error != std::errc() || end != text.data() + text.size() || size <= 0) {
-      return absl::InvalidArgumentError("discovery: size key is bad");
-    }
+    const int size = ParseNumber<int>(found->rows[0].value).value_or(0);
+    if (size <= 0) return absl::InvalidArgumentError("discovery: size key is bad");
     return static_cast<size_t>(size);
   }
 

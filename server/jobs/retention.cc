@@ -1,10 +1,10 @@
 // Parses --auto-compaction-retention. See auto_compactor.h.
 
-#include <charconv>
 #include <limits>
 #include <string>
 
 #include "base/go/go_duration.h"
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "server/jobs/auto_compactor.h"
 
@@ -17,10 +17,7 @@ std::optional<int64_t> ParseDecimal(std::string_view text) {
     text.remove_prefix(1);
     if (text.starts_with('-')) return std::nullopt;
   }
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
+  return ParseNumber<int64_t>(text);
 }
 
 Status Invalid(std::string_view why) {

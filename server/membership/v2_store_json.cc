@@ -44,24 +44,15 @@ class TreeWriter {
   bool first_child_ = true;
 };
 
-std::string UrlArray(const std::vector<std::string>& urls) {
-  std::string out = "[";
-  for (const std::string& url : urls) {
-    if (out.size() > 1) out.push_back(',');
-    out += GoJsonString(url);
-  }
-  return out + "]";
-}
-
 std::string RaftAttributes(const MemberInfo& member) {
-  return StrCat("{\"peerURLs\":", UrlArray(member.peer_urls),
+  return StrCat("{\"peerURLs\":", GoJsonArray(member.peer_urls),
                 member.is_learner ? ",\"isLearner\":true}" : "}");
 }
 
 std::string Attributes(const MemberInfo& member) {
   const std::string name =
       member.name.empty() ? "" : StrCat("\"name\":", GoJsonString(member.name), ",");
-  return StrCat("{", name, "\"clientURLs\":", UrlArray(member.client_urls), "}");
+  return StrCat("{", name, "\"clientURLs\":", GoJsonArray(member.client_urls), "}");
 }
 
 void WriteMember(const MemberInfo& member, TreeWriter* tree) {

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "base/log/log.h"
+#include "base/parse_number.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "server/version.h"
@@ -144,10 +145,7 @@ bool StreamVersionIsUsable(const std::string* server_version) {
 }
 
 std::optional<uint64_t> ParseHexId(std::string_view text) {
-  uint64_t id = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id, 16);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return id;
+  return ParseNumber<uint64_t>(text, 16);
 }
 
 }  // namespace kvorum::server::peer

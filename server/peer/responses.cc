@@ -1,6 +1,5 @@
 #include "server/peer/responses.h"
 
-#include <charconv>
 #include <utility>
 
 #include <nlohmann/json.hpp>
@@ -46,13 +45,6 @@ http::Reply LeaseErrorReply(Error error, int otherwise) {
 }
 
 }  // namespace
-
-std::optional<uint64_t> ParseDecimal(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
 
 std::string MembersJson(const std::vector<MemberInfo>& members) {
   if (members.empty()) return "null\n";

@@ -15,8 +15,6 @@
 
 namespace kvorum::server::peer {
 
-std::optional<uint64_t> ParseDecimal(std::string_view text);
-
 std::string MembersJson(const std::vector<MemberInfo>& members);
 http::Reply PromoteReply(const Response<std::vector<MemberInfo>>& result);
 // Returns the cause of a PromoteReply with status 500. If the reply names none, returns kNotLeader,

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/log/log.h"
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "server/error_text.h"
 #include "server/peer/duplicate_reports.h"
@@ -116,7 +117,7 @@ void Routes::Promote(const Exchange& exchange) {
   if (!AllowMethod(exchange, "POST")) return;
   const std::string_view text =
       std::string_view(exchange->request().path).substr(kPromotePrefix.size());
-  const std::optional<uint64_t> id = ParseDecimal(text);
+  const std::optional<uint64_t> id = ParseNumber<uint64_t>(text);
   if (!id) {
     Reply(exchange, http::TextReply(404, StrCat("member ", text, " not found in cluster")));
     return;

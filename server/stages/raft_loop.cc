@@ -37,11 +37,7 @@ void WarnOfLateHeartbeats(const raft::RawNode& node, Duration interval, Duration
   }
 }
 
-SharedBytes ReadContext(uint64_t id) {
-  std::string bytes;
-  AppendBigEndian64(&bytes, id);
-  return SharedBytes(std::move(bytes));
-}
+SharedBytes ReadContext(uint64_t id) { return SharedBytes(BigEndian64(id)); }
 
 // The first sentences of the message are those of etcd's panic.
 [[noreturn]] void EndByLostLog(MemberId self, const raft::LostLog& lost) {

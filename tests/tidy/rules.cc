@@ -153,8 +153,8 @@ const std::vector<LibraryBoundary>& LibraryBoundaries() {
        {"api/", "cmd/kvorumctl/client/", "features/relay/", "net/dial/", "server/discovery/"}},
       {"OpenSSL",
        {"openssl/", "boost/asio/ssl"},
-       {"net/tls/", "server/auth/", "base/sha", "features/backup/store/signature",
-        "features/backup/format/cipher"}},
+       {"net/tls/", "server/auth/", "base/constant_time.h", "base/sha",
+        "features/backup/store/signature", "features/backup/format/cipher"}},
       {"expat", {"expat"}, {"features/backup/store/xml"}},
       {"zstd", {"zstd"}, {"features/backup/format/"}},
       // These headers declare OpenSSL's types.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/constant_time.h"
 #include "base/random.h"
 
 namespace kvorum::ctl::console {
@@ -13,20 +14,12 @@ constexpr size_t kSecretBytes = 32;
 
 std::string NewSecret() { return absl::BytesToHexString(SecretBytes(kSecretBytes)); }
 
-// Compares in a time that depends only on the lengths, which are public.
-bool IsSameSecret(std::string_view a, std::string_view b) {
-  if (a.size() != b.size()) return false;
-  volatile int difference = 0;  // Prevents the compiler from ending the loop early.
-  for (size_t i = 0; i < a.size(); ++i) difference = difference | (a[i] ^ b[i]);
-  return difference == 0;
-}
-
 }  // namespace
 
 Sessions::Sessions() : token_(NewSecret()) {}
 
 std::optional<std::string> Sessions::Open(std::string_view token) {
-  if (!IsSameSecret(token, token_)) return std::nullopt;
+  if (!ConstantTimeEquals(token, token_)) return std::nullopt;
   token_ = NewSecret();
   if (secrets_.size() == kMaxSessions) secrets_.pop_back();
   return secrets_.emplace_front(NewSecret());
@@ -44,8 +37,8 @@ void Sessions::End(std::string_view secret) {
 }
 
 std::list<std::string>::iterator Sessions::Find(std::string_view secret) {
-  return std::ranges::find_if(secrets_,
-                              [secret](const auto& known) { return IsSameSecret(secret, known); });
+  return std::ranges::find_if(
+      secrets_, [secret](const auto& known) { return ConstantTimeEquals(secret, known); });
 }
 
 }  // namespace kvorum::ctl::console

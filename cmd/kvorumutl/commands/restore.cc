@@ -33,12 +33,6 @@ constexpr std::string_view kWalStagingDir = "kvorumutl-restore.tmp";
 // The largest revision accepted, which leaves headroom for later writes.
 constexpr int64_t kRevisionMax = int64_t{1} << 62;
 
-std::string BigEndian(uint64_t number) {
-  std::string bytes;
-  AppendBigEndian64(&bytes, number);
-  return bytes;
-}
-
 class Restorer {
  public:
   Restorer(const RestoreOptions& options, const cli::CommandContext& context)
@@ -172,8 +166,8 @@ StatusOr<DatabaseChange> Restorer::PlanChange(File& snapshot) {
   change[std::string(BucketName(mvcc::Bucket::kMembersRemoved))].clear = true;
   change[std::string(BucketName(mvcc::Bucket::kMembers))] = cluster_.member_rows;
   auto& meta = change[std::string(BucketName(mvcc::Bucket::kMeta))].rows;
-  meta[std::string(mvcc::kConsistentIndexKey)] = BigEndian(cluster_.hard_state.commit.value());
-  meta[std::string(mvcc::kTermKey)] = BigEndian(cluster_.hard_state.term.value());
+  meta[std::string(mvcc::kConsistentIndexKey)] = BigEndian64(cluster_.hard_state.commit.value());
+  meta[std::string(mvcc::kTermKey)] = BigEndian64(cluster_.hard_state.term.value());
   if (options_.clear_alarms) RETURN_IF_ERROR(PlanClearingAlarms(reader, &change));
   if (options_.bump_revision > 0) RETURN_IF_ERROR(PlanBump(reader, &change));
   return change;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/sha256.h"
 #include "base/strings.h"
 #include "features/backup/store/blocking_client.h"
 #include "features/backup/store/credential_chain.h"

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "base/sha256.h"
 #include "base/strings.h"
 #include "features/backup/store/object_name.h"
 #include "features/backup/store/s3_client.h"

@@ -81,12 +81,6 @@ void SignRequest(const Credentials& credentials, std::string_view region, WallTi
              ", SignedHeaders=", names, ", Signature=", absl::BytesToHexString(signature));
 }
 
-std::string HexSha256(std::string_view bytes) {
-  Sha256 sum;
-  sum.Update(bytes);
-  return absl::BytesToHexString(sum.Finish());
-}
-
 StatusOr<std::string> ContentMd5(std::string_view bytes) {
   unsigned char digest[EVP_MAX_MD_SIZE];
   unsigned int size = 0;

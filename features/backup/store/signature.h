@@ -32,7 +32,6 @@ struct SignableRequest {
 void SignRequest(const Credentials& credentials, std::string_view region, WallTime now,
                  SignableRequest* request);
 
-std::string HexSha256(std::string_view bytes);
 // Returns the value of the Content-MD5 header. Fails if OpenSSL is configured without MD5.
 StatusOr<std::string> ContentMd5(std::string_view bytes);
 

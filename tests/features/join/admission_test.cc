@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/sha256.h"
 #include "features/join/members.h"
 #include "tests/features/join/fixture.h"
 #include "tests/testing/expect_ok.h"
@@ -56,7 +57,7 @@ TEST_F(AdmissionTest, RefusesOtherSettingsClustersAndVersions) {
     change(request);
     ExpectWait(request, reason);
   };
-  expect(Reason::kSettingsDiffer, [](Request& r) { r.token_digest = Digest("other"); });
+  expect(Reason::kSettingsDiffer, [](Request& r) { r.token_digest = HexSha256("other"); });
   expect(Reason::kSettingsDiffer, [](Request& r) { r.max_learners = 2; });
   expect(Reason::kDifferentClusters, [](Request& r) { r.cluster = ClusterId(2); });
   expect(Reason::kRefused, [](Request& r) { r.server_version = "3.6.5"; });

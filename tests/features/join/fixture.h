@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "base/sha256.h"
 #include "base/strings.h"
 #include "features/join/admission.h"
 #include "server/version.h"
@@ -39,7 +40,7 @@ inline LeaderView HealthyCluster(uint64_t voters) {
   LeaderView view{.self = MemberId(1),
                   .cluster = kCluster,
                   .cluster_version = "3.7.0",
-                  .token_digest = Digest(kToken)};
+                  .token_digest = HexSha256(kToken)};
   for (uint64_t n = 1; n <= voters; ++n) view.table.members[MemberId(n)] = StartedMember(n);
   Observe(&view, 1);
   return view;
@@ -47,7 +48,7 @@ inline LeaderView HealthyCluster(uint64_t voters) {
 
 inline Request JoinRequestOf(uint64_t n, MemberId id) {
   return {.sender = {.id = id, .name = NameOfMember(n), .peer_urls = {UrlOf(n)}},
-          .token_digest = Digest(kToken),
+          .token_digest = HexSha256(kToken),
           .join = true,
           .cluster = kCluster,
           .max_learners = 1,

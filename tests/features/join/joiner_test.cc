@@ -540,7 +540,7 @@ TEST_F(JoinerTest, WaitsWhilePeersReportDifferentClustersOrAnotherToken) {
   Run();
   ExpectWaiting(3, "different_clusters");
   running_[2] = {};
-  cluster_.token_digest = Digest("other");
+  cluster_.token_digest = HexSha256("other");
   Run();
   ExpectWaiting(3, "settings_differ");
   EXPECT_TRUE(cluster_.table.removed.empty());
