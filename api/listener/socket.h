@@ -16,7 +16,7 @@ struct ListeningSocket {
 };
 
 // Listens on an http, https, unix or unixs URL; see net/http/listen.h.
-StatusOr<ListeningSocket> OpenListeningSocket(const std::string& url, bool reuse_port = false);
+StatusOr<ListeningSocket> OpenListeningSocket(const std::string& url, bool reuse_port);
 
 // Accepts a connection, non-blocking and with the options described in port_mux.h. Returns -1 and
 // sets errno on failure.

@@ -9,6 +9,7 @@
 #include "base/sha256.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/boltfile/snapshot_sum.h"
+#include "mvcc/store/placeholder_store.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/membership/membership.h"
@@ -21,16 +22,6 @@ namespace kvorum::join {
 namespace {
 
 constexpr char kRestoreDirName[] = "restore.tmp";
-
-class DiscardingBatch final : public mvcc::Batch {
- public:
-  void Put(mvcc::Bucket, std::string_view, std::string_view) override {}
-  void Delete(mvcc::Bucket, std::string_view) override {}
-  StatusOr<std::optional<std::string>> Get(mvcc::Bucket, std::string_view) override {
-    return std::optional<std::string>();
-  }
-  bool empty() const override { return true; }
-};
 
 Status VerifyAndStripHash(Env& env, const std::string& path) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(path, OpenMode::kReadWrite));
@@ -64,15 +55,11 @@ Status CreateWalWithSnapshot(const server::Config& config, Env& env, Clock& cloc
 Status WriteFoundersSnapFile(Env& env, const server::DataPaths& paths, MemberId self,
                              const std::vector<raftpb::ConfChange>& additions) {
   server::Membership membership(self);
-  DiscardingBatch batch;
+  mvcc::DiscardingBatch batch;
   for (const raftpb::ConfChange& addition : additions) {
     RETURN_IF_ERROR(membership.ApplyConfChange(addition, batch).status());
   }
-  raftpb::Snapshot snapshot;
-  snapshot.mutable_metadata()->set_index(additions.size());
-  snapshot.mutable_metadata()->set_term(1);
-  *snapshot.mutable_metadata()->mutable_conf_state() = membership.conf_state();
-  snapshot.set_data(server::V2StoreJson(membership));
+  const auto snapshot = server::MembershipSnapshot(membership, Index(additions.size()), Term(1));
   return wal::snap::Snapshotter(env, paths.snap).SaveSnap(snapshot);
 }
 

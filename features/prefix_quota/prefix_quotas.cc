@@ -12,20 +12,10 @@
 #include "base/strings.h"
 #include "features/prefix_quota/prefix_growth.h"
 #include "proto/kvorum.pb.h"
+#include "server/apply/txn.h"
 
 namespace kvorum::prefix_quota {
 namespace {
-
-// Calls `visit` for the puts of all branches.
-template <typename Visit>
-void ForEachPutIn(const etcdserverpb::TxnRequest& txn, const Visit& visit) {
-  for (const auto* const branch : {&txn.success(), &txn.failure()}) {
-    for (const etcdserverpb::RequestOp& op : *branch) {
-      if (op.has_request_put()) visit(op.request_put());
-      if (op.has_request_txn()) ForEachPutIn(op.request_txn(), visit);
-    }
-  }
-}
 
 // Returns the positions of the quotas that `request` would exceed if each of its puts created a
 // key. A nested prefix precedes those that enclose it.
@@ -36,7 +26,7 @@ std::vector<size_t> QuotasAtRisk(const etcdserverpb::InternalRaftRequest& reques
     used.ForEachPrefixOf(put.key(), [&](size_t at) { charges.emplace_back(at, MaxGrowth(put)); });
   };
   if (request.has_put()) charge(request.put());
-  if (request.has_txn()) ForEachPutIn(request.txn(), charge);
+  if (request.has_txn()) server::ForEachPut(request.txn(), charge);
   std::sort(charges.rbegin(), charges.rend());
   std::vector<size_t> at_risk;
   for (size_t i = 0; i < charges.size();) {

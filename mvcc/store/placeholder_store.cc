@@ -20,17 +20,6 @@ class NoRows final : public Iterator {
   const Bucket bucket_;
 };
 
-// A batch that discards all writes.
-class NoBatch final : public Batch {
- public:
-  void Put(Bucket, std::string_view, std::string_view) override {}
-  void Delete(Bucket, std::string_view) override {}
-  StatusOr<std::optional<std::string>> Get(Bucket, std::string_view) override {
-    return std::nullopt;
-  }
-  bool empty() const override { return true; }
-};
-
 // The reported free space. It is ample because the placeholder needs no disk.
 constexpr int64_t kManyBytes = int64_t{1} << 40;
 
@@ -70,7 +59,7 @@ class PlaceholderBackend final : public Backend {
 
  private:
   const std::string counters_;
-  NoBatch batch_;
+  DiscardingBatch batch_;
 };
 
 }  // namespace

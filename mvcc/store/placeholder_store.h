@@ -14,4 +14,15 @@ namespace kvorum::mvcc {
 
 StatusOr<std::unique_ptr<Store>> NewPlaceholderStore(const Store& former);
 
+// A batch that discards all writes.
+class DiscardingBatch final : public Batch {
+ public:
+  void Put(Bucket, std::string_view, std::string_view) override {}
+  void Delete(Bucket, std::string_view) override {}
+  StatusOr<std::optional<std::string>> Get(Bucket, std::string_view) override {
+    return std::nullopt;
+  }
+  bool empty() const override { return true; }
+};
+
 }  // namespace kvorum::mvcc

@@ -51,13 +51,4 @@ VoteResult MajorityConfig::Result(const Votes& votes) const {
   return granted + missing >= majority ? VoteResult::kPending : VoteResult::kLost;
 }
 
-std::string MajorityConfig::ToString() const {
-  std::string out = "(";
-  for (MemberId id : ids_) {
-    if (out.size() > 1) out += ' ';
-    out += HexId(id);
-  }
-  return out + ")";
-}
-
 }  // namespace kvorum::raft::quorum

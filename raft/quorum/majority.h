@@ -29,6 +29,17 @@ using AckedFn = absl::FunctionRef<std::optional<uint64_t>(MemberId)>;
 // The committed index of an empty set, chosen so that the set never limits a joint configuration.
 inline constexpr uint64_t kEverything = std::numeric_limits<uint64_t>::max();
 
+// Returns the IDs in hexadecimal, for example "(1 2 3)".
+template <typename Ids>
+std::string IdsToString(const Ids& ids) {
+  std::string out = "(";
+  for (MemberId id : ids) {
+    if (out.size() > 1) out += ' ';
+    out += HexId(id);
+  }
+  return out + ")";
+}
+
 // A sorted set of voters. It is stored in a vector because it has fewer than ten elements.
 class MajorityConfig {
  public:
@@ -51,8 +62,7 @@ class MajorityConfig {
   // Tallies `votes`. Returns kWon for an empty set.
   VoteResult Result(const Votes& votes) const;
 
-  // Returns the IDs in hexadecimal, for example "(1 2 3)".
-  std::string ToString() const;
+  std::string ToString() const { return IdsToString(ids_); }
 
   friend bool operator==(const MajorityConfig&, const MajorityConfig&) = default;
 

@@ -1,18 +1,6 @@
 #include "raft/tracker/tracker.h"
 
 namespace kvorum::raft::tracker {
-namespace {
-
-std::string SetToString(const std::set<MemberId>& ids) {
-  std::string out = "(";
-  for (MemberId id : ids) {
-    if (out.size() > 1) out += ' ';
-    out += HexId(id);
-  }
-  return out + ")";
-}
-
-}  // namespace
 
 raftpb::ConfState Config::ToConfState() const {
   raftpb::ConfState state;
@@ -26,8 +14,8 @@ raftpb::ConfState Config::ToConfState() const {
 
 std::string Config::ToString() const {
   std::string out = "voters=" + voters.ToString();
-  if (!learners.empty()) out += " learners=" + SetToString(learners);
-  if (!learners_next.empty()) out += " learners_next=" + SetToString(learners_next);
+  if (!learners.empty()) out += " learners=" + quorum::IdsToString(learners);
+  if (!learners_next.empty()) out += " learners_next=" + quorum::IdsToString(learners_next);
   if (auto_leave) out += " autoleave";
   return out;
 }

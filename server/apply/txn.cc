@@ -16,12 +16,6 @@ using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 using etcdserverpb::TxnResponse;
 
-template <typename Predicate>
-bool AllOps(const TxnRequest& txn, Predicate predicate) {
-  return std::all_of(txn.success().begin(), txn.success().end(), predicate) &&
-         std::all_of(txn.failure().begin(), txn.failure().end(), predicate);
-}
-
 Error CheckRange(const etcdserverpb::RangeRequest& range, const TxnView& view) {
   if (range.revision() == 0) return Error::kOk;
   if (Revision(range.revision()) > view.revision()) return Error::kFutureRevision;
@@ -92,16 +86,6 @@ class Execution {
 };
 
 }  // namespace
-
-bool IsReadOnly(const TxnRequest& txn) {
-  return AllOps(txn, [](const RequestOp& op) { return op.has_request_range(); });
-}
-
-bool IsSerializable(const TxnRequest& txn) {
-  return AllOps(txn, [](const RequestOp& op) {
-    return op.has_request_range() && op.request_range().serializable();
-  });
-}
 
 StatusOr<TxnPath> ChoosePath(const TxnRequest& txn, TxnView& view) {
   TxnPath path{.succeeded = true};

@@ -28,11 +28,16 @@ struct TxnPath {
   }
 };
 
-// Returns true if every operation of both branches is a range. Such a txn needs no Raft entry.
-bool IsReadOnly(const etcdserverpb::TxnRequest& txn);
-// Returns true if the txn is read-only and all its ranges are serializable, so the local store may
-// serve it even if it is stale.
-bool IsSerializable(const etcdserverpb::TxnRequest& txn);
+// Calls `visit` for the puts of all branches, including those of nested txns.
+template <typename Visit>
+void ForEachPut(const etcdserverpb::TxnRequest& txn, const Visit& visit) {
+  for (const auto* const branch : {&txn.success(), &txn.failure()}) {
+    for (const etcdserverpb::RequestOp& op : *branch) {
+      if (op.has_request_put()) visit(op.request_put());
+      if (op.has_request_txn()) ForEachPut(op.request_txn(), visit);
+    }
+  }
+}
 
 StatusOr<TxnPath> ChoosePath(const etcdserverpb::TxnRequest& txn, TxnView& view);
 
@@ -52,7 +57,7 @@ StatusOr<Error> ApplyTxn(const etcdserverpb::TxnRequest& request, bool want_rang
                          const mvcc::Store& store, mvcc::WriteTxn& txn,
                          const LeaseExists& lease_exists, etcdserverpb::TxnResponse* response);
 
-// Executes a read-only txn on any thread. REQUIRES: IsReadOnly(request).
+// Executes a read-only txn on any thread. REQUIRES: all its operations are ranges.
 StatusOr<Error> ReadTxn(const etcdserverpb::TxnRequest& request, const mvcc::Store& store,
                         etcdserverpb::TxnResponse* response);
 

@@ -13,11 +13,7 @@ StatusOr<wal::WalSnapshot> SnapshotAppliedState(Env& env, const DataPaths& paths
                                                 wal::Wal& log, wal::Replay* replay) {
   const wal::WalSnapshot record{
       .index = applied.index, .term = applied.term, .conf_state = membership.conf_state()};
-  raftpb::Snapshot snapshot;
-  snapshot.mutable_metadata()->set_index(record.index.value());
-  snapshot.mutable_metadata()->set_term(record.term.value());
-  *snapshot.mutable_metadata()->mutable_conf_state() = *record.conf_state;
-  snapshot.set_data(V2StoreJson(membership));
+  const raftpb::Snapshot snapshot = MembershipSnapshot(membership, record.index, record.term);
   RETURN_IF_ERROR(wal::snap::Snapshotter(env, paths.snap).SaveSnap(snapshot));
   // A replay ignores a snapshot record above the commit index.
   replay->hard_state.commit = std::max(replay->hard_state.commit, applied.index);

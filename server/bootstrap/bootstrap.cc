@@ -20,6 +20,7 @@
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/takeover_plan.h"
 #include "server/bootstrap/verify_directory.h"
+#include "server/membership/membership.h"
 #include "server/metrics.h"
 #include "wal/inspect.h"
 #include "wal/snap/snap_db.h"
@@ -49,10 +50,7 @@ Status PrepareDirectories(Env& env, const DataPaths& paths) {
 Status WriteInitialLog(const ClusterPlan& plan, wal::Wal& wal) {
   std::vector<LogEntry> entries;
   for (const MemberInfo& member : plan.members) {
-    raftpb::ConfChange change;
-    change.set_type(raftpb::ConfChangeAddNode);
-    change.set_node_id(member.id.value());
-    change.set_context(EncodeMemberJson(member));
+    const raftpb::ConfChange change = AddVoter(member.id, EncodeMemberJson(member));
     entries.push_back({.type = EntryType::kConfChange,
                        .term = Term(1),
                        .index = Index(entries.size() + 1),

@@ -100,18 +100,6 @@ Status DataIsGone(MemberId self) {
              "it again"));
 }
 
-// A member that has lost its data directory must not vote a second time under its old ID. Every
-// peer is queried, because one that is behind may not know that the member has run.
-bool WasStartedBefore(const ClusterPlan& plan, const Config& config, Peers* peers) {
-  if (peers == nullptr) return false;
-  return std::ranges::any_of(plan.members, [&](const MemberInfo& member) {
-    if (member.name == config.name) return false;
-    const StatusOr<Peers::Cluster> found =
-        peers->QueryMembers(member.peer_urls, kBootstrapTimeout, Peers::Silence::kExpected);
-    return found.ok() && HasPublished(*found, plan.self);
-  });
-}
-
 Status Incompatible(std::string_view reason) {
   return absl::FailedPreconditionError(
       StrCat("incompatible with current running cluster", reason.empty() ? "" : ": ", reason));
@@ -126,9 +114,13 @@ Status CheckMemberRelease(const MemberInfo& member, const peer::Versions& versio
       StrCat("member ", HexId(member.id), " runs an unsupported release. ", *reason));
 }
 
-// Fails if a running member has seen this member run (see WasStartedBefore), or runs an unsupported
-// release. server/jobs/release_check.h checks the releases of members that start later.
-Status CheckRunningFounders(const ClusterPlan& plan, Peers* peers) {
+// Fails if a running member has seen this member run: a member that has lost its data directory
+// must not vote a second time under its old ID. Every peer is queried, because one that is behind
+// may not know that the member has run.
+//
+// Also fails if another founder runs an unsupported release. server/jobs/release_check.h checks the
+// releases of members that start later.
+Status CheckRunningMembers(const ClusterPlan& plan, Peers* peers) {
   if (peers == nullptr) return absl::OkStatus();
   for (const MemberInfo& member : plan.members) {
     if (member.id == plan.self) continue;
@@ -136,6 +128,7 @@ Status CheckRunningFounders(const ClusterPlan& plan, Peers* peers) {
         peers->QueryMembers(member.peer_urls, kBootstrapTimeout, Peers::Silence::kExpected);
     if (!found.ok()) continue;
     if (HasPublished(*found, plan.self)) return DataIsGone(plan.self);
+    if (plan.joins) continue;  // CheckPeerReleases applies instead.
     const StatusOr<peer::Versions> versions =
         peers->QueryVersions(member.peer_urls, kBootstrapTimeout);
     if (versions.ok()) RETURN_IF_ERROR(CheckMemberRelease(member, *versions));
@@ -155,7 +148,7 @@ StatusOr<ClusterPlan> PlanNew(const Config& config, const PlanDeps& deps) {
     if (member.name == config.name) plan.self = member.id;
   }
   plan.cluster = ComputeClusterId(std::move(ids));
-  RETURN_IF_ERROR(CheckRunningFounders(plan, deps.peers));
+  RETURN_IF_ERROR(CheckRunningMembers(plan, deps.peers));
   return plan;
 }
 
@@ -240,9 +233,8 @@ StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanDeps& deps) {
   for (const MemberInfo& member : plan.members) {
     if (member.name == config.name) plan.self = member.id;
   }
-  if (HasPublished(*existing, plan.self) || WasStartedBefore(plan, config, deps.peers)) {
-    return DataIsGone(plan.self);
-  }
+  if (HasPublished(*existing, plan.self)) return DataIsGone(plan.self);
+  RETURN_IF_ERROR(CheckRunningMembers(plan, deps.peers));
   std::sort(plan.members.begin(), plan.members.end(),
             [](const MemberInfo& a, const MemberInfo& b) { return a.id < b.id; });
   RETURN_IF_ERROR(CheckPeerReleases(plan, config, *deps.peers));

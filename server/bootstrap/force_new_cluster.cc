@@ -12,6 +12,7 @@
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "proto/raft.pb.h"
+#include "server/membership/membership.h"
 
 namespace kvorum::server {
 namespace {
@@ -59,14 +60,6 @@ Status ApplyChanges(std::span<const LogEntry> entries, MemberTable* members) {
     if (members->Refusal(change, context) == Error::kOk) members->Change(change, context);
   }
   return absl::OkStatus();
-}
-
-raftpb::ConfChange AddVoter(MemberId id, std::string context) {
-  raftpb::ConfChange change;
-  change.set_type(raftpb::ConfChangeAddNode);
-  change.set_node_id(id.value());
-  change.set_context(std::move(context));
-  return change;
 }
 
 // Returns the changes that leave this member as the only voter. It is added or promoted first, so

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/serialize.h"
 #include "mvcc/key_value_view.h"
+#include "server/apply/txn.h"
 #include "server/auth/older_checks.h"
 #include "server/auth/permissions.h"
 #include "server/lease/lessor.h"
@@ -21,7 +22,6 @@ namespace kvorum::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
-using PutVisitor = std::function<void(const etcdserverpb::PutRequest&)>;
 
 constexpr std::string_view kMayBeAppliedAlready =
     "stores leases and alarms without advancing the consistent index, so this entry may already "
@@ -34,15 +34,6 @@ std::optional<InternalRaftRequest> V3RequestOf(const LogEntry& entry) {
     return std::nullopt;
   }
   return request;
-}
-
-void VisitPutsOfTxn(const etcdserverpb::TxnRequest& txn, const PutVisitor& visit) {
-  for (const auto* const branch : {&txn.success(), &txn.failure()}) {
-    for (const etcdserverpb::RequestOp& op : *branch) {
-      if (op.has_request_put()) visit(op.request_put());
-      if (op.has_request_txn()) VisitPutsOfTxn(op.request_txn(), visit);
-    }
-  }
 }
 
 template <typename Predicate>
@@ -91,7 +82,7 @@ class RequestJudge {
     for (const LogEntry& entry : entries) {
       const std::optional<InternalRaftRequest> request = V3RequestOf(entry);
       if (!request || !IsRestricted(*request)) continue;
-      VisitPutsOfTxn(request->txn(), [&](const etcdserverpb::PutRequest& put) {
+      ForEachPut(request->txn(), [&](const etcdserverpb::PutRequest& put) {
         lessor_.Grant(LeaseId(put.lease()), 1, database.batch());  // Rejects ID 0 and duplicates.
       });
     }
@@ -165,12 +156,12 @@ class RequestJudge {
   }
 
   void Record(const InternalRaftRequest& request) {
-    const PutVisitor record_put = [this](const etcdserverpb::PutRequest& put) {
+    const auto record_put = [this](const etcdserverpb::PutRequest& put) {
       used_leases_.insert(put.lease());
       Attach(LeaseId(put.lease()), put.key());
     };
     if (request.has_put()) record_put(request.put());
-    VisitPutsOfTxn(request.txn(), record_put);
+    ForEachPut(request.txn(), record_put);
     any_write_ |= request.has_put() || request.has_txn() || request.has_delete_range() ||
                   request.has_lease_grant() || request.has_lease_revoke() ||
                   request.has_compaction();

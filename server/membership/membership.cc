@@ -61,6 +61,14 @@ std::optional<int> ParseMinorVersion(std::string_view version) {
   return release->major * 1000 + release->minor;
 }
 
+raftpb::ConfChange AddVoter(MemberId id, std::string context) {
+  raftpb::ConfChange change;
+  change.set_type(raftpb::ConfChangeAddNode);
+  change.set_node_id(id.value());
+  change.set_context(std::move(context));
+  return change;
+}
+
 std::string EncodeConfStateJson(const raftpb::ConfState& state) {
   std::string out = "{";
   const auto list = [&](std::string_view name, const auto& ids) {

@@ -101,6 +101,9 @@ class Membership {
   std::string storage_version_ ABSL_GUARDED_BY(mutex_);
 };
 
+// Returns the change that adds or promotes a voter. server/member.h encodes its `context`.
+raftpb::ConfChange AddVoter(MemberId id, std::string context);
+
 // Returns the value of `confState` in the meta bucket, which is Go's JSON for a raftpb.ConfState.
 std::string EncodeConfStateJson(const raftpb::ConfState& state);
 // Returns DataLoss if the JSON is malformed.

@@ -114,4 +114,13 @@ std::string V2StoreJson(const Membership& membership) {
                 ",\"CurrentIndex\":", index, ",\"Stats\":", kEmptyStats, ",\"CurrentVersion\":2}");
 }
 
+raftpb::Snapshot MembershipSnapshot(const Membership& membership, Index index, Term term) {
+  raftpb::Snapshot snapshot;
+  snapshot.mutable_metadata()->set_index(index.value());
+  snapshot.mutable_metadata()->set_term(term.value());
+  *snapshot.mutable_metadata()->mutable_conf_state() = membership.conf_state();
+  snapshot.set_data(V2StoreJson(membership));
+  return snapshot;
+}
+
 }  // namespace kvorum::server

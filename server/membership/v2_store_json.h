@@ -12,4 +12,7 @@ namespace kvorum::server {
 
 std::string V2StoreJson(const Membership& membership);
 
+// Returns the contents of the `.snap` file for `membership`, as of the entry at `index`.
+raftpb::Snapshot MembershipSnapshot(const Membership& membership, Index index, Term term);
+
 }  // namespace kvorum::server

@@ -48,11 +48,6 @@ bool MessageQueue::Close() {
   return !dropped.empty();
 }
 
-bool MessageQueue::is_open() const {
-  absl::MutexLock lock(&mutex_);
-  return open_;
-}
-
 size_t MessageQueue::bytes() const {
   absl::MutexLock lock(&mutex_);
   return bytes_;

@@ -37,7 +37,6 @@ class MessageQueue {
   void Open();
   // Closes the queue and drops its messages. Returns true if there were any.
   bool Close();
-  bool is_open() const;
   size_t bytes() const;
 
  private:

@@ -35,12 +35,7 @@ void LocalSnapshots::OnCommitted(Index applied, Term term, uint64_t bytes) {
            {"local-member-applied-index", applied.value()},
            {"local-member-snapshot-index", last_.value()},
            {"local-member-snapshot-count", options_.entries}, {"snapshot-forced", wanted_.load()});
-  pending_.emplace();
-  raftpb::SnapshotMetadata* const metadata = pending_->mutable_metadata();
-  metadata->set_index(applied.value());
-  metadata->set_term(term.value());
-  *metadata->mutable_conf_state() = membership_.conf_state();
-  pending_->set_data(V2StoreJson(membership_));
+  pending_ = MembershipSnapshot(membership_, applied, term);
   const Status status = store_->backend().RequestFlush();
   if (mvcc::MayRepeat(status)) {
     pending_.reset();  // The next batch retries.

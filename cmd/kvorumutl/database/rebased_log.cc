@@ -19,11 +19,7 @@ Status SaveBackendPosition(Env& env, mvcc::Backend& backend, MemberId self,
   server::Membership membership(self);
   RETURN_IF_ERROR(membership.Load(backend));
   position.conf_state = membership.conf_state();
-  raftpb::Snapshot snapshot;
-  snapshot.mutable_metadata()->set_index(position.index.value());
-  snapshot.mutable_metadata()->set_term(position.term.value());
-  *snapshot.mutable_metadata()->mutable_conf_state() = *position.conf_state;
-  snapshot.set_data(server::V2StoreJson(membership));
+  const auto snapshot = server::MembershipSnapshot(membership, position.index, position.term);
   RETURN_IF_ERROR(wal::snap::Snapshotter(env, snap_dir).SaveSnap(snapshot));
   return log.SaveSnapshot(position);
 }

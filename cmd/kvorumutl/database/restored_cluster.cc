@@ -49,14 +49,6 @@ class RowsBatch final : public mvcc::Batch {
   std::map<std::string, std::optional<std::string>, std::less<>> rows;
 };
 
-raftpb::ConfChange Addition(const server::MemberInfo& member) {
-  raftpb::ConfChange change;
-  change.set_type(raftpb::ConfChangeAddNode);
-  change.set_node_id(member.id.value());
-  change.set_context(server::EncodeMemberJson(member));
-  return change;
-}
-
 }  // namespace
 
 StatusOr<RestoredCluster> PlanRestoredCluster(const ClusterFlags& flags, const Clock& clock) {
@@ -67,7 +59,7 @@ StatusOr<RestoredCluster> PlanRestoredCluster(const ClusterFlags& flags, const C
   RowsBatch batch;
   auto& metadata = *restored.snapshot.mutable_metadata();
   for (const server::MemberInfo& member : restored.members) {
-    const raftpb::ConfChange change = Addition(member);
+    const raftpb::ConfChange change = server::AddVoter(member.id, server::EncodeMemberJson(member));
     ASSIGN_OR_RETURN(const server::Error refused, membership.ApplyConfChange(change, batch));
     CHECK(refused == server::Error::kOk)
         << "the members of the restored cluster conflict with each other";

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "features/backup/restore/reporting.h"
 #include "server/error_text.h"
 
 namespace kvorum::backup {
@@ -16,10 +17,6 @@ constexpr size_t kMaxTrustedSegments = 512;
 
 KeyRing KeysForComparison(const Target& target) {
   return {.keys = target.keys.keys, .accept_unencrypted = true};
-}
-
-bool IsIncomparable(const Status& status) {
-  return absl::IsDataLoss(status) || absl::IsNotFound(status) || absl::IsPermissionDenied(status);
 }
 
 HistoryMatcher::HistoryMatcher(const LocalMember& member, const ApplyHistory& history,
@@ -67,7 +64,7 @@ StatusOr<HistoryMatcher::Match> HistoryMatcher::CompareContents(const std::strin
   const Target& target = *member_.target;
   const StatusOr<std::vector<TimedEntry>> theirs =
       ReadSegment(*target.store, KeysForComparison(target), timeline, segment);
-  if (IsIncomparable(theirs.status())) return Match::kUnknown;
+  if (IsUnreadableObject(theirs.status())) return Match::kUnknown;
   RETURN_IF_ERROR(theirs.status());
   ASSIGN_OR_RETURN(const Match start, CompareAnchor(segment.first - 1, theirs->front().previous));
   if (start == Match::kNo) return start;
@@ -95,7 +92,7 @@ StatusOr<HistoryMatcher::Match> HistoryMatcher::CompareBase(const std::string& t
   const Target& target = *member_.target;
   const StatusOr<std::optional<Anchor>> anchor =
       ReadBaseAnchor(*target.store, KeysForComparison(target), timeline, base);
-  if (!IsIncomparable(anchor.status())) RETURN_IF_ERROR(anchor.status());
+  if (!IsUnreadableObject(anchor.status())) RETURN_IF_ERROR(anchor.status());
   ASSIGN_OR_RETURN(const Match match, CompareAnchor(base.index, anchor.value_or(std::nullopt)));
   if (match != Match::kNo) trusted_base_ = base;
   return match;

@@ -54,7 +54,5 @@ class HistoryMatcher {
 // Returns the member's keys for a comparison. They accept unencrypted objects, which can make the
 // member leave a timeline, but never become part of its state.
 KeyRing KeysForComparison(const Target& target);
-// Returns true if `status` concerns the contents or the key of one object, and not the target.
-bool IsIncomparable(const Status& status);
 
 }  // namespace kvorum::backup

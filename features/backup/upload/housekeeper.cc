@@ -10,6 +10,7 @@
 #include "features/backup/catalog/catalog.h"
 #include "features/backup/catalog/retention.h"
 #include "features/backup/format/envelope.h"
+#include "features/backup/restore/reporting.h"
 #include "features/backup/upload/history_matcher.h"
 #include "proto/backup.pb.h"
 
@@ -44,7 +45,7 @@ StatusOr<bool> HasConflict(const Target& target, const std::string& timeline, In
     if (!segment) return false;
     if (furthest && segment->first <= furthest->last) {
       StatusOr<bool> differ = SegmentsDiffer(target, timeline, *furthest, *segment);
-      if (differ.ok() ? *differ : !IsIncomparable(differ.status())) return differ;
+      if (differ.ok() ? *differ : !IsUnreadableObject(differ.status())) return differ;
     }
     if (!furthest || segment->last > furthest->last) furthest = segment;
   }

@@ -253,23 +253,6 @@ TEST_F(TxnTest, SkipsRangesIfNoResponseIsNeeded) {
 
 // ---- Read-only ----------------------------------------------------------------------------------
 
-TEST_F(TxnTest, ReadOnlyMeansEveryOperationIsARange) {
-  EXPECT_TRUE(IsReadOnly(Request("txn { }").txn()));
-  EXPECT_TRUE(IsReadOnly(Request("txn { success { request_range { key: 'a' } } }").txn()));
-  EXPECT_FALSE(IsReadOnly(Request("txn { failure { request_put { key: 'a' } } }").txn()));
-  EXPECT_FALSE(IsReadOnly(Request("txn { success { request_txn { } } }").txn()));
-}
-
-TEST_F(TxnTest, SerializableMeansEveryRangeIsSerializable) {
-  EXPECT_TRUE(IsSerializable(Request("txn { }").txn()));
-  EXPECT_TRUE(IsSerializable(
-      Request("txn { success { request_range { key: 'a' serializable: true } } }").txn()));
-  EXPECT_FALSE(
-      IsSerializable(Request("txn { success { request_range { key: 'a' serializable: true } } "
-                             "failure { request_range { key: 'a' } } }")
-                         .txn()));
-}
-
 TEST_F(TxnTest, ReadOnlyTxnReadsTheStore) {
   Put("a", "1");
   Put("a", "2");
