@@ -1,6 +1,5 @@
 // Terms and votes, which every role handles alike.
 
-#include "base/check.h"
 #include "raft/raft_core.h"
 
 namespace kvorum::raft {

@@ -1,6 +1,5 @@
 // The candidate's side of elections.
 
-#include "base/check.h"
 #include "raft/raft_core.h"
 
 namespace kvorum::raft {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "raft/confchange/restore.h"
 #include "raft/raft_core.h"
 

@@ -2,7 +2,6 @@
 
 #include <absl/strings/str_cat.h>
 
-#include "base/check.h"
 #include "base/serialize.h"
 #include "raft/raft_core.h"
 

@@ -1,8 +1,6 @@
 // Removes a torn tail: see Repair in wal/wal.h. Follows etcd server/storage/wal/repair.go.
 
-#include <memory>
 #include <string>
-#include <vector>
 
 #include "base/files/copy_file.h"
 #include "base/files/durable_dirs.h"

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <ctime>
 
-#include "base/check.h"
 #include "base/files/durable_dirs.h"
 #include "base/files/missing_space.h"
 #include "base/log/log.h"

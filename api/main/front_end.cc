@@ -18,7 +18,6 @@
 #include "api/http/version.h"
 #include "api/listener/endpoints.h"
 #include "api/listener/port_mux.h"
-#include "api/listener/socket.h"
 #include "api/main/grpc_front.h"
 #include "api/tracing/tracer.h"
 #include "base/check.h"

@@ -5,7 +5,6 @@
 #include <functional>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include "api/rpc/call_metrics.h"
 #include "api/rpc/response_compressor.h"

@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "api/tracing/operation_spans.h"
-#include "base/check.h"
 
 namespace kvorum::api {
 

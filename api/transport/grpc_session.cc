@@ -6,7 +6,6 @@
 #include <bit>
 #include <iterator>
 #include <limits>
-#include <span>
 #include <utility>
 
 #include "api/transport/grpc_headers.h"

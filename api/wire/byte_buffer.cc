@@ -1,7 +1,5 @@
 #include "api/wire/byte_buffer.h"
 
-#include <algorithm>
-
 namespace kvorum::api {
 
 std::string ByteBuffer::ToString() const {

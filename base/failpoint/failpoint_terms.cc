@@ -13,7 +13,6 @@
 
 #include "base/go/go_duration.h"
 #include "base/log/log_setup.h"
-#include "base/strings.h"
 
 namespace kvorum::failpoint {
 namespace {

@@ -1,7 +1,6 @@
 #include "base/files/copy_file.h"
 
 #include <algorithm>
-#include <memory>
 #include <vector>
 
 #include "base/files/durable_dirs.h"

@@ -1,7 +1,6 @@
 #include "features/activity/activity_service.h"
 
 #include <chrono>
-#include <functional>
 #include <iterator>
 #include <map>
 #include <string>

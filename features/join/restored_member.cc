@@ -1,8 +1,6 @@
 #include "features/join/restored_member.h"
 
 #include <memory>
-#include <optional>
-#include <string_view>
 #include <vector>
 
 #include "base/files/durable_dirs.h"

@@ -5,8 +5,6 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/sha256.h"
-#include "base/strings.h"
-#include "features/join/members.h"
 #include "server/fatal.h"
 #include "server/wait/internal_call.h"
 

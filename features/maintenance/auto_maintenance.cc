@@ -7,7 +7,6 @@
 
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
-#include "base/strings.h"
 
 namespace kvorum::maintenance {
 namespace {

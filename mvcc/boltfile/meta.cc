@@ -2,7 +2,6 @@
 
 #include <array>
 #include <bit>
-#include <optional>
 
 namespace kvorum::mvcc::boltfile {
 

@@ -1,7 +1,6 @@
 #include "mvcc/boltfile/node.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace kvorum::mvcc::boltfile {
 

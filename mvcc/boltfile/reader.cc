@@ -3,7 +3,6 @@
 #include <absl/strings/escaping.h>
 
 #include <algorithm>
-#include <utility>
 
 namespace kvorum::mvcc::boltfile {
 

@@ -1,7 +1,5 @@
 #include "mvcc/store/placeholder_store.h"
 
-#include <utility>
-
 namespace kvorum::mvcc {
 namespace {
 

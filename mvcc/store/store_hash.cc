@@ -1,7 +1,6 @@
 // Store::HashKv and Store::Hash.
 #include "mvcc/store/store_hash.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/clock.h"

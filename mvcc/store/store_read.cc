@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "base/metrics/metrics.h"
 #include "mvcc/store/store.h"
 #include "mvcc/store/store_scan.h"

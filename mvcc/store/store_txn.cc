@@ -1,6 +1,5 @@
 #include "mvcc/store/store_txn.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/check.h"

@@ -10,7 +10,6 @@
 #include <array>
 #include <cstdio>
 #include <cstring>
-#include <utility>
 
 namespace kvorum::tls {
 namespace {

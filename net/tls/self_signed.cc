@@ -6,7 +6,6 @@
 
 #include <filesystem>
 #include <memory>
-#include <utility>
 
 #include "base/clock.h"
 #include "base/files/env.h"

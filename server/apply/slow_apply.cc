@@ -9,7 +9,6 @@
 
 #include "base/log/log.h"
 #include "proto/raft.pb.h"
-#include "server/apply/applier.h"
 #include "server/apply/request_text.h"
 #include "server/error_text.h"
 #include "server/metrics.h"

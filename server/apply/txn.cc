@@ -1,6 +1,5 @@
 #include "server/apply/txn.h"
 
-#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>

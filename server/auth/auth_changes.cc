@@ -4,12 +4,10 @@
 #include <absl/strings/escaping.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "base/bytes.h"
 #include "base/log/log.h"
 #include "base/serialize.h"
-#include "base/strings.h"
 #include "server/auth/auth_store.h"
 
 namespace kvorum::server {

@@ -3,12 +3,10 @@
 #include <absl/strings/str_split.h>
 
 #include <map>
-#include <utility>
 #include <vector>
 
 #include "base/log/log.h"
 #include "base/sha256.h"
-#include "base/strings.h"
 #include "server/auth/jwt_tokens.h"
 #include "server/auth/simple_tokens.h"
 

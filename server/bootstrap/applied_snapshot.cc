@@ -1,7 +1,6 @@
 #include "server/bootstrap/applied_snapshot.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "server/membership/v2_store_json.h"
 #include "wal/snap/snapshotter.h"

@@ -6,7 +6,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/check.h"
 #include "base/files/durable_dirs.h"
 #include "base/log/log.h"
 #include "base/serialize.h"
@@ -17,7 +16,6 @@
 #include "server/bootstrap/incomplete_backend.h"
 #include "server/bootstrap/nearby_data.h"
 #include "server/bootstrap/open_store.h"
-#include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/takeover_plan.h"
 #include "server/bootstrap/verify_directory.h"
 #include "server/membership/membership.h"

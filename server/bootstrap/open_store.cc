@@ -1,7 +1,5 @@
 #include "server/bootstrap/open_store.h"
 
-#include <utility>
-
 #include "base/files/missing_space.h"
 #include "base/log/log.h"
 #include "base/strings.h"

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/log/log.h"
 #include "base/release.h"
 #include "mvcc/store/placeholder_store.h"
 

@@ -4,8 +4,6 @@
 #include <functional>
 #include <set>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "base/clock.h"
 #include "base/serialize.h"

@@ -6,7 +6,6 @@
 #include "base/go/urls.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
-#include "base/strings.h"
 #include "server/apply/older_requests.h"
 #include "server/membership/same_machine.h"
 #include "server/wait/internal_call.h"

@@ -3,7 +3,6 @@
 #include <vector>
 
 #include "base/log/log.h"
-#include "base/strings.h"
 #include "base/threads/worker_pool.h"
 #include "server/corruption/conclusive_hash.h"
 #include "server/error_text.h"

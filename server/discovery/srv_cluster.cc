@@ -6,8 +6,6 @@
 
 #include <algorithm>
 #include <set>
-#include <string_view>
-#include <utility>
 
 #include "base/go/go_quote.h"
 #include "base/go/urls.h"

@@ -2,12 +2,9 @@
 
 #include <algorithm>
 #include <functional>
-#include <thread>
 #include <utility>
 
-#include "base/check.h"
 #include "base/log/log.h"
-#include "base/strings.h"
 #include "base/threads/notification.h"
 #include "server/bootstrap/directory_ids.h"
 #include "server/bootstrap/etcd_files.h"

@@ -1,7 +1,6 @@
 #include "server/etcdserver/store_exchange.h"
 
 #include "base/failpoint/failpoint.h"
-#include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "wal/snap/snap_db.h"

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "base/strings.h"
-
 namespace kvorum::server {
 
 void CollectHealth(const Conditions& conditions, MemberId self,

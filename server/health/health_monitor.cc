@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/files/durable_dirs.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/data_paths.h"

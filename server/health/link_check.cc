@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/strings.h"
-
 namespace kvorum::server {
 
 // The transport has already written the cause to the server log.

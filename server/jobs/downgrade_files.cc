@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/log/log.h"
-#include "base/strings.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/exit_on_corruption.h"
 #include "server/version.h"

@@ -2,8 +2,6 @@
 
 #include <absl/strings/str_join.h>
 
-#include <algorithm>
-
 #include <nlohmann/json.hpp>
 
 #include "base/json_string.h"

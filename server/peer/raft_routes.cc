@@ -2,7 +2,6 @@
 
 #include <absl/strings/str_split.h>
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 

@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/log/log.h"
 #include "net/http/acceptor.h"
-#include "server/peer/codec.h"
 #include "server/peer/metrics.h"
 
 namespace kvorum::server::peer {

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "server/apply/slow_apply.h"
 #include "server/fatal.h"
-#include "server/metrics.h"
 #include "server/stages/log_retention.h"
 
 namespace kvorum::server {

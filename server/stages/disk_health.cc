@@ -2,7 +2,6 @@
 
 #include "base/check.h"
 #include "base/log/log.h"
-#include "base/strings.h"
 
 namespace kvorum::server {
 

@@ -1,6 +1,5 @@
 #include "server/stages/local_snapshot.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "server/fatal.h"

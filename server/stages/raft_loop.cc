@@ -10,7 +10,6 @@
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
 #include "server/exit_on_corruption.h"
-#include "server/fatal.h"
 
 namespace kvorum::server {
 namespace {

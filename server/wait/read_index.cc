@@ -1,7 +1,6 @@
 #include "server/wait/read_index.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "server/metrics.h"
 

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/strings.h"
 #include "net/dial/channels.h"
 #include "proto/health.pb.h"
 

@@ -2,8 +2,6 @@
 
 #include <absl/strings/strip.h>
 
-#include <algorithm>
-
 #include "base/check.h"
 #include "base/strings.h"
 #include "proto/relay.pb.h"

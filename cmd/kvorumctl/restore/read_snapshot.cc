@@ -1,6 +1,5 @@
 #include <memory>
 #include <optional>
-#include <utility>
 
 #include "base/serialize.h"
 #include "base/strings.h"

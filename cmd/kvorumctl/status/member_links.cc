@@ -2,8 +2,6 @@
 
 #include <absl/strings/str_join.h>
 
-#include <utility>
-
 #include "base/strings.h"
 #include "cmd/kvorumctl/status/survey.h"
 

@@ -10,7 +10,6 @@
 #include "cmd/kvorumutl/database/directory_check.h"
 #include "cmd/kvorumutl/database/directory_lock.h"
 #include "cmd/kvorumutl/database/member_database.h"
-#include "server/member.h"
 
 namespace kvorum::utl {
 namespace {

@@ -1,6 +1,5 @@
 #include "cmd/kvorumutl/commands/defrag.h"
 
-#include "base/files/durable_dirs.h"
 #include "base/files/env.h"
 #include "base/go/human_bytes.h"
 #include "base/strings.h"

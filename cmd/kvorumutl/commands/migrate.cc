@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include "base/bytes.h"
 #include "base/go/go_quote.h"

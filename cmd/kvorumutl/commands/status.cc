@@ -19,7 +19,6 @@
 #include "mvcc/boltfile/snapshot_sum.h"
 #include "mvcc/key_value_view.h"
 #include "mvcc/revision.h"
-#include "server/member.h"
 #include "server/membership/membership.h"
 
 namespace kvorum::utl {

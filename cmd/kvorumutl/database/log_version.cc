@@ -2,14 +2,13 @@
 
 #include <google/protobuf/message.h>
 
-#include <algorithm>
 #include <vector>
 
 #include "base/strings.h"
 #include "proto/raft_internal.pb.h"
 #include "proto/version.pb.h"
-#include "server/apply/applier.h"
 #include "server/apply/legacy_request.h"
+#include "server/lenient_protobuf.h"
 
 namespace kvorum::utl {
 namespace {

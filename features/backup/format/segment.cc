@@ -1,7 +1,6 @@
 #include "features/backup/format/segment.h"
 
 #include <algorithm>
-#include <memory>
 #include <optional>
 #include <utility>
 
