@@ -12,7 +12,7 @@
 #include "base/strings.h"
 #include "features/prefix_quota/prefix_growth.h"
 #include "proto/kvorum.pb.h"
-#include "server/apply/txn.h"
+#include "server/for_each_put.h"
 
 namespace kvorum::prefix_quota {
 namespace {

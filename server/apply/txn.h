@@ -28,17 +28,6 @@ struct TxnPath {
   }
 };
 
-// Calls `visit` for the puts of all branches, including those of nested txns.
-template <typename Visit>
-void ForEachPut(const etcdserverpb::TxnRequest& txn, const Visit& visit) {
-  for (const auto* const branch : {&txn.success(), &txn.failure()}) {
-    for (const etcdserverpb::RequestOp& op : *branch) {
-      if (op.has_request_put()) visit(op.request_put());
-      if (op.has_request_txn()) ForEachPut(op.request_txn(), visit);
-    }
-  }
-}
-
 StatusOr<TxnPath> ChoosePath(const etcdserverpb::TxnRequest& txn, TxnView& view);
 
 // Returns the error of the first invalid operation on the path, or kOk.
