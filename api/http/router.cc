@@ -1,12 +1,14 @@
 #include "api/http/router.h"
 
 #include <absl/strings/str_replace.h>
+#include <absl/strings/str_split.h>
 
 #include <algorithm>
 #include <cctype>
 #include <utility>
 
 #include "base/build_info.h"
+#include "base/strings.h"
 #include "net/http/percent.h"
 
 namespace kvorum::api {
@@ -89,14 +91,12 @@ http::Reply MethodNotAllowed() {
 
 std::vector<std::string> QueryValues(std::string_view query, std::string_view name) {
   std::vector<std::string> values;
-  while (!query.empty()) {
-    const size_t end = std::min(query.find('&'), query.size());
-    const std::string_view pair = query.substr(0, end);
+  for (const absl::string_view part : absl::StrSplit(ToAbsl(query), '&', absl::SkipEmpty())) {
+    const std::string_view pair(part.data(), part.size());
     const size_t equals = std::min(pair.find('='), pair.size());
     if (QueryUnescape(pair.substr(0, equals)) == name) {
       values.push_back(QueryUnescape(pair.substr(std::min(equals + 1, pair.size()))));
     }
-    query.remove_prefix(std::min(end + 1, query.size()));
   }
   return values;
 }

@@ -6,6 +6,7 @@
 #include "base/build_info.h"
 #include "base/bytes.h"
 #include "base/serialize.h"
+#include "base/strings.h"
 #include "base/utf8.h"
 
 namespace kvorum::api {
@@ -87,7 +88,7 @@ otlp::ExportTraceServiceRequest ToOtlp(std::span<const EndedSpans> traces,
   spans->mutable_scope()->set_name("kvorum");
   spans->mutable_scope()->set_version(kKvorumVersion);
   for (const EndedSpans& trace : traces) {
-    const std::string id = BigEndian64(trace.trace.high) + BigEndian64(trace.trace.low);
+    const std::string id = StrCat(BigEndian64(trace.trace.high), BigEndian64(trace.trace.low));
     for (const Span& span : trace.spans) {
       otlp::Span* const message = spans->add_spans();
       Fill(span, id, clocks, message);

@@ -54,7 +54,7 @@ std::optional<std::string> DecodeBody(std::string_view body) {
     EVP_DecodeBlock(reinterpret_cast<unsigned char*>(der->data()),
                     reinterpret_cast<const unsigned char*>(text.data()),
                     static_cast<int>(text.size()));
-    der->resize(der->size() - static_cast<size_t>(std::count(text.begin(), text.end(), '=')));
+    der->erase(der->size() - static_cast<size_t>(std::count(text.begin(), text.end(), '=')));
   }
   OPENSSL_cleanse(text.data(), text.size());  // The text may contain a private key.
   return der;
