@@ -10,6 +10,7 @@
 #include "features/audit/attach.h"
 #include "features/backup/open_target.h"
 #include "features/backup/upload/attach.h"
+#include "features/backup/upload/timeline_finder.h"
 #include "features/console/console_endpoint.h"
 #include "features/join/open_member.h"
 #include "features/join/settings.h"
@@ -71,6 +72,12 @@ Status Features::Prepare(const server::Config& config) {
 StatusOr<std::unique_ptr<server::EtcdServer>> Features::OpenMember(
     const server::Config& config, const server::Dependencies& deps,
     const std::function<void()>& release_ports) {
+  // The initial corruption check runs after the WAL is rewritten and before backup::Attach. It may
+  // fail or wait for the lost members, and the next start may lack --force-new-cluster.
+  if (config.force_new_cluster && config.initial_corrupt_check &&
+      server::HasMember(config, *deps.env)) {
+    backup::LeaveTimeline(*deps.env, server::DataPaths::Of(config), backup_target_ != nullptr);
+  }
   ASSIGN_OR_RETURN(std::unique_ptr<server::EtcdServer> member,
                    join_port_ ? JoinCluster(config, deps, release_ports)
                               : server::EtcdServer::OpenStepped(config, deps));

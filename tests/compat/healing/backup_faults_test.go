@@ -190,3 +190,33 @@ func TestOnlyAForcedNewClusterStartsATimeline(t *testing.T) {
 	m.putBackedUp("key", "third")
 	expectTimelines(t, target, 2)
 }
+
+// The initial corruption check waits for the lost members, after the WAL has been rewritten.
+func TestAnInterruptedForcedStartLeavesTheTimeline(t *testing.T) {
+	t.Parallel()
+	c, _ := newBackedUpCluster(t, 3)
+	c.awaitBackup()
+	m := c.members[0]
+	m.Stop()
+	for _, lost := range c.members[1:] {
+		lost.Pause()
+		defer lost.Kill()
+	}
+	record := filepath.Join(m.DataDir, "member", "BACKUP")
+	before, _ := os.ReadFile(record) // A follower may not have found the timeline yet.
+
+	m.AddFlags("--force-new-cluster", "--feature-gates=InitialCorruptCheck=true")
+	m.Launch()
+	peers.Eventually(t, func() string {
+		if m.Logged("starting initial corruption check") == 0 {
+			return "the initial corruption check has not started"
+		}
+		return ""
+	})
+	m.Kill()
+	after, err := os.ReadFile(record)
+	must(t, err)
+	if string(after) == string(before) {
+		t.Errorf("the member would continue the timeline %q of its former cluster", after)
+	}
+}
