@@ -51,21 +51,22 @@ bool FollowsEtcd(Env& env, const server::DataPaths& paths) {
          !server::HasOwnEtcdDatabase(env, paths).value_or(false);
 }
 
-Status GuardUpgrade(server::EtcdServer& member, bool follows_etcd) {
+void GuardUpgrade(server::EtcdServer& member, bool follows_etcd) {
   const server::ExtensionHost host = member.host();
   Env& env = *host.deps.env;
   const server::DataPaths paths = server::DataPaths::Of(member.config());
   const StatusOr<bool> upgrading =
       server::RecordMemberStart(env, paths,
-                                {.build = StrCat(kKvorumVersion, " ", kKvorumCommit),
+                                {.member = member.member_id(),
+                                 .build = StrCat(kKvorumVersion, " ", kKvorumCommit),
                                  .is_new = member.raft_node().term() <= Term(1),
                                  .follows_etcd = follows_etcd});
-  if (absl::IsResourceExhausted(upgrading.status())) {
-    // The member must start in order to free space, and it reports the full disk itself.
+  if (!upgrading.ok()) {
+    // The member's data does not depend on the record. On a full disk, the member must start in
+    // order to free space.
     LOG_WARN("failed to record this start in the data directory", {"error", upgrading.status()});
-  } else {
-    RETURN_IF_ERROR(upgrading.status(), "failed to record this start in the data directory");
-    if (!*upgrading) return absl::OkStatus();
+  } else if (!*upgrading) {
+    return;
   }
   const TimePoint end = host.deps.clock->Now() + server::kUpgradeProbation;
   host.maintenance.Add([&env, paths, end](TimePoint now) {
@@ -75,11 +76,11 @@ Status GuardUpgrade(server::EtcdServer& member, bool follows_etcd) {
     LOG_WARN("failed to remove the record of an upgrade; will retry", {"error", completed});
     return now + server::kUpgradeProbation;
   });
-  return absl::OkStatus();
 }
 
 void RecordReplacedMemberDir(server::MemberDirectories& directories) {
-  if (!directories.IsMemberDirRecreated()) return;
+  // Without open data, as while --auto-join waits, the replacement has discarded no writes.
+  if (!directories.HasOpenData() || !directories.IsMemberDirRecreated()) return;
   const Status recorded = server::RecordStaleCopy(directories.env(), directories.paths());
   // NotFound means that the data directory was deleted too.
   if (recorded.ok() || absl::IsNotFound(recorded)) return;

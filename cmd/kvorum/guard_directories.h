@@ -23,9 +23,10 @@ bool FollowsEtcd(Env& env, const server::DataPaths& paths);
 // Leaves the evidence by which a later start detects that an upgrade was reverted to a copy, and
 // makes `member` remove it once it has run for long enough (server/bootstrap/stale_copy.h).
 // `follows_etcd` is the result of FollowsEtcd before `member` was opened. Call it before Start.
-Status GuardUpgrade(server::EtcdServer& member, bool follows_etcd);
+// A failure is only logged.
+void GuardUpgrade(server::EtcdServer& member, bool follows_etcd);
 
-// Keeps later starts from using member/ if it was replaced by a copy while this process ran. Call
+// Keeps later starts from using member/ if it was replaced by a copy while its data was open. Call
 // it before the process exits: the copy may appear long after the deletion was detected.
 void RecordReplacedMemberDir(server::MemberDirectories& directories);
 

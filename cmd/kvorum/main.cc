@@ -310,7 +310,7 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   }
   // Before this point, corruption fails the start with an error instead.
   mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
-  RETURN_IF_ERROR(GuardUpgrade(*opened, follows_etcd));
+  GuardUpgrade(*opened, follows_etcd);
   AttachToGuard(*guard, *opened);
   server::Server& member = *opened;
   member.Start();

@@ -40,9 +40,9 @@ Status RemoveEtcdDatabase(Env& env, const DataPaths& paths) {
     RETURN_IF_ERROR(env.SyncDir(paths.snap));
     LOG_INFO("removed etcd's bbolt file; the RocksDB backend holds all of its data",
              {"path", paths.etcd_database()});
-    // A full disk is one reason for the removal, and must not make it fail.
-    if (const Status updated = UpdateEtcdBlocker(env, paths); !absl::IsResourceExhausted(updated)) {
-      RETURN_IF_ERROR(updated);
+    // This must not fail a start, or a removal that frees space on a full disk.
+    if (const Status updated = UpdateEtcdBlocker(env, paths); !updated.ok()) {
+      LOG_WARN("failed to update the file that keeps etcd from starting", {"error", updated});
     }
   }
   return DisownEtcdDatabase(env, paths);

@@ -5,12 +5,14 @@
 // files, because copying the data directory back overwrites files, but does not remove others:
 //
 //   member/GENERATION   a number that increases when another program or build starts the member
-//   upgrade-<n>         member/ must have generation n or later
+//   upgrade-<n>-<id>    member/ must have generation n or later, if it holds the member with this
+//                       ID, which has 16 hex digits
 //   stale-copy          member/ was deleted and re-created while the member ran
 //   proxy               a note for the operator, whose name keeps etcd from starting
 //
-// `upgrade-<n>` expires, because restore tools reject a data directory with leftover files. A
-// replacement of the whole data directory takes the evidence with it and is not detected.
+// An upgrade file expires, because etcd's restore tools reject a directory with leftover files. It
+// names its member, because etcd and earlier releases leave it behind when they replace the member.
+// A replacement of the whole data directory takes the evidence with it and is not detected.
 //
 // etcd 3.5 to 3.7 exit if the data directory has both `member` and `proxy`. The note exists if
 // member/ is a stale copy, or during a conversion if there is no bbolt file. etcd could then start
@@ -28,10 +30,12 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/files/env.h"
 #include "base/status.h"
+#include "base/types.h"
 #include "server/bootstrap/data_paths.h"
 
 namespace kvorum::server {
@@ -39,28 +43,38 @@ namespace kvorum::server {
 // How long a member must run before its upgrade is complete. kubeadm gives up within minutes.
 inline constexpr Duration kUpgradeProbation = std::chrono::hours(1);
 
-// Returns the path of the file which proves that member/ is a stale copy, if any. Does not write.
-StatusOr<std::optional<std::string>> FindStaleCopyEvidence(Env& env, const DataPaths& paths);
+// Returns the path of the file which proves that member/ is a stale copy of `member`, if any. Does
+// not write.
+StatusOr<std::optional<std::string>> FindStaleCopyEvidence(Env& env, const DataPaths& paths,
+                                                           MemberId member);
 
 struct MemberStart {
+  MemberId member;
   std::string build;  // Identifies this program in one line.
   // True if the member has never had a leader, as after a bootstrap or a snapshot restore.
   bool is_new = false;
   bool follows_etcd = false;  // True if another program wrote the bbolt file.
 };
 
-// Creates `upgrade-<n>` if another program or build ran the member last, and returns true if such
-// a file exists. Removes all evidence for a new member. Call it before the member starts Raft.
+// Creates an upgrade file if another program or build ran the member last, and returns true if such
+// a file exists. Removes the upgrade files of other members, and all evidence for a new member.
+// Call it before the member starts Raft.
 // REQUIRES: the member is new, or FindStaleCopyEvidence has found nothing.
 StatusOr<bool> RecordMemberStart(Env& env, const DataPaths& paths, const MemberStart& start);
 
-// Removes the `upgrade-<n>` files that member/ satisfies.
+// Removes the upgrade files that member/ satisfies.
 Status CompleteUpgrade(Env& env, const DataPaths& paths);
 
-// Creates `stale-copy`, which supersedes the `upgrade-<n>` files.
+// Creates `stale-copy`, which supersedes the upgrade files.
 Status RecordStaleCopy(Env& env, const DataPaths& paths);
 
 // Creates or removes `proxy`. Call it after the bbolt file has been created or removed.
 Status UpdateEtcdBlocker(Env& env, const DataPaths& paths);
+
+// Returns the names of the files above that are directly in `data_dir`. They hold no data.
+StatusOr<std::vector<std::string>> ListStaleCopyFiles(Env& env, const std::string& data_dir);
+
+// Removes those files. A tool calls it when it has written a new member/.
+Status RemoveStaleCopyFiles(Env& env, const std::string& data_dir);
 
 }  // namespace kvorum::server

@@ -100,7 +100,8 @@ Status CheckWalHasApplied(const wal::Inspection& log, raft::EntryId applied,
 Status CheckNotStaleCopy(Env& env, const DataPaths& paths, const wal::Inspection& log) {
   // Every leader has a term above 1, so this is a new member or a restored snapshot.
   if (log.last_term() <= Term(1)) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const std::optional<std::string> evidence, FindStaleCopyEvidence(env, paths));
+  ASSIGN_OR_RETURN(const std::optional<std::string> evidence,
+                   FindStaleCopyEvidence(env, paths, log.replay.metadata.node));
   if (!evidence) return absl::OkStatus();
   return MarkOlderCopy(Advise(
       absl::FailedPreconditionError(

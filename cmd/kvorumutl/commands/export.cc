@@ -16,6 +16,7 @@
 #include "mvcc/boltfile/export.h"
 #include "mvcc/store/store.h"
 #include "server/bootstrap/copy_log.h"
+#include "server/bootstrap/stale_copy.h"
 #include "wal/segment.h"
 
 namespace kvorum::utl {
@@ -85,7 +86,11 @@ Status Export(const server::DataPaths& from, const std::string& output, Duration
   };
   // An existing directory may be a mount point, which a rename cannot replace.
   if (IsUnusedDirectory(env, output, /*ignored=*/StrCat("member", kPartSuffix))) {
-    RETURN_IF_ERROR(MakeWhole(JoinPath(output, "member"), env, write_member));
+    RETURN_IF_ERROR(
+        MakeWhole(JoinPath(output, "member"), env, [&](const std::string& part) -> Status {
+          RETURN_IF_ERROR(write_member(part));
+          return server::RemoveStaleCopyFiles(env, output);
+        }));
   } else {
     RETURN_IF_ERROR(
         MakeWhole(wal::WithoutTrailingSlashes(output), env,

@@ -19,6 +19,7 @@
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/boltfile/snapshot_sum.h"
 #include "mvcc/revision.h"
+#include "server/bootstrap/stale_copy.h"
 #include "wal/segment.h"
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"
@@ -228,6 +229,7 @@ Status Restorer::Write(File& snapshot) {
   }
   RETURN_IF_ERROR(wal::snap::Snapshotter(env_, snap_dir_).SaveSnap(cluster_.snapshot));
   RETURN_IF_ERROR(WriteLog(created));
+  RETURN_IF_ERROR(server::RemoveStaleCopyFiles(env_, options_.data_dir));
   created.Keep();
   return absl::OkStatus();
 }

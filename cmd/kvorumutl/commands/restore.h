@@ -13,6 +13,7 @@
 //
 // The data directory and the WAL directory may exist if they are empty or hold only lost+found.
 // Either may be a mount point, because nothing is renamed into them from outside.
+// The data directory may also hold the files that a deleted member/ leaves behind.
 
 #include <cstdint>
 #include <string>

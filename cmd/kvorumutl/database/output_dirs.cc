@@ -3,16 +3,20 @@
 #include <algorithm>
 
 #include "base/files/durable_dirs.h"
+#include "server/bootstrap/stale_copy.h"
 
 namespace kvorum::utl {
 
 bool IsUnusedDirectory(Env& env, const std::string& dir, std::string_view ignored) {
   const StatusOr<std::vector<std::string>> names = env.List(dir);
-  return names.ok() && std::ranges::all_of(*names, [&](const std::string& name) {
-           if (name != "lost+found") return name == ignored;
-           const StatusOr<FileInfo> info = env.Stat(JoinPath(dir, name));
-           return info.ok() && info->is_directory && !info->is_symlink;
-         });
+  const StatusOr<std::vector<std::string>> leftovers = server::ListStaleCopyFiles(env, dir);
+  if (!names.ok() || !leftovers.ok()) return false;
+  return std::ranges::all_of(*names, [&](const std::string& name) {
+    if (std::ranges::find(*leftovers, name) != leftovers->end()) return true;
+    if (name != "lost+found") return name == ignored;
+    const StatusOr<FileInfo> info = env.Stat(JoinPath(dir, name));
+    return info.ok() && info->is_directory && !info->is_symlink;
+  });
 }
 
 std::string ClosestExistingDir(Env& env, std::string path) {

@@ -196,6 +196,15 @@ TEST_F(ExportTest, AcceptsANewVolume) {
   EXPECT_EQ(RunOurs({"check", out_dir_}), 0) << out();
 }
 
+TEST_F(ExportTest, AcceptsAndRemovesTheFilesThatADeletedMemberLeft) {
+  Start();
+  ASSERT_OK(PosixEnv().CreateDirs(out_dir_));
+  ASSERT_OK(PosixEnv().WriteFile(out_dir_ + "/stale-copy", ""));
+  ASSERT_OK(PosixEnv().WriteFile(out_dir_ + "/proxy", "kvorum created this file"));
+  ASSERT_EQ(RunExport(), 0) << err();
+  EXPECT_THAT(*PosixEnv().List(out_dir_), ElementsAre("member"));
+}
+
 TEST_F(ExportTest, KeepsFilesThatItDidNotCreate) {
   Start();
   ASSERT_OK(PosixEnv().WriteFile(out_dir_ + ".part", "data"));

@@ -158,6 +158,19 @@ TEST_F(RestoreTest, InvalidDatabaseGivesEtcdutlsExitCodes) {
   EXPECT_FALSE(env_.Exists("/r"));
 }
 
+TEST_F(RestoreTest, AcceptsAndRemovesTheFilesThatADeletedMemberLeft) {
+  ASSERT_OK(env_.CreateDir("/r"));
+  ASSERT_OK(env_.WriteFile("/r/upgrade-2-8e9e05c52164694d", ""));
+  ASSERT_OK(env_.WriteFile("/r/stale-copy", ""));
+  ASSERT_OK(env_.WriteFile("/r/proxy", "an operator's file"));
+  EXPECT_EQ(Run(kRestore), 1);
+  ASSERT_OK(env_.WriteFile("/r/proxy", "kvorum created this file"));
+  EXPECT_EQ(Run("snapshot restore /none --data-dir /r"), 1);
+  EXPECT_EQ(env_.List("/r")->size(), 3U);
+  ASSERT_EQ(Run(kRestore), 0) << err();
+  EXPECT_THAT(*env_.List("/r"), ElementsAre("member"));
+}
+
 TEST_F(RestoreTest, NothingIsOverwritten) {
   ASSERT_EQ(Run(kRestore), 0);
   EXPECT_EQ(Run(kRestore), 1);
