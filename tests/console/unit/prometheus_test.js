@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Metrics, histogramIncrease, quantile } from "../../../features/console/web/lib/prometheus.ts";
+import {
+  Metrics,
+  histogramIncrease,
+  quantile,
+} from "../../../features/console/web/lib/prometheus.ts";
 
 const metrics = new Metrics(`# HELP requests_total requests_total 9
 requests_total{method="Put",note="a } \\" 7,x=\\"y"} 2 1700000000

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { foldManagedFields } from "../../../features/console/web/kubernetes/managed_fields.ts";
-import { findProblem, formatText, syntaxOfDraft } from "../../../features/console/web/values/syntax.ts";
+import {
+  findProblem,
+  formatText,
+  syntaxOfDraft,
+} from "../../../features/console/web/values/syntax.ts";
 import { inspect } from "./inspect.js";
 
 test("the syntax follows from the key, then the stored value, then the draft", () => {
