@@ -67,6 +67,9 @@ class FullDiskTest : public ::testing::TestWithParam<int> {
 TEST_P(FullDiskTest, MemberSurvivesAndCompactionFreesSpace) {
   for (int i = 0; i < 2 * kDeadMegabytes; ++i) ASSERT_TRUE(Put("hot"));
   ASSERT_TRUE(Put("stays"));
+  // The WAL has just begun a segment. The next one is its reserve, and is allocated meanwhile.
+  ASSERT_TRUE(Comes([this] { return BytesBelow(data_dir_, ".tmp") >= 60 * kMegabyte; },
+                    std::chrono::seconds(60)));
   disk_.LeaveFree(static_cast<uint64_t>(GetParam()) * kMegabyte);
   const int live_megabytes = PutUntilRefused();
   ASSERT_TRUE(Lives()) << member_->process().output();
