@@ -32,7 +32,7 @@ TEST_F(CompareTest, TargetsAndResults) {
   const struct {
     const char* compare;
     bool holds;
-  } kCases[] = {
+  } cases[] = {
       {"key: 'a' target: VERSION version: 2 result: EQUAL", true},
       {"key: 'a' target: VERSION version: 1 result: EQUAL", false},
       {"key: 'a' target: VERSION version: 1 result: GREATER", true},
@@ -54,7 +54,7 @@ TEST_F(CompareTest, TargetsAndResults) {
       // An unknown operator evaluates to true.
       {"key: 'a' target: VERSION version: 9 result: 77", true},
   };
-  for (const auto& c : kCases) {
+  for (const auto& c : cases) {
     EXPECT_EQ(Succeeds(std::string("compare { ") + c.compare + " }"), c.holds) << c.compare;
   }
 }
@@ -63,7 +63,7 @@ TEST_F(CompareTest, MissingKeyComparesAsZeroExceptItsValue) {
   const struct {
     const char* compare;
     bool holds;
-  } kCases[] = {
+  } cases[] = {
       {"key: 'x' target: CREATE create_revision: 0 result: EQUAL", true},
       {"key: 'x' target: VERSION version: 0 result: EQUAL", true},
       {"key: 'x' target: MOD mod_revision: 1 result: LESS", true},
@@ -73,7 +73,7 @@ TEST_F(CompareTest, MissingKeyComparesAsZeroExceptItsValue) {
       {"key: 'x' range_end: 'y' target: VALUE result: NOT_EQUAL", false},
       {"key: 'x' range_end: 'y' target: CREATE create_revision: 0 result: EQUAL", true},
   };
-  for (const auto& c : kCases) {
+  for (const auto& c : cases) {
     EXPECT_EQ(Succeeds(std::string("compare { ") + c.compare + " }"), c.holds) << c.compare;
   }
 }
@@ -166,7 +166,7 @@ TEST_F(TxnTest, FailedCheckRejectsTheWholeTxn) {
   const struct {
     const char* op;
     Error error;
-  } kCases[] = {
+  } cases[] = {
       {"request_range { key: 'a' revision: 3 }", Error::kFutureRevision},
       {"request_range { key: 'a' revision: -5 }", Error::kCompacted},
       {"request_put { key: 'c' lease: 9 }", Error::kLeaseNotFound},
@@ -174,7 +174,7 @@ TEST_F(TxnTest, FailedCheckRejectsTheWholeTxn) {
       {"request_txn { success { request_put { key: 'c' ignore_lease: true } } }",
        Error::kKeyNotFound},
   };
-  for (const auto& c : kCases) {
+  for (const auto& c : cases) {
     EXPECT_EQ(
         ErrorOf(std::string("txn { success { request_put { key: 'b' value: '1' } } success { ") +
                 c.op + " } }"),
