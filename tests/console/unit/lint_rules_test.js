@@ -13,7 +13,8 @@ const eslint = new ESLint({
 
 async function violatedRules(statement) {
   const code = `export function f(e: HTMLElement, s: string) { console.log(e, s); ${statement}; }`;
-  const [{ messages }] = await eslint.lintText(code, { filePath: "console/web/example.ts" });
+  const filePath = "features/console/web/example.ts";
+  const [{ messages }] = await eslint.lintText(code, { filePath });
   return messages.map((message) => message.ruleId);
 }
 
