@@ -52,6 +52,17 @@ function(kvorum_cold_sources target)
   endif()
 endfunction()
 
+# kvorum_link_hot_code_first(<program>) names the libraries of the request path before all other
+# inputs. mold keeps the first copy of each inline function, and with the copies of the cold sources
+# a get needs about a fifth more CPU time. kvorum_server is last, because it has cold batches too.
+function(kvorum_link_hot_code_first program)
+  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+    foreach(library api mvcc raft wal server_peer http tls base proto server)
+      target_link_options(${program} PRIVATE $<TARGET_FILE:kvorum_${library}>)
+    endforeach()
+  endif()
+endfunction()
+
 # Adds the sources in batches of equal size.
 function(kvorum_unity_batches target)
   math(EXPR batches "(${ARGC} - 1 + ${KVORUM_UNITY_BATCH} - 1) / ${KVORUM_UNITY_BATCH}")

@@ -25,6 +25,7 @@ add_executable(kvorum)
 kvorum_cold_sources(kvorum main.cc)
 kvorum_use_headers(kvorum)
 target_link_libraries(kvorum PRIVATE kvorum_startup kvorum_thread_limit)
+kvorum_link_hot_code_first(kvorum)
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator
   target_sources(kvorum PRIVATE allocator.cc)
   target_link_libraries(kvorum PRIVATE PkgConfig::PC_JEMALLOC kvorum_thread_signal_stacks)
