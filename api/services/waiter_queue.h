@@ -125,7 +125,7 @@ class WaiterQueue {
   bool waiting_ = false;
   std::string own_key_;
   int64_t granted_lease_ = 0;
-  grpc::Status refusal_;  // Of the last write that failed with kRefused.
+  grpc::Status refusal_;  // The status of the last write that failed with kRefused.
   std::shared_ptr<FoundKey> shared_leader_;
 };
 
