@@ -110,7 +110,7 @@ Status CheckNotStaleCopy(Env& env, const DataPaths& paths, const wal::Inspection
                  " is from a later run of this member")),
       StrCat("If the other members have a quorum, replace this member. Otherwise restore a newer ",
              "backup, or delete ", *evidence, " to continue without those writes (see ",
-             "docs/containers.md#a-failed-kubeadm-upgrade)")));
+             "docs/kubeadm-rollback.md)")));
 }
 
 class DirectoryVerifier {
