@@ -88,5 +88,6 @@ def release_steps(root: Path) -> list[Step]:
         Step("backup-accidents", "./dev compat backup-accidents"),
         Step("planted-bugs", "./dev build --target kvorum_sim && tests/sim/planted/run"),
         *map(simulation_step, range(1, SIMULATION_SEEDS, SEEDS_PER_STEP)),
+        Step("kubernetes-side-by-side", "./dev compat kubernetes side-by-side"),
         Step("soak", "./dev soak"),
     ]

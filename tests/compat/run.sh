@@ -8,6 +8,7 @@
 # and they go to `go test`, for instance -run TestHistory. A leading "-share I/N" runs the core of our
 # tests and one of N parts of the others. The binary under test is $KVORUM_BIN, default
 # build/release/kvorum.
+# "kubernetes side-by-side" and its flags: Kubernetes' own tests on kvorum and on etcd.
 # A leading "-package DIR" runs only the tests of that folder.
 # "accidents" and its flags: the full form of the accident suite, or for instance accidents -first 17 -trials 1.
 # "backup-accidents" and the same flags: the full form of the accidents of the continuous backup.
@@ -158,6 +159,11 @@ if [[ ${1:-} == suite ]]; then
   etcds_tests "${@:2}"
 elif [[ ${1:-} == robustness ]]; then
   etcds_tests "${@:2}" robustness
+elif [[ ${1:-} == kubernetes && ${2:-} == side-by-side ]]; then
+  go build -o bin/sidebyside ./kubernetes/sidebyside || fail "cannot build the runner"
+  rm -f "$log"
+  cd "$root"
+  exec tests/compat/bin/sidebyside "${@:3}"
 elif [[ ${1:-} == kubernetes ]]; then
   kubernetes_tests
 elif [[ ${1:-} == accidents ]]; then

@@ -19,6 +19,20 @@ type Workspace struct {
 	Dir string
 }
 
+// newWorkspace returns a workspace in a subdirectory of dir that is named after the pinned release,
+// so that results of another release never count.
+func newWorkspace(root, dir string) (w Workspace, err error) {
+	if w.Root, err = filepath.Abs(root); err != nil {
+		return w, err
+	}
+	release, err := w.Go(context.Background(), "list", "-m", "-f", "{{.Version}}", "k8s.io/kubernetes")
+	if err != nil {
+		return w, err
+	}
+	w.Dir, err = filepath.Abs(filepath.Join(dir, release))
+	return w, err
+}
+
 // Build compiles a main package, and returns the path of the program.
 func (w Workspace) Build(ctx context.Context, pkg string) (string, error) {
 	return w.compile(ctx, pkg, filepath.Base(pkg), "build")
