@@ -43,6 +43,14 @@ TEST(ReplaceFileTest, LeavesTheOldOrTheNewFileAfterAFaultAtAnyStep) {
   }
 }
 
+TEST(ReplaceFileTest, RemovesATemporaryFileThatItCouldNotWrite) {
+  FaultEnv env;
+  ASSERT_OK(env.CreateDir("/dir"));
+  env.FailFromNthCall(FaultEnv::Op::kWrite, 1, absl::ResourceExhaustedError("no space"));
+  EXPECT_TRUE(absl::IsResourceExhausted(ReplaceFile(env, "/dir/file", "a")));
+  EXPECT_TRUE(env.List("/dir").value().empty());
+}
+
 TEST(ReplaceFileTest, NamesTheTemporaryFile) {
   FaultEnv env;
   ASSERT_OK(env.CreateDir("/dir"));
