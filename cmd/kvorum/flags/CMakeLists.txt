@@ -7,6 +7,7 @@ kvorum_library(kvorum_flags COLD
     config_file.cc
     config_settings.cc
     config_value.cc
+    container_doubts.cc
     default_host.cc
     doubt_rules.cc
     feature_gates.cc

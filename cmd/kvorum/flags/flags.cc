@@ -5,6 +5,7 @@
 #include "base/go/go_value.h"
 #include "base/strings.h"
 #include "cmd/kvorum/flags/config_file.h"
+#include "cmd/kvorum/flags/container_doubts.h"
 #include "cmd/kvorum/flags/default_host.h"
 #include "cmd/kvorum/flags/doubt_rules.h"
 #include "cmd/kvorum/flags/flag_values.h"
@@ -219,6 +220,7 @@ Outcome Parse(const std::vector<std::string>& args) {
   std::vector<std::string> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);
   Outcome outcome = ParseFlags(args, environment, DefaultRouteHost());
+  if (outcome.config) DoubtContainerFiles(ReadContainerMounts(), &outcome);
   // Install the non-blocking logger first, so that an unread stderr cannot block startup.
   const bool check = outcome.check_config;
   const log::Setup for_check = {.level = log::Level::kWarn, .format = log::LineFormat::kConsole};
