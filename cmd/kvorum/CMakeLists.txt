@@ -16,6 +16,7 @@ kvorum_library(kvorum_startup COLD
     preflight.cc
     release_pages.cc
     signals.cc
+    upgrade_guard.cc
   DEPS kvorum_backup_restore kvorum_features kvorum_flags kvorum_server_discovery)
 kvorum_library(kvorum_thread_limit SOURCES thread_limit.cc DEPS kvorum_base)
 # For builds with KVORUM_FAILPOINTS, and tests.

@@ -6,6 +6,7 @@
 #include "base/log/log.h"
 #include "cmd/kvorum/backup_bootstrap.h"
 #include "cmd/kvorum/check_config.h"
+#include "cmd/kvorum/upgrade_guard.h"
 #include "features/activity/activity_service.h"
 #include "features/audit/attach.h"
 #include "features/backup/open_target.h"
@@ -61,6 +62,7 @@ Features::Features(const flags::Outcome& flags, server::peer::Transport* peers,
 
 Status Features::Prepare(const server::Config& config) {
   RETURN_IF_ERROR(CheckWithoutFiles(config, flags_));
+  if (flags_.expect_rollback) RETURN_IF_ERROR(CheckNoRollbackInProgress(config, PosixEnv()));
   // A secret that is missing for a moment must not keep a member with data out of its cluster.
   const backup::StoreAccess access = {
       .use_proxy_environment = flags_.use_proxy_environment,
@@ -78,9 +80,13 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::OpenMember(
       server::HasMember(config, *deps.env)) {
     backup::LeaveTimeline(*deps.env, server::DataPaths::Of(config), backup_target_ != nullptr);
   }
+  const bool follows_etcd = FollowsEtcd(*deps.env, server::DataPaths::Of(config));
   ASSIGN_OR_RETURN(std::unique_ptr<server::EtcdServer> member,
                    join_port_ ? JoinCluster(config, deps, release_ports)
                               : server::EtcdServer::OpenStepped(config, deps));
+  // This precedes every step that can fail, because etcd's directory is already converted.
+  upgrade_guard_ = &UpgradeGuard::Attach(
+      *member, {.follows_etcd = follows_etcd, .expect_rollback = flags_.expect_rollback});
   if (const Status attached = Attach(host_.emplace(member->host())); !attached.ok()) {
     LOG_ERROR("bootstrap failed", {"error", attached});
     return attached;
@@ -143,6 +149,8 @@ void Features::Register(api::Registry& registry) {
   }
   if (flags_.console) registry.Add(std::make_unique<console::ConsoleEndpoint>(context.server));
 }
+
+void Features::OnStopped() { upgrade_guard_->RecordStop(); }
 
 // Lets a supervisor recognize a removed member's directory. The server does not read the file.
 void Features::OnRemoved(const server::Config& config, Env& env) const {

@@ -21,6 +21,7 @@ namespace kvorum {
 namespace audit {
 class AuditLog;
 }
+class UpgradeGuard;
 
 // Checks the features' settings as a start would, without writing files or using the network.
 Status CheckFeatureSettings(const server::Config& config, const flags::Outcome& flags);
@@ -44,7 +45,8 @@ class Features {
   // These follow FrontEnd::Start and precede FrontEnd::Shutdown.
   void OnServing() { relay_.Start(); }
   void OnStopping() { relay_.Stop(); }
-  // Called after a member that the cluster has removed has stopped.
+  // One of these is called after the member has stopped: OnRemoved if the cluster has removed it.
+  void OnStopped();
   void OnRemoved(const server::Config& config, Env& env) const;
 
  private:
@@ -61,6 +63,7 @@ class Features {
 
   // Set by OpenMember. The pointers are null without their flags.
   std::optional<server::ExtensionHost> host_;
+  UpgradeGuard* upgrade_guard_ = nullptr;  // It needs no flag.
   audit::AuditLog* audit_log_ = nullptr;
   prefix_quota::PrefixQuotas* prefix_quotas_ = nullptr;
 };

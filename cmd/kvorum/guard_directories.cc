@@ -2,12 +2,9 @@
 
 #include <cstdlib>
 
-#include "base/build_info.h"
 #include "base/log/log.h"
 #include "base/log/log_setup.h"
-#include "base/strings.h"
 #include "cmd/kvorum/signals.h"
-#include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/stale_copy.h"
 #include "server/fatal.h"
 
@@ -39,52 +36,32 @@ std::shared_ptr<server::DirectoryGuard> GuardDirectories(
   return guard;
 }
 
-void AttachToGuard(server::DirectoryGuard& guard, server::EtcdServer& member) {
-  const auto fence = [&member](const server::Condition& loss) { member.Fence(loss); };
-  guard.Attach({.fence = fence, .others_serve = [&member](TimePoint lost_at) {
-                  return member.OthersServe(lost_at);
-                }});
+void AttachToGuard(server::DirectoryGuard& guard, server::EtcdServer& member,
+                   const std::shared_ptr<server::MemberDirectories>& directories) {
+  // A fenced member stays up, and may be killed before it can record a replacement at its exit.
+  const auto record = [directories, replaced = std::make_shared<bool>(false)] {
+    if (!*replaced) *replaced = RecordReplacedMemberDir(*directories);
+  };
+  const auto fence = [&member, record](const server::Condition& loss) {
+    member.Fence(loss);
+    record();
+  };
+  const auto others_serve = [&member, record](TimePoint lost_at) {
+    record();
+    return member.OthersServe(lost_at);
+  };
+  guard.Attach({.fence = fence, .others_serve = others_serve});
 }
 
-bool FollowsEtcd(Env& env, const server::DataPaths& paths) {
-  return env.Exists(paths.etcd_database()) &&
-         !server::HasOwnEtcdDatabase(env, paths).value_or(false);
-}
-
-void GuardUpgrade(server::EtcdServer& member, bool follows_etcd) {
-  const server::ExtensionHost host = member.host();
-  Env& env = *host.deps.env;
-  const server::DataPaths paths = server::DataPaths::Of(member.config());
-  const StatusOr<bool> upgrading =
-      server::RecordMemberStart(env, paths,
-                                {.member = member.member_id(),
-                                 .build = StrCat(kKvorumVersion, " ", kKvorumCommit),
-                                 .is_new = member.raft_node().term() <= Term(1),
-                                 .follows_etcd = follows_etcd});
-  if (!upgrading.ok()) {
-    // The member's data does not depend on the record. On a full disk, the member must start in
-    // order to free space.
-    LOG_WARN("failed to record this start in the data directory", {"error", upgrading.status()});
-  } else if (!*upgrading) {
-    return;
-  }
-  const TimePoint end = host.deps.clock->Now() + server::kUpgradeProbation;
-  host.maintenance.Add([&env, paths, end](TimePoint now) {
-    if (now < end) return end;
-    const Status completed = server::CompleteUpgrade(env, paths);
-    if (completed.ok()) return TimePoint::max();
-    LOG_WARN("failed to remove the record of an upgrade; will retry", {"error", completed});
-    return now + server::kUpgradeProbation;
-  });
-}
-
-void RecordReplacedMemberDir(server::MemberDirectories& directories) {
+bool RecordReplacedMemberDir(server::MemberDirectories& directories) {
   // Without open data, as while --auto-join waits, the replacement has discarded no writes.
-  if (!directories.HasOpenData() || !directories.IsMemberDirRecreated()) return;
+  if (!directories.HasOpenData() || !directories.IsMemberDirRecreated()) return false;
   const Status recorded = server::RecordStaleCopy(directories.env(), directories.paths());
   // NotFound means that the data directory was deleted too.
-  if (recorded.ok() || absl::IsNotFound(recorded)) return;
-  LOG_ERROR("failed to record that the member directory was replaced", {"error", recorded});
+  if (!recorded.ok() && !absl::IsNotFound(recorded)) {
+    LOG_ERROR("failed to record that the member directory was replaced", {"error", recorded});
+  }
+  return true;
 }
 
 void ExitFenced(server::EtcdServer& member, const StatusOr<int>& signal) {

@@ -13,22 +13,14 @@ namespace kvorum {
 std::shared_ptr<server::DirectoryGuard> GuardDirectories(
     const std::shared_ptr<server::MemberDirectories>& directories);
 
-// Lets `guard` fence `member`.
-void AttachToGuard(server::DirectoryGuard& guard, server::EtcdServer& member);
+// Lets `guard` fence `member`, whose directories are `directories`.
+void AttachToGuard(server::DirectoryGuard& guard, server::EtcdServer& member,
+                   const std::shared_ptr<server::MemberDirectories>& directories);
 
-// Returns true if the data directory has a bbolt file that kvorum did not write. It ignores
-// read errors, which opening the member then reports.
-bool FollowsEtcd(Env& env, const server::DataPaths& paths);
-
-// Leaves the evidence by which a later start detects that an upgrade was reverted to a copy, and
-// makes `member` remove it once it has run for long enough (server/bootstrap/stale_copy.h).
-// `follows_etcd` is the result of FollowsEtcd before `member` was opened. Call it before Start.
-// A failure is only logged.
-void GuardUpgrade(server::EtcdServer& member, bool follows_etcd);
-
-// Keeps later starts from using member/ if it was replaced by a copy while its data was open. Call
-// it before the process exits: the copy may appear long after the deletion was detected.
-void RecordReplacedMemberDir(server::MemberDirectories& directories);
+// Keeps later starts from using member/ if it was replaced by a copy while its data was open, and
+// returns true in that case. Call it before the process exits: the copy may appear long after the
+// deletion was detected.
+bool RecordReplacedMemberDir(server::MemberDirectories& directories);
 
 // Exits a process whose member is fenced. It tries to flush the backend, but does not stop the
 // stages, which may be suspended. `signal` is the stop signal, or 0 if the member was removed from

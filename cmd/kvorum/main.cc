@@ -291,7 +291,6 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   const absl::Cleanup stop_guard = [&guard] { guard->Stop(); };
   ASSIGN_OR_RETURN(const auto lock, server::LockData(env, server::DataPaths::Of(config)));
   RETURN_IF_ERROR(server::discovery::FindCluster(discovery, env, &config));
-  const bool follows_etcd = FollowsEtcd(env, directories->paths());
   std::atomic<bool> removed = false;
   const auto on_removed = [&removed, &signals] {
     removed = true;
@@ -310,8 +309,7 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   }
   // Before this point, corruption fails the start with an error instead.
   mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
-  GuardUpgrade(*opened, follows_etcd);
-  AttachToGuard(*guard, *opened);
+  AttachToGuard(*guard, *opened, directories);
   server::Server& member = *opened;
   member.Start();
   front->ServeMetrics(&member);
@@ -322,7 +320,11 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   if (!guard->Stop()) ExitFenced(*opened, signal);
   member.Stop();
   front->Join();
-  if (removed) features.OnRemoved(config, env);
+  if (removed) {
+    features.OnRemoved(config, env);
+  } else {
+    features.OnStopped();
+  }
   LOG_INFO("closed etcd server", {"name", config.name}, {"data-dir", config.data_dir});
   return signal;
 }

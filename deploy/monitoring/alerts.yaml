@@ -303,6 +303,13 @@ groups:
         annotations:
           summary: "A setting of {{ $labels.instance }} leaves a protection without effect"
           description: "Run kvorumctl status. See docs/configuration.md."
+      - alert: kvorumUpgradeUnguarded
+        expr: kvorum_upgrade_unguarded == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write the marker files that reveal a rollback of its data"
+          description: "Run kvorumctl status. See docs/kubeadm-rollback.md."
       - alert: kvorumAlarmActive
         expr: max by (job, alarm_type) (etcd_debugging_server_alarms{job=~".*(etcd|kvorum).*"}) == 1
         for: 1m

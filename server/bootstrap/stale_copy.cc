@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/files/replace_file.h"
 #include "base/strings.h"
 
 namespace kvorum::server {
@@ -52,15 +53,9 @@ StatusOr<Generation> ReadGeneration(Env& env, const DataPaths& paths) {
 }
 
 Status WriteGeneration(Env& env, const DataPaths& paths, const Generation& generation) {
-  const std::string temporary = GenerationPath(paths) + ".tmp";
-  const Status written = env.WriteFile(
-      temporary, StrCat(kGenerationTitle, "\n", generation.number, "\n", generation.build, "\n"));
-  if (!written.ok()) {
-    env.RemoveFile(temporary).IgnoreError();
-    return written;
-  }
-  RETURN_IF_ERROR(env.Rename(temporary, GenerationPath(paths)));
-  return env.SyncDir(paths.member);
+  return ReplaceFile(
+      env, GenerationPath(paths),
+      StrCat(kGenerationTitle, "\n", generation.number, "\n", generation.build, "\n"));
 }
 
 std::string UpgradeFileName(uint64_t generation, MemberId member) {
@@ -172,7 +167,7 @@ StatusOr<bool> RecordMemberStart(Env& env, const DataPaths& paths, const MemberS
   const Generation next{.number = last.number + 1, .build = start.build};
   if (start.is_new) {
     if (last.build != start.build) RETURN_IF_ERROR(WriteGeneration(env, paths, next));
-  } else if (start.follows_etcd || last.build != start.build) {
+  } else if (start.follows_etcd || start.counts_as_upgrade || last.build != start.build) {
     // The number must precede the file that requires it. The build follows that file, so that the
     // next start repeats an interrupted attempt.
     RETURN_IF_ERROR(WriteGeneration(env, paths, {.number = next.number, .build = ""}));

@@ -4,7 +4,7 @@
 // Such a copy is consistent, so the evidence has to be outside it. It is in the names of empty
 // files, because copying the data directory back overwrites files, but does not remove others:
 //
-//   member/GENERATION   a number that increases when another program or build starts the member
+//   member/GENERATION   a number that increases at each upgrade (see RecordMemberStart)
 //   upgrade-<n>-<id>    member/ must have generation n or later, if it holds the member with this
 //                       ID, which has 16 hex digits
 //   stale-copy          member/ was deleted and re-created while the member ran
@@ -53,12 +53,13 @@ struct MemberStart {
   std::string build;  // Identifies this program in one line.
   // True if the member has never had a leader, as after a bootstrap or a snapshot restore.
   bool is_new = false;
-  bool follows_etcd = false;  // True if another program wrote the bbolt file.
+  bool follows_etcd = false;       // True if another program wrote the bbolt file.
+  bool counts_as_upgrade = false;  // True to treat this build like another one.
 };
 
 // Creates an upgrade file if another program or build ran the member last, and returns true if such
 // a file exists. Removes the upgrade files of other members, and all evidence for a new member.
-// Call it before the member starts Raft.
+// Call it before the member starts Raft. It may be repeated, also while the member runs.
 // REQUIRES: the member is new, or FindStaleCopyEvidence has found nothing.
 StatusOr<bool> RecordMemberStart(Env& env, const DataPaths& paths, const MemberStart& start);
 

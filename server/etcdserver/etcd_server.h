@@ -84,6 +84,8 @@ class EtcdServer final : public Server {
   // Returns true if a quorum of other members has just confirmed a leader, and holds the data of
   // this member, which was fenced at `lost_at`. Blocks. REQUIRES: Start() was called.
   bool OthersServe(TimePoint lost_at);
+  // See VersionMonitor::DelayRaise.
+  void DelayVersionRaise(Duration delay) { versions_.DelayRaise(delay); }
   // Starts serving peers. Start() calls this.
   void StartPeers() { peers_.Start(); }
   // Returns true once the member's attributes are applied. The non-blocking form of WaitReady.

@@ -13,6 +13,7 @@ namespace kvorum::server {
 namespace {
 
 constexpr int kHeldMinorVersion = 3005;
+constexpr int kDelayedMinorVersion = 3006;
 
 std::string ClusterVersionOf(int minor_version) {
   return StrCat(minor_version / 1000, ".", minor_version % 1000, ".0");
@@ -91,8 +92,11 @@ std::optional<std::string> FindReleaseObstacle(const std::string& current,
 
 TimePoint VersionMonitor::Step(TimePoint now) {
   if (deps_.raft->is_leader()) {
-    QueryMembers(deps_,
-                 [deps = deps_](const MemberVersions& versions) { Propose(deps, versions); });
+    QueryMembers(deps_, [deps = deps_, raise = raise_, now](const MemberVersions& versions) {
+      Propose(deps, versions, *raise, now);
+    });
+  } else {
+    raise_->due = TimePoint::max();
   }
   return now + kInterval;
 }
@@ -135,11 +139,26 @@ void VersionMonitor::QueryMembers(const Deps& deps, const Done& done) {
   }
 }
 
-void VersionMonitor::Propose(const Deps& deps, const MemberVersions& versions) {
+bool VersionMonitor::DelayedRaise::Defers(const std::string& current,
+                                          const std::optional<std::string>& wanted, TimePoint now) {
+  if (delay == Duration::zero() || ParseMinorVersion(current) != kDelayedMinorVersion ||
+      ParseMinorVersion(wanted.value_or("")) <= kDelayedMinorVersion) {
+    due = TimePoint::max();
+    return false;
+  }
+  if (TimePoint unset = TimePoint::max(); due.compare_exchange_strong(unset, now + delay)) {
+    LOG_INFO("delaying the update of the cluster version, so that a rollback to etcd can succeed",
+             {"cluster-version", current}, {"delay", delay});
+  }
+  return now < due.load();
+}
+
+void VersionMonitor::Propose(const Deps& deps, const MemberVersions& versions, DelayedRaise& raise,
+                             TimePoint now) {
   const std::string current = deps.membership->cluster_version();
   const std::optional<std::string> wanted =
       DecideClusterVersion(current, versions, deps.membership->downgrade());
-  if (!wanted) return;
+  if (raise.Defers(current, wanted, now) || !wanted) return;
   // etcd 3.4 panics on this entry too. ReleaseCheck logs the obstacle.
   if (ParseMinorVersion(current) < ParseMinorVersion(kOldestPeerVersion) &&
       FindReleaseObstacle(current, versions)) {

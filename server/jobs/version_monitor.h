@@ -5,7 +5,8 @@
 // version is kept, and a missing one is set to the oldest supported version.
 //
 // A downgrade from 3.7 reaches only 3.6, so leaving 3.5 is irreversible. A cluster at 3.5 therefore
-// stays there after its last etcd member is replaced, until the operator calls EndHold.
+// stays there after its last etcd member is replaced, until the operator calls EndHold. A
+// cluster at 3.6 stays there only for the time that DelayRaise has set.
 //
 // While a downgrade is enabled, the cluster version is lowered to its target so that members of
 // that release can join. See downgrade_monitor.h for how a downgrade ends.
@@ -15,6 +16,7 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -60,6 +62,10 @@ class VersionMonitor final : public Job {
 
   TimePoint Step(TimePoint now) override;
 
+  // Keeps the cluster at version 3.6 until this member, as the leader, has seen only later releases
+  // for `delay`. Another leader starts the delay again. Call it before the first Step.
+  void DelayRaise(Duration delay) { raise_->delay = delay; }
+
   // Ends the hold at version 3.5 by proposing the lowest version of any member. Fails with
   // kUnhealthy if a member runs 3.5 or does not respond. Thread-safe, and works on any member.
   void EndHold(TimePoint deadline, ProposalWaiter* waiter) const;
@@ -77,9 +83,21 @@ class VersionMonitor final : public Job {
     size_t missing ABSL_GUARDED_BY(mutex) = 0;
   };
 
-  static void Propose(const Deps& deps, const MemberVersions& versions);
+  // The pending callbacks share it with the monitor.
+  struct DelayedRaise {
+    // Returns true if the change from version `current` to `wanted` must wait.
+    bool Defers(const std::string& current, const std::optional<std::string>& wanted,
+                TimePoint now);
+
+    Duration delay = Duration::zero();
+    std::atomic<TimePoint> due = TimePoint::max();  // The maximum unless a raise is waiting.
+  };
+
+  static void Propose(const Deps& deps, const MemberVersions& versions, DelayedRaise& raise,
+                      TimePoint now);
 
   const Deps deps_;
+  const std::shared_ptr<DelayedRaise> raise_ = std::make_shared<DelayedRaise>();
 };
 
 // VersionQuery is QueryMembers for a job that polls. It is used by one thread.

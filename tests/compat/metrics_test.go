@@ -52,6 +52,7 @@ var ownMetrics = map[string]string{
 	"kvorum_raft_log_memory_bytes":               "what the raft log takes of the memory",
 	"kvorum_thread_cpu_seconds_total":            "how busy each stage is",
 	"kvorum_trace_spans_dropped_total":           "spans that no collector has taken",
+	"kvorum_upgrade_unguarded":                   "etcd writes no marker files",
 	"kvorum_wal_queue_length":                    "entries that wait to be written",
 	"kvorum_watch_batches_dropped_total":         "events that watches read back from the store",
 	"kvorum_watch_queue_length":                  "revisions that watches have not been told of",

@@ -164,6 +164,19 @@ tests:
             exp_annotations:
               summary: A setting of a leaves a protection without effect
               description: Run kvorumctl status. See docs/configuration.md.
+  - name: marker files that cannot be written, and a write that is retried in time
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_upgrade_unguarded{instance="a"}', values: 1x3}
+      - {series: 'kvorum_upgrade_unguarded{instance="b"}', values: 1 0x2}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: kvorumUpgradeUnguarded
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a cannot write the marker files that reveal a rollback of its data
+              description: Run kvorumctl status. See docs/kubeadm-rollback.md.
   - name: TLS files that stay unusable, and a key pair during a rotation
     interval: 1m
     input_series:

@@ -89,6 +89,9 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        {.protects = true}},
       {kMember, "snap-db-on-stop", &config.snap_db_on_stop,
        "kvorum only: write member/snap/db at shutdown, so that etcd can use the data directory."},
+      {kMember, "expect-rollback", &settings.expect_rollback,
+       "kvorum only: refuse a copy of member/ from before any restart, and keep cluster version "
+       "3.6 for an hour after a conversion. The image for kubeadm sets it."},
       {kMember, "quota-backend-bytes", &config.quota_backend_bytes,
        "Database size in bytes that raises the NOSPACE alarm; 0 means 2 GiB, negative is "
        "unlimited."},

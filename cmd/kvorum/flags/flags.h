@@ -53,6 +53,7 @@ struct ProcessOptions {
   bool profiles = false;  // --enable-pprof
   bool console = false;
   bool use_proxy_environment = false;
+  bool expect_rollback = false;
 };
 
 // The ProcessOptions are valid if `config` is set.

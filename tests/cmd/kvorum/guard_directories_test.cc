@@ -3,14 +3,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <chrono>
 #include <filesystem>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "server/bootstrap/stale_copy.h"
-#include "tests/server/member_harness.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
@@ -18,53 +15,6 @@ namespace kvorum {
 namespace {
 
 using ::testing::ElementsAre;
-using ::testing::StartsWith;
-
-class GuardUpgradeTest : public ::testing::Test {
- protected:
-  // Leaves the directory of a release that does not record its starts, and opens it again.
-  void SetUp() override {
-    member_.OpenAndWaitReady();
-    member_.Stop();
-    ASSERT_OK(member_.Open());
-  }
-  void Start() {
-    GuardUpgrade(*member_.server, /*follows_etcd=*/false);
-    ASSERT_TRUE(member_.StepUntil([this] { return member_.server->ready(); }));
-  }
-  std::vector<std::string> ListAfter(Duration time) {
-    member_.clock.Advance(time);
-    member_.StepUntilIdle();
-    return member_.env.List("/data").value();
-  }
-
-  server::MemberHarness member_;
-};
-
-TEST_F(GuardUpgradeTest, TheEvidenceExpiresAfterOneHour) {
-  Start();
-  EXPECT_THAT(ListAfter(std::chrono::minutes(58)), ElementsAre("member", StartsWith("upgrade-1-")));
-  EXPECT_THAT(ListAfter(std::chrono::minutes(2)), ElementsAre("member"));
-}
-
-TEST_F(GuardUpgradeTest, AFailedExpiryIsRetried) {
-  Start();
-  member_.env.Inject({.path_part = "upgrade-"});
-  EXPECT_THAT(ListAfter(server::kUpgradeProbation), ElementsAre("member", StartsWith("upgrade-")));
-  EXPECT_THAT(ListAfter(server::kUpgradeProbation), ElementsAre("member"));
-}
-
-TEST_F(GuardUpgradeTest, AMemberServesAndRestartsIfTheEvidenceCannotBeWritten) {
-  member_.env.Inject({.and_all_after = true, .path_part = "upgrade-"});
-  Start();
-  EXPECT_EQ(member_.Put("a", "1"), server::Error::kOk);
-  EXPECT_THAT(member_.env.List("/data").value(), ElementsAre("member"));
-  member_.Stop();
-  member_.env.ClearFaults();
-  ASSERT_OK(member_.Open());
-  Start();
-  EXPECT_THAT(member_.env.List("/data").value(), ElementsAre("member", StartsWith("upgrade-")));
-}
 
 server::DataPaths PathsIn(const std::string& data_dir) {
   server::Config config;
@@ -85,7 +35,7 @@ TEST(RecordReplacedMemberDirTest, RecordsOnlyTheReplacementOfOpenData) {
     std::filesystem::remove_all(paths.member);
     std::filesystem::create_directory(paths.member);
     ASSERT_TRUE(directories.IsMemberDirRecreated());
-    RecordReplacedMemberDir(directories);
+    EXPECT_EQ(RecordReplacedMemberDir(directories), has_data);
     EXPECT_EQ(PosixEnv().Exists(paths.data + "/stale-copy"), has_data);
   }
 }

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"kvorum/tests/compat/peers"
@@ -27,14 +29,29 @@ type kubeadmUpgrade struct {
 	keys    []string // All acknowledged writes. The backup has only the first.
 }
 
+// expectRollback is the variable that the image for kubeadm sets. etcd ignores it.
+const expectRollback = "ETCD_EXPECT_ROLLBACK"
+
+func usesKubeadmImage() bool { return os.Getenv(expectRollback) == "true" }
+
 // startKubeadmUpgrade copies the directory of a running member, and then starts the new image on it.
 func startKubeadmUpgrade(t *testing.T, old peers.Program, size int) *kubeadmUpgrade {
+	u := copyRunningMember(t, old, size)
+	if old == ourProgram {
+		u.pretendOtherBuild(u.member.DataDir)
+		u.pretendOtherBuild(filepath.Join(u.backup, filepath.Base(u.member.DataDir)))
+	}
+	u.member.Stop()
+	u.start(ourProgram)
+	u.write("on the new image")
+	return u
+}
+
+// copyRunningMember starts a cluster, and copies a member's directory between two writes.
+func copyRunningMember(t *testing.T, old peers.Program, size int) *kubeadmUpgrade {
 	c := peers.StartCluster(t, programs{old}.of(size), "--snapshot-count=10000")
 	u := &kubeadmUpgrade{t: t, cluster: c, member: c.Members[0], old: old}
 	u.backup = filepath.Join(t.TempDir(), "kubeadm-backup-etcd")
-	if old == ourProgram {
-		u.pretendOtherBuild()
-	}
 	u.write("before the copy")
 	if old != ourProgram {
 		// This makes etcd commit the cluster version, which a new member has only just learned.
@@ -48,9 +65,6 @@ func startKubeadmUpgrade(t *testing.T, old peers.Program, size int) *kubeadmUpgr
 		return copyRecursively(u.member.DataDir, u.backup)
 	})
 	u.write("after the copy")
-	u.member.Stop()
-	u.start(ourProgram)
-	u.write("on the new image")
 	return u
 }
 
@@ -63,8 +77,8 @@ func copyRecursively(from, to string) string {
 }
 
 // pretendOtherBuild makes the next start an upgrade, although it runs the same binary.
-func (u *kubeadmUpgrade) pretendOtherBuild() {
-	path := filepath.Join(u.member.DataDir, "member", "GENERATION")
+func (u *kubeadmUpgrade) pretendOtherBuild(dataDir string) {
+	path := filepath.Join(dataDir, "member", "GENERATION")
 	must(u.t, os.WriteFile(path, []byte("kvorum generation 1\n1\nan older build\n"), 0o600))
 }
 
@@ -83,6 +97,8 @@ func (u *kubeadmUpgrade) start(program peers.Program) {
 	u.cluster.Run(u.member, program)
 	if u.old == peers.Etcd35Program {
 		u.member.ExpectClusterVersion("3.5.0")
+	} else if u.old == peers.Etcd36Program && usesKubeadmImage() {
+		u.member.ExpectClusterVersion("3.6.0")
 	}
 	u.member.Start()
 }
@@ -181,11 +197,11 @@ func (u *kubeadmUpgrade) expectRefusalAndRemedy() {
 }
 
 // failedPodWithNestedCopy loses nothing. The old image continues, except for etcd 3.6 after its last
-// member was converted.
+// member was converted by another image than the one for kubeadm.
 func failedPodWithNestedCopy(u *kubeadmUpgrade) {
 	next := u.old
 	if u.old != ourProgram {
-		usable := u.old == peers.Etcd35Program || len(u.cluster.Members) > 1
+		usable := u.old == peers.Etcd35Program || len(u.cluster.Members) > 1 || usesKubeadmImage()
 		u.awaitEtcdDatabase(usable)
 		if !usable {
 			next = ourProgram
@@ -254,5 +270,75 @@ func TestAFailedKubeadmUpgradeIsSafeOrLoud(t *testing.T) {
 		t.Run(fmt.Sprintf("%s/%d", test.name, test.size), func(t *testing.T) {
 			test.fail(startKubeadmUpgrade(t, test.old, test.size))
 		})
+	}
+}
+
+func TestTheKubeadmImageSurvivesARollback(t *testing.T) {
+	if peers.OriginalUnderTest(t) {
+		t.Skip("needs both programs")
+	}
+	t.Setenv(expectRollback, "true")
+	t.Run("etcd 3.6 continues after its only member was converted", func(t *testing.T) {
+		u := startKubeadmUpgrade(t, peers.Etcd36Program, 1)
+		peers.Eventually(t, func() string {
+			if u.member.LoggedPart("delaying the update of the cluster version") == 0 {
+				return "the leader has not checked the versions yet"
+			}
+			return ""
+		})
+		failedPodWithNestedCopy(u)
+	})
+	t.Run("the new pod never starts", func(t *testing.T) {
+		u := copyRunningMember(t, ourProgram, 1)
+		u.member.Stop()
+		must(t, os.RemoveAll(filepath.Join(u.member.DataDir, "member")))
+		u.member.Launch()
+		if code := u.member.WaitExit(); code != 1 || u.member.LoggedPart("A rollback may be") == 0 {
+			t.Fatalf("exit code %d between the deletion and the copy", code)
+		}
+		u.replaceMemberDir()
+		u.expectRefusalAndRemedy()
+	})
+}
+
+func TestAReplacedMemberDirIsRefusedAfterAKill(t *testing.T) {
+	if peers.OriginalUnderTest(t) {
+		t.Skip("etcd does not detect it")
+	}
+	u := copyRunningMember(t, ourProgram, 1)
+	// Otherwise the member could see only the deletion, and its next check comes after 10 seconds.
+	u.member.Pause()
+	u.replaceMemberDir()
+	u.member.Resume()
+	peers.Eventually(t, func() string {
+		if _, err := os.Stat(filepath.Join(u.member.DataDir, "stale-copy")); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	u.member.Kill()
+	u.expectRefusalAndRemedy()
+}
+
+func TestAForgottenKubeadmPatchIsReported(t *testing.T) {
+	if peers.OriginalUnderTest(t) {
+		t.Skip("etcd has no backup")
+	}
+	asProcess1 := []string{"unshare", "--pid", "--fork"}
+	if err := exec.Command("unshare", "--pid", "--fork", "true").Run(); err != nil {
+		t.Skip("may not create a PID namespace here: run it as root")
+	}
+	// The check creates neither directory. /dev stands for the data volume.
+	check := []string{peers.Kvorum(t), "--check-config", "--data-dir=/dev/kvorum-data",
+		"--backup-url=file:///kvorum-backup"}
+	for _, inContainer := range []bool{false, true} {
+		command := check
+		if inContainer {
+			command = slices.Concat(asProcess1, check)
+		}
+		out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
+		if err != nil || strings.Contains(string(out), "deleted with the container") != inContainer {
+			t.Errorf("%v: %v\n%s", command, err, out)
+		}
 	}
 }

@@ -212,6 +212,11 @@ TEST_F(DiagnosisTest, AnUnusableCrlIsCriticalAndOtherTlsFilesAreWarnings) {
   EXPECT_EQ(Codes(), "crl-unusable!! tls-reload-failing!");
 }
 
+TEST_F(DiagnosisTest, MarkerFilesThatCannotBeWrittenAreAWarning) {
+  state(0).conditions = {{.type = "upgrade_unguarded"}};
+  EXPECT_EQ(Codes(), "upgrade-unguarded!");
+}
+
 TEST_F(DiagnosisTest, AuditFailuresAreCriticalInStrictModeAndUnknownConditionsAreShown) {
   state(0).conditions = state(1).conditions = {{.type = "audit_failing"}};
   state(1).audit_strict = true;

@@ -1,0 +1,77 @@
+#pragma once
+// UpgradeGuard prepares a member for an installer that reverts a failed upgrade, as kubeadm does.
+//
+// It leaves the evidence by which a later start detects an older copy of member/, and removes that
+// evidence after kUpgradeProbation (server/bootstrap/stale_copy.h). The member's data does not
+// depend on the evidence, and a member on a full disk must start in order to free space. A failed
+// write is therefore reported and retried.
+//
+// kubeadm also copies member/ when the build does not change, and its new pod may never get as far
+// as a start. With --expect-rollback, every start and every stop therefore counts as an upgrade.
+// That is not the default, because the evidence would outlast each stop and make etcd's restore
+// tools reject the data directory.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "server/bootstrap/stale_copy.h"
+#include "server/etcdserver/etcd_server.h"
+#include "server/extension/extension.h"
+
+namespace kvorum {
+
+class UpgradeGuard final : public server::Extension {
+ public:
+  static constexpr Duration kCheckInterval = std::chrono::seconds(5);
+
+  struct Options {
+    bool follows_etcd = false;  // The result of FollowsEtcd before the member was opened.
+    bool expect_rollback = false;
+  };
+  // Records the start of `member`, which then owns the guard. Call it before the member starts.
+  static UpgradeGuard& Attach(server::EtcdServer& member, const Options& options);
+
+  UpgradeGuard(server::EtcdServer& member, const Options& options);
+
+  // Call it after the member has stopped, unless it was removed from its cluster.
+  void RecordStop();
+
+  void CollectMetrics(metrics::Samples* samples) const override;
+  void Describe(kvorumpb::DescribeResponse* response) const override;
+
+ private:
+  server::MemberStart CurrentRun() const;
+  // Updates the evidence, and returns the time of the next update.
+  TimePoint Update(TimePoint now);
+  Status RecordStart(TimePoint now);
+  TimePoint EndProbation(TimePoint now);
+  void Report(const Status& status);
+  Status failure() const;
+
+  server::EtcdServer& member_;
+  const Options options_;
+  Env& env_;
+  const server::DataPaths paths_;
+  const server::MemberStart start_;
+
+  // Only Update uses this. It is empty until the start is recorded, and TimePoint::max() if no
+  // evidence is left to remove.
+  std::optional<TimePoint> probation_end_;
+
+  mutable absl::Mutex mutex_;
+  Status failure_ ABSL_GUARDED_BY(mutex_);
+};
+
+// Returns true if the data directory has a bbolt file that kvorum did not write. It ignores
+// read errors, which opening the member then reports.
+bool FollowsEtcd(Env& env, const server::DataPaths& paths);
+
+// Returns FailedPrecondition if this start would bootstrap a cluster beside the evidence of an
+// earlier member, as it would between an installer's deletion of member/ and its copy. Only reads.
+Status CheckNoRollbackInProgress(const server::Config& config, Env& env);
+
+}  // namespace kvorum
