@@ -13,6 +13,7 @@
 # "accidents" and its flags: the full form of the accident suite, or for instance accidents -first 17 -trials 1.
 # "backup-accidents" and the same flags: the full form of the accidents of the continuous backup.
 # "helm": all tests of the Helm chart, with the image $KVORUM_IMAGE on a one-node Kubernetes.
+# "kubeadm": the procedures of docs/kubeadm.md on real nodes, with the image $KVORUM_KUBEADM_IMAGE.
 # Tests of etcd's that set failpoints run if $KVORUM_FAILPOINT_BIN names a server that has them.
 # With COMPAT_SHORT=1 clusters are of kvorum alone, not mixed with the original as well, and etcd's tests
 # do not run once more with --auto-tls.
@@ -155,6 +156,14 @@ helm_tests() {
   go_tests -run TestOnNode -exec "$PWD/helm/with-node $tools $image" ./helm
 }
 
+kubeadm_tests() {
+  ((EUID == 0)) || fail "the tests with kubeadm require root"
+  local image=${KVORUM_KUBEADM_IMAGE:-build/release/packages/kvorum-kubeadm.tar}
+  image=$(cd "$root" && realpath -e "$image") || fail "no image for kubeadm; build it with ./dev image"
+  helm/get-tools "$root/build/helm" kubeadm || fail "cannot get Kubernetes"
+  KVORUM_KUBEADM_IMAGE=$image go_tests -timeout 2h "$@" ./kubeadm
+}
+
 if [[ ${1:-} == suite ]]; then
   etcds_tests "${@:2}"
 elif [[ ${1:-} == robustness ]]; then
@@ -174,6 +183,8 @@ elif [[ ${1:-} == backup-accidents ]]; then
   go_tests -timeout 0 -run TestBackupAccidents ./accidents -trials 120 "${@:2}"
 elif [[ ${1:-} == helm ]]; then
   helm_tests
+elif [[ ${1:-} == kubeadm ]]; then
+  kubeadm_tests "${@:2}"
 elif [[ ${1:-} == -package ]]; then
   [[ -d ${2:-} ]] || fail "-package expects a folder of tests/compat, such as cluster"
   go_tests "${@:3}" "./$2"

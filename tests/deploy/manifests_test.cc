@@ -25,10 +25,10 @@ void ReplaceText(std::string* text, const std::string& from, const std::string& 
     text->replace(at, from.size(), to);
 }
 
-// Returns the YAML documents of a file in deploy/.
+// Returns the YAML documents of a file in the source tree.
 std::vector<Json> ReadManifest(const std::string& name) {
   std::ostringstream all;
-  all << std::ifstream(KVORUM_SOURCE_DIR "/deploy/" + name).rdbuf();
+  all << std::ifstream(KVORUM_SOURCE_DIR "/" + name).rdbuf();
   std::vector<Json> documents;
   std::string text = all.str();
   while (!text.empty()) {
@@ -125,7 +125,7 @@ class ComposeTest : public ManifestsTest, public ::testing::WithParamInterface<s
 
 TEST_P(ComposeTest, MembersFormACluster) {
   const Json compose =
-      ReadManifest("compose/" + std::to_string(GetParam()) + "-members.yaml").at(0);
+      ReadManifest("deploy/compose/" + std::to_string(GetParam()) + "-members.yaml").at(0);
   std::vector<Container> containers;
   std::vector<std::string> names;
   for (const auto& [name, service] : compose.at("services").items()) {
@@ -172,7 +172,7 @@ Container ContainerOf(const Json& pod, const std::map<std::string, std::string>&
 }
 
 TEST_F(ManifestsTest, StatefulSet) {
-  const Json set = ReadManifest("kubernetes/kvorum.yaml").at(2);
+  const Json set = ReadManifest("deploy/kubernetes/kvorum.yaml").at(2);
   ASSERT_EQ(set.at("kind"), "StatefulSet");
   const Json& pod = set.at("spec").at("template").at("spec");
   std::vector<Container> containers;
@@ -203,7 +203,7 @@ TEST_F(ManifestsTest, KubeadmStaticPod) {
   }
   fs::copy(made + "ca.pem", Path("pki/ca.crt"));
   Container container =
-      ContainerOf(ReadManifest("kubernetes/kubeadm-etcd.yaml").at(0).at("spec"), {});
+      ContainerOf(ReadManifest("tests/deploy/kubeadm-etcd.yaml").at(0).at("spec"), {});
   // The node's two addresses are the same address in this test.
   for (std::string& word : container.command) ReplaceText(&word, "127.0.0.1:", "localhost:");
   for (std::string& word : container.command) ReplaceText(&word, "https://localhost:2379,", "");

@@ -107,10 +107,9 @@ create_pod_network() {
   ip route add default dev pods
 }
 
-# Starts containerd, and imports an archive of deploy/image/make-image and a pause image. It must
-# run in the state directory.
-start_runtime() { # <directory of get-tools> <archive>
-  local tools=$1 image=$2
+# Starts containerd without any images. It must run in the state directory.
+start_containerd() { # <directory of get-tools>
+  local tools=$1
   mkdir cni
   cat >cni/pods.conflist <<END
 {"cniVersion": "1.0.0", "name": "pods", "plugins": [{
@@ -126,6 +125,13 @@ restrict_oom_score_adj = true
 cni = {bin_dir = "$tools/debian/usr/lib/cni", conf_dir = "$state/cni"}
 END
   daemon containerd --config containerd.toml
+}
+
+# Starts containerd, and imports an archive of deploy/image/make-image and a pause image. It must
+# run in the state directory.
+start_runtime() { # <directory of get-tools> <archive>
+  local image=$2
+  start_containerd "$1"
   # The pause image is kvorum's image with another command.
   skopeo --insecure-policy copy --quiet "docker-archive:$image" oci:oci:pause
   umoci config --image oci:pause --config.cmd sleep --config.cmd infinity --clear config.volume

@@ -1,0 +1,202 @@
+package kubeadm
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+)
+
+// The test's nodes have cgroup v1 and an old containerd, and lack the add-ons' images.
+const skipPreflight = " --ignore-preflight-errors=all"
+
+const withPatches = " --patches /etc/kubernetes/patches"
+
+const clusterConfiguration = `
+apiVersion: kubeadm.k8s.io/v1beta4
+kind: ClusterConfiguration
+controlPlaneEndpoint: 10.0.0.1:6443
+dns: {disabled: true}
+proxy: {disabled: true}
+etcd: {local: {}}
+`
+
+const initConfiguration = `
+apiVersion: kubeadm.k8s.io/v1beta4
+kind: InitConfiguration
+nodeRegistration: {ignorePreflightErrors: [all], imagePullPolicy: Never}
+`
+
+const kubeletConfiguration = `
+apiVersion: kubelet.config.k8s.io/v1beta1
+kind: KubeletConfiguration
+cgroupDriver: cgroupfs
+failSwapOn: false
+oomScoreAdj: 0
+evictionHard: {memory.available: 100Mi}
+imageGCHighThresholdPercent: 100
+`
+
+// writeConfig writes kubeadm.yaml, with `settings` in etcd.local.
+func (n *node) writeConfig(k kubernetes, settings object, patches bool) {
+	n.t.Helper()
+	cluster, start := parse(n.t, clusterConfiguration), parse(n.t, initConfiguration)
+	cluster["kubernetesVersion"] = k.version
+	maps.Copy(localEtcd(cluster), settings)
+	if patches {
+		start["patches"] = object{"directory": "/etc/kubernetes/patches"}
+	}
+	n.write("kubeadm.yaml", format(n.t, cluster)+"---\n"+format(n.t, start)+"---"+kubeletConfiguration)
+}
+
+// editConfig runs a script whose `kubectl edit` changes etcd.local. A nil value removes a setting.
+func (n *node) editConfig(script string, settings object) string {
+	n.t.Helper()
+	const get = "kubectl -n kube-system get configmap kubeadm-config -o yaml"
+	configMap := parse(n.t, n.eventually(get))
+	data := configMap["data"].(object)
+	cluster := parse(n.t, data["ClusterConfiguration"].(string))
+	maps.Copy(localEtcd(cluster), settings)
+	maps.DeleteFunc(localEtcd(cluster), func(_ string, value any) bool { return value == nil })
+	data["ClusterConfiguration"] = format(n.t, cluster)
+	n.write("edited.yaml", format(n.t, configMap))
+	return n.run("export KUBE_EDITOR='cp edited.yaml'\n" + script)
+}
+
+// status is the output of `kvorumctl status`.
+type status struct {
+	Members []struct {
+		Name, Role string
+		Status     struct{ Program, EtcdVersion string }
+	}
+	Backup struct{ Timeline string }
+}
+
+// orWarning accepts a warning from the `kvorumctl status` at the end of a script.
+func orWarning(script string) string { return strings.TrimSpace(script) + " || (($? == 10))" }
+
+// healthyStatus waits until the cluster is healthy, apart from having two members.
+func (n *node) healthyStatus() (s status) {
+	n.t.Helper()
+	out := n.eventually("(" + orWarning("kvorumctl status -w json") + `) |
+  jq -e 'select(all(.findings[]; .severity == "notice" or .code == "even-voters"))'`)
+	check(n.t, json.Unmarshal([]byte(out), &s))
+	return s
+}
+
+// expectFinding waits until the output of `kvorumctl status` has a warning that contains `text`.
+func (n *node) expectFinding(text string) {
+	n.t.Helper()
+	n.eventually("(" + orWarning("kvorumctl status") + ") | grep '^WARNING: .*" + text + "'")
+}
+
+// expectMembers checks that the cluster has `count` voting members, and that all run `program`.
+func (n *node) expectMembers(count int, program string) {
+	n.t.Helper()
+	members := n.healthyStatus().Members
+	for _, member := range members {
+		running := member.Status.Program + " " + member.Status.EtcdVersion
+		if !strings.HasPrefix(running, program) || member.Role == "learner" {
+			n.t.Fatalf("%s is a %s that runs %s, want %s", member.Name, member.Role, running, program)
+		}
+	}
+	if len(members) != count {
+		n.t.Fatalf("the members are %+v, want %d", members, count)
+	}
+}
+
+// expectImage waits until the node's etcd pod is ready with an image that ends in `suffix`.
+func (n *node) expectImage(suffix string) {
+	n.t.Helper()
+	n.eventually(fmt.Sprintf(`kubectl -n kube-system get pod etcd-%s -o jsonpath=`+
+		`'{.spec.containers[0].image} {.status.containerStatuses[0].ready}' | grep -F '%s true'`,
+		n.name, suffix))
+}
+
+func (n *node) revision() (revision int64) {
+	n.t.Helper()
+	out := n.eventually(`etcdctl get none -w json | grep -oP '"revision":\K\d+'`)
+	_, err := fmt.Sscan(out, &revision)
+	check(n.t, err)
+	return revision
+}
+
+// servedCertificates returns the serial numbers that the client port and the peer port present.
+func (n *node) servedCertificates() []string {
+	n.t.Helper()
+	return strings.Fields(n.eventually(`set -e; for port in 2379 2380; do
+  openssl s_client -connect ` + n.address + `:$port -cert "$ETCDCTL_CERT" -key "$ETCDCTL_KEY" \
+    </dev/null | openssl x509 -noout -serial
+done`))
+}
+
+// expectRenewal checks that both ports present new certificates after `renew`.
+func (n *node) expectRenewal(renew func()) {
+	n.t.Helper()
+	before := n.servedCertificates()
+	renew()
+	for i, serial := range n.servedCertificates() {
+		if serial == before[i] {
+			n.t.Fatalf("the member still presents the certificate with %s", serial)
+		}
+	}
+}
+
+// convert follows "Convert an existing cluster".
+func (n *node) convert(tag string) {
+	n.t.Helper()
+	n.editConfig(n.manual.editConfig, n.manual.imageSettingsFor(n.t, tag))
+	n.run(orWarning(n.manual.applyConfig))
+	n.expectImage("/kvorum/etcd:" + tag)
+}
+
+// selectEtcd follows step 2 of "Roll back to etcd", and returns the image that kubeadm selects.
+func (n *node) selectEtcd() string {
+	n.t.Helper()
+	settings := object{"imageRepository": nil, "imageTag": nil, "extraEnvs": nil}
+	lines := strings.Fields(n.editConfig(n.manual.selectEtcd, settings))
+	return lines[len(lines)-1]
+}
+
+// rollBack follows steps 2 and 3 of "Roll back to etcd", with `program` as the etcd of the image.
+func (n *node) rollBack(program string) {
+	n.t.Helper()
+	name := n.selectEtcd()
+	n.importImage(etcdImage(name, program))
+	n.run(n.manual.writeManifest)
+	n.expectImage(name)
+}
+
+// createSnapshot waits until the backup has all writes so far, and restores it to backup.db.
+func (n *node) createSnapshot() {
+	n.t.Helper()
+	const url = "file:///mnt/backup/kvorum"
+	n.eventually(fmt.Sprintf(`(($(kvorumctl status | grep -oP '^Backup:.* revision \K\d+') >= %d))`,
+		n.revision()))
+	timeline := n.healthyStatus().Backup.Timeline
+	list := set(n.t, n.manual.listBackup, "url", url)
+	expectText(n.t, n.run(list+set(n.t, n.manual.createSnapshot, "timeline", timeline)), timeline)
+}
+
+// restore follows "On kubeadm nodes" for a single member.
+func (n *node) restore() {
+	n.t.Helper()
+	n.run(n.manual.stopAPIServer)
+	n.run(n.manual.stopMember)
+	n.run(set(n.t, n.manual.restore, "members", n.name+"=https://"+n.address+":2380"))
+	n.run(n.manual.startMember)
+	n.eventually("etcdctl endpoint health")
+	n.run(n.manual.startAPIServer)
+	if revision := n.revision(); revision < 1_000_000_000 {
+		n.t.Fatalf("the revision %d was not bumped", revision)
+	}
+}
+
+// reset runs `kubeadm reset`, and checks that it empties the directories of the data and the PKI.
+func (n *node) reset() {
+	n.t.Helper()
+	n.run("kubeadm reset --force" + skipPreflight)
+	if left := n.run("find /var/lib/etcd /etc/kubernetes/pki -mindepth 1"); left != "" {
+		n.t.Fatalf("kubeadm reset has left these files:\n%s", left)
+	}
+}
