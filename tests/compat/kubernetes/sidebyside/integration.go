@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 )
@@ -50,7 +48,8 @@ func (s *integrationSuite) Prepare(ctx context.Context) ([]string, error) {
 	}
 	lines := strings.Split(output, "\n")
 	s.module, s.dir = lines[0], lines[1]
-	if err := s.list.checkCovers(s.pkg.tree(), filepath.Join(s.module, "test/integration")); err != nil {
+	tree := filepath.Join(s.module, "test/integration")
+	if err := s.list.checkCovers(s.pkg.tree(), tree); err != nil {
 		return nil, err
 	}
 	// -test.list would start an etcd, because the packages do that in TestMain.
@@ -61,11 +60,10 @@ func (s *integrationSuite) Prepare(ctx context.Context) ([]string, error) {
 			return nil, err
 		}
 		for _, match := range testName.FindAllSubmatch(source, -1) {
-			if test := string(match[1]); !slices.Contains(s.list.omitted, s.pkg.name+":"+test) {
-				tests = append(tests, test)
-			}
+			tests = append(tests, string(match[1]))
 		}
 	}
+	s.list.sortTests(tests)
 	s.program, err = s.workspace.BuildTest(ctx, s.pkg.importPath())
 	return tests, err
 }
@@ -82,7 +80,8 @@ func (s *integrationSuite) Run(ctx context.Context, server Server, tests []strin
 	return nil
 }
 
-func (s *integrationSuite) runTest(ctx context.Context, server Server, test, logs string) (Result, error) {
+func (s *integrationSuite) runTest(ctx context.Context, server Server,
+	test, logs string) (Result, error) {
 	temporary, err := os.MkdirTemp("", "k8s")
 	if err != nil {
 		return Result{}, err
@@ -111,7 +110,7 @@ func (s *integrationSuite) runTest(ctx context.Context, server Server, test, log
 	if ctx.Err() != nil {
 		return Result{}, errors.Join(ctx.Err(), os.Remove(log.Name()))
 	}
-	if exit, ran := errors.AsType[*exec.ExitError](runErr); runErr != nil && (!ran || exit.ExitCode() == 2) {
+	if command.ProcessState == nil || command.ProcessState.ExitCode() == 2 {
 		return Result{}, fmt.Errorf("the sandbox has failed (%w); see %s", runErr, log.Name())
 	}
 

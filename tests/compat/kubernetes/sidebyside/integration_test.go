@@ -54,7 +54,8 @@ func TestPassNeedsEvidenceFromEveryServerProcess(t *testing.T) {
 
 // The real servers run in the sandbox, with shell scripts as the test programs.
 func TestSandboxShowsWhichServerATestUsed(t *testing.T) {
-	if exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "true").Run() != nil {
+	probe := exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "true")
+	if probe.Run() != nil {
 		t.Skip("this user cannot create namespaces")
 	}
 	const put = `curl -fs "$KUBE_INTEGRATION_ETCD_URL/v3/kv/put" -d '{"key":"YQ=="}'`
@@ -70,8 +71,8 @@ func TestSandboxShowsWhichServerATestUsed(t *testing.T) {
 		t.Error("kvorum was taken for etcd")
 	}
 	run := func(server Server, script string) (Result, error) {
-		module := t.TempDir()
-		suite := integrationSuite{program: filepath.Join(t.TempDir(), "test"), module: module, dir: module}
+		module, program := t.TempDir(), filepath.Join(t.TempDir(), "test")
+		suite := integrationSuite{program: program, module: module, dir: module}
 		script = "#!/bin/sh -e\n: >written\n" + script + "\necho '--- PASS: TestA (0.00s)'\n"
 		if err := os.WriteFile(suite.program, []byte(script), 0o755); err != nil {
 			t.Fatal(err)
@@ -122,5 +123,14 @@ func TestPackageListMustMentionEveryPackage(t *testing.T) {
 		if err := list.checkCovers("integration", dir); (err == nil) != covered {
 			t.Errorf("%s gave the error %v", name, err)
 		}
+	}
+}
+
+func TestStorageTestsRunFirstInTheirPackage(t *testing.T) {
+	tests := []string{"TestHSTS", "TestShardedWatch", "TestCacheControl", "TestWatchCacheUpdatedByEtcd"}
+	mustParsePackageList(packageListText).sortTests(tests)
+	want := []string{"TestWatchCacheUpdatedByEtcd", "TestShardedWatch", "TestHSTS", "TestCacheControl"}
+	if !slices.Equal(tests, want) {
+		t.Errorf("the order is %v", tests)
 	}
 }

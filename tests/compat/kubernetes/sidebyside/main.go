@@ -16,6 +16,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"syscall"
 	"time"
 )
@@ -39,13 +40,13 @@ func parseOptions() *options {
 	o := &options{}
 	all := regexp.MustCompile("")
 	flag.StringVar(&o.root, "root", ".", "Root of the repository.")
-	flag.StringVar(&o.dir, "dir", "", "Directory for programs and results (default ROOT/build/side-by-side).")
+	flag.StringVar(&o.dir, "dir", "", "Directory for all output (default ROOT/build/side-by-side).")
 	flag.StringVar(&o.kvorum, "kvorum", os.Getenv("KVORUM_BIN"), "Path of kvorum.")
 	flag.StringVar(&o.etcd, "etcd", "", "Path of etcd (default ROOT/tests/compat/bin/etcd).")
 	flag.TextVar(&o.suites, "suite", all, "Run and report only the suites that match this `regexp`.")
 	flag.TextVar(&o.tests, "run", all, "Run only the tests that match this `regexp`.")
 	flag.DurationVar(&o.budget, "budget", 0, "Stop after this time, including builds. 0 is unlimited.")
-	flag.IntVar(&o.parallel, "parallel", 3, "Number of tests that run at the same time.")
+	flag.IntVar(&o.parallel, "parallel", runtime.NumCPU(), "Number of tests that run at the same time.")
 	flag.BoolVar(&o.report, "report", false, "Print the results, and run nothing.")
 	flag.BoolVar(&o.again, "again", false, "Discard the results of failed tests, and run them again.")
 	flag.BoolVar(&o.acceptEarlier, "accept-earlier", false, "Count tests that passed on another build.")

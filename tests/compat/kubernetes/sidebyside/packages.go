@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,8 +24,10 @@ var treeModules = map[string]string{
 // A packageList is the content of packages.txt, which describes its format.
 type packageList struct {
 	chosen []chosenPackage
-	// omitted has entries of the forms PACKAGE, PACKAGE/... and PACKAGE:TEST.
+	// omitted has entries of the forms PACKAGE and PACKAGE/....
 	omitted []string
+	// preferred matches the tests that run first in their package, in this order.
+	preferred []*regexp.Regexp
 }
 
 type chosenPackage struct {
@@ -53,11 +56,26 @@ func mustParsePackageList(text string) (list packageList) {
 			list.chosen = append(list.chosen, chosenPackage{fields[1], priority})
 		case fields[0] == "omit" && len(fields) > 2:
 			list.omitted = append(list.omitted, fields[1])
+		case fields[0] == "prefer" && len(fields) == 2:
+			list.preferred = append(list.preferred, regexp.MustCompile(fields[1]))
 		default:
 			panic("invalid line in packages.txt: " + line)
 		}
 	}
 	return list
+}
+
+// sortTests moves the preferred tests to the front.
+func (l packageList) sortTests(tests []string) {
+	rank := func(test string) int {
+		for i, pattern := range l.preferred {
+			if pattern.MatchString(test) {
+				return i
+			}
+		}
+		return len(l.preferred)
+	}
+	slices.SortStableFunc(tests, func(a, b string) int { return rank(a) - rank(b) })
 }
 
 func (l packageList) mentions(name string) bool {

@@ -23,7 +23,7 @@ type runner struct {
 	parallel int
 	progress io.Writer
 
-	// exclusive is held for writing by a batch of an exclusive suite, and for reading by any other.
+	// Builds and the batches of exclusive suites hold exclusive for writing, and others for reading.
 	exclusive sync.RWMutex
 	mutex     sync.Mutex
 	abandoned map[string]error // By the name of the suite.
@@ -103,7 +103,10 @@ func (r *runner) prepare(ctx context.Context, suite trackedSuite) ([]string, err
 		return nil, nil
 	}
 	fmt.Fprintf(r.progress, "building %s\n", suite.Info().Name)
+	// A build uses every CPU, and some tests allow an API server only 10 s to start.
+	r.exclusive.Lock()
 	tests, err := suite.Prepare(ctx)
+	r.exclusive.Unlock()
 	if err != nil {
 		return nil, err
 	}
