@@ -10,7 +10,7 @@ SIMULATION_SEEDS = 10_000
 SEEDS_PER_STEP = 2_000
 
 # These packages need more than `go test`, and have steps of their own.
-SEPARATE_PACKAGES = ("helm", "kubeadm", "suite/robustness")
+SEPARATE_PACKAGES = ("controlplane", "helm", "kubeadm", "suite/robustness")
 
 # The tests in which members of a former release take part, by package.
 FORMER_RELEASE_TESTS = {
@@ -85,6 +85,7 @@ def release_steps(root: Path) -> list[Step]:
         Step("kubernetes", "./dev compat kubernetes"),
         Step("helm", "./dev compat helm"),
         Step("kubeadm", "./dev compat kubeadm"),
+        Step("control-plane", "./dev compat control-plane"),
         Step("accidents", "./dev compat accidents"),
         Step("backup-accidents", "./dev compat backup-accidents"),
         Step("planted-bugs", "./dev build --target kvorum_sim && tests/sim/planted/run"),

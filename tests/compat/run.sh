@@ -10,6 +10,7 @@
 # build/release/kvorum.
 # "kubernetes side-by-side" and its flags: Kubernetes' own tests on kvorum and on etcd.
 # A leading "-package DIR" runs only the tests of that folder.
+# "control-plane" and its flags: a Kubernetes control plane under faults, for instance control-plane -nodes 50.
 # "accidents" and its flags: the full form of the accident suite, or for instance accidents -first 17 -trials 1.
 # "backup-accidents" and the same flags: the full form of the accidents of the continuous backup.
 # "helm": all tests of the Helm chart, with the image $KVORUM_IMAGE on a one-node Kubernetes.
@@ -164,6 +165,17 @@ kubeadm_tests() {
   KVORUM_KUBEADM_IMAGE=$image go_tests -timeout 2h "$@" ./kubeadm
 }
 
+# The control plane runs in a network namespace, so its programs are fetched and built first.
+control_plane_tests() {
+  local out=$root/build/control-plane
+  helm/get-tools "$root/build/helm" || fail "cannot get Kubernetes"
+  echo "compat: building kwok and the observer"
+  controlplane/programs/build "$out/bin" || fail "cannot build kwok and the observer"
+  rm -f "$out/report.md"
+  go_tests -timeout 0 ./controlplane -full "$@"
+  if [[ -f $out/report.md ]]; then cat "$out/report.md"; fi
+}
+
 if [[ ${1:-} == suite ]]; then
   etcds_tests "${@:2}"
 elif [[ ${1:-} == robustness ]]; then
@@ -175,6 +187,8 @@ elif [[ ${1:-} == kubernetes && ${2:-} == side-by-side ]]; then
   exec tests/compat/bin/sidebyside "${@:3}"
 elif [[ ${1:-} == kubernetes ]]; then
   kubernetes_tests
+elif [[ ${1:-} == control-plane ]]; then
+  control_plane_tests "${@:2}"
 elif [[ ${1:-} == accidents ]]; then
   ((EUID == 0)) || fail "the accident suite requires root"
   go_tests -timeout 0 -run TestAccidents ./accidents -trials 300 "${@:2}"

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"bytes"
 	"encoding/json"
 	"strings"
 )
@@ -24,4 +25,11 @@ func (s *Server) entriesWith(field, value string) []map[string]any {
 		}
 	}
 	return entries
+}
+
+// WholeLog returns everything that the server has logged, in all of its starts.
+func (s *Server) WholeLog() []byte {
+	s.logs.mu.Lock()
+	defer s.logs.mu.Unlock()
+	return bytes.Clone(s.logs.buf.Bytes())
 }
