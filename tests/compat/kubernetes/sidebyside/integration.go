@@ -21,7 +21,8 @@ type integrationSuite struct {
 	list      packageList
 	pkg       chosenPackage
 	// Prepare sets these paths.
-	program, module, dir string
+	program string
+	source  sourceDirs
 }
 
 func integrationSuites(workspace Workspace) []Suite {
@@ -47,15 +48,19 @@ func (s *integrationSuite) Prepare(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	lines := strings.Split(output, "\n")
-	s.module, s.dir = lines[0], lines[1]
-	tree := filepath.Join(s.module, "test/integration")
+	api, err := s.workspace.Go(ctx, "list", "-find", "-f", "{{.Module.Dir}}", "k8s.io/api/core/v1")
+	if err != nil {
+		return nil, err
+	}
+	s.source = sourceDirs{module: lines[0], pkg: lines[1], api: api}
+	tree := filepath.Join(s.source.module, "test/integration")
 	if err := s.list.checkCovers(s.pkg.tree(), tree); err != nil {
 		return nil, err
 	}
 	// -test.list would start an etcd, because the packages do that in TestMain.
 	var tests []string
 	for _, file := range lines[2:] {
-		source, err := os.ReadFile(filepath.Join(s.dir, file))
+		source, err := os.ReadFile(filepath.Join(s.source.pkg, file))
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +93,7 @@ func (s *integrationSuite) runTest(ctx context.Context, server Server,
 	}
 	defer os.RemoveAll(temporary)
 	box := sandbox{server: server, scratch: filepath.Join(temporary, "s"),
-		evidence: filepath.Join(temporary, "evidence"), module: s.module, dir: s.dir}
+		evidence: filepath.Join(temporary, "evidence"), source: s.source}
 	if err := os.Mkdir(box.scratch, 0o755); err != nil {
 		return Result{}, err
 	}

@@ -72,7 +72,7 @@ func TestSandboxShowsWhichServerATestUsed(t *testing.T) {
 	}
 	run := func(server Server, script string) (Result, error) {
 		module, program := t.TempDir(), filepath.Join(t.TempDir(), "test")
-		suite := integrationSuite{program: program, module: module, dir: module}
+		suite := integrationSuite{program: program, source: sourceDirs{module, module, module}}
 		script = "#!/bin/sh -e\n: >written\n" + script + "\necho '--- PASS: TestA (0.00s)'\n"
 		if err := os.WriteFile(suite.program, []byte(script), 0o755); err != nil {
 			t.Fatal(err)

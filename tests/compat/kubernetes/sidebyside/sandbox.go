@@ -21,23 +21,29 @@ const (
 	storeURL = "http://127.0.0.1:2379"
 )
 
-// sandboxSetup is a shell script with the arguments SCRATCH and MODULE.
+// sandboxSetup is a shell script with the arguments SCRATCH, MODULE and API.
 //
 // kube-apiserver refuses to start without a default route and a global address to advertise, so the
 // loopback gets both. Tests write certificates into their source tree, which is in Go's module
-// cache, so that gets an overlay.
+// cache, so that gets an overlay. TestEtcdStoragePath reads the fixtures of the module k8s.io/api from
+// their place in Kubernetes' repository.
 const sandboxSetup = `
 mount --make-rprivate /
 mount -t proc proc /proc
 mount -t tmpfs tmpfs "$1"
 mkdir "$1/bin" "$1/tmp" "$1/upper" "$1/work"
 mount -t overlay overlay -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" "$2"
+mkdir -p "$2/staging/src/k8s.io"
+ln -s "$3" "$2/staging/src/k8s.io/api"
 if [ -e /etc/resolv.conf ]; then mount --bind /dev/null /etc/resolv.conf; fi
 ln -s /proc/1/exe "$1/bin/etcd"
 ip link set lo up
 ip address add 192.0.2.1/32 dev lo
 ip route add default dev lo
 `
+
+// sourceDirs holds the directories of a test's package, of its module, and of the module k8s.io/api.
+type sourceDirs struct{ pkg, module, api string }
 
 // A sandbox describes how to run a test program.
 type sandbox struct {
@@ -46,8 +52,7 @@ type sandbox struct {
 	scratch string
 	// evidence is the directory in which the witnesses leave their files.
 	evidence string
-	// module is the source tree of the test, and dir is its working directory.
-	module, dir string
+	source   sourceDirs
 }
 
 // command returns a command whose exit status is 0 if the test program's is, 1 if the test program
@@ -55,7 +60,8 @@ type sandbox struct {
 func (s sandbox) command(ctx context.Context, program ...string) *exec.Cmd {
 	// This path remains valid when the program's file is replaced by a new build.
 	command := exec.CommandContext(ctx, "/proc/self/exe")
-	command.Args = append([]string{sandboxProgram, s.scratch, s.module, s.dir}, program...)
+	command.Args = []string{sandboxProgram, s.scratch, s.source.module, s.source.api, s.source.pkg}
+	command.Args = append(command.Args, program...)
 	// The host's proxy settings and ETCD_ variables must not reach the test.
 	command.Env = []string{
 		"PATH=" + s.scratch + "/bin:" + os.Getenv("PATH") + ":/usr/sbin:/sbin",
@@ -79,8 +85,8 @@ func sandboxMain(args []string) (bool, error) {
 	if os.Getpid() != 1 {
 		return false, errors.New("the sandbox must have its own namespaces")
 	}
-	scratch, module, dir, program := args[0], args[1], args[2], args[3:]
-	if err := inheritOutput("sh", "-ec", sandboxSetup, "sh", scratch, module).Run(); err != nil {
+	scratch, module, api, dir, program := args[0], args[1], args[2], args[3], args[4:]
+	if err := inheritOutput("sh", "-ec", sandboxSetup, "sh", scratch, module, api).Run(); err != nil {
 		return false, fmt.Errorf("cannot set up the namespaces: %w", err)
 	}
 	// These are the flags of Kubernetes' own script.
@@ -114,11 +120,15 @@ func inheritOutput(name string, args ...string) *exec.Cmd {
 
 // awaitStore waits until the server has a leader.
 func awaitStore() error {
-	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); {
+	deadline, tick := time.After(2*time.Minute), time.Tick(100*time.Millisecond)
+	for {
 		if health, err := get(storeURL, "/health"); err == nil && strings.Contains(health, `"true"`) {
 			return nil
 		}
-		time.Sleep(100 * time.Millisecond)
+		select {
+		case <-tick:
+		case <-deadline:
+			return errors.New("the server did not become healthy")
+		}
 	}
-	return errors.New("the server did not become healthy")
 }
