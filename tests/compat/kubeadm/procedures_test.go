@@ -49,6 +49,20 @@ func (n *node) writeConfig(k kubernetes, settings object, patches bool) {
 	n.write("kubeadm.yaml", format(n.t, cluster)+"---\n"+format(n.t, start)+"---"+kubeletConfiguration)
 }
 
+// configuredImage returns the image of etcd that kubeadm.yaml selects.
+func (n *node) configuredImage() string {
+	n.t.Helper()
+	return strings.TrimSpace(n.run("kubeadm config images list --config kubeadm.yaml | grep /etcd:"))
+}
+
+// joinCommand returns the command by which another node joins this node's control plane.
+func (n *node) joinCommand() string {
+	n.t.Helper()
+	command := n.run(`kubeadm token create --print-join-command --certificate-key \
+  "$(kubeadm init phase upload-certs --upload-certs --config kubeadm.yaml | tail -n 1)"`)
+	return strings.TrimSpace(command) + skipPreflight
+}
+
 // editConfig runs a script whose `kubectl edit` changes etcd.local. A nil value removes a setting.
 func (n *node) editConfig(script string, settings object) string {
 	n.t.Helper()
@@ -158,13 +172,19 @@ func (n *node) selectEtcd() string {
 	return lines[len(lines)-1]
 }
 
+// replaceManifest follows step 3 of "Roll back to etcd", and waits for the pod of `imageName`.
+func (n *node) replaceManifest(imageName string) {
+	n.t.Helper()
+	n.run(set(n.t, set(n.t, n.manual.writeManifest, "name", n.name), "address", n.address))
+	n.expectImage(imageName)
+}
+
 // rollBack follows steps 2 and 3 of "Roll back to etcd", with `program` as the etcd of the image.
 func (n *node) rollBack(program string) {
 	n.t.Helper()
 	name := n.selectEtcd()
 	n.importImage(etcdImage(name, program))
-	n.run(n.manual.writeManifest)
-	n.expectImage(name)
+	n.replaceManifest(name)
 }
 
 // createSnapshot waits until the backup has all writes so far, and restores it to backup.db.

@@ -43,7 +43,7 @@ func TestOnNodeFromEtcdAndBack(t *testing.T) {
 
 	n.install(previous)
 	n.writeConfig(previous, nil, false)
-	stock := strings.TrimSpace(n.run("kubeadm config images list --config kubeadm.yaml | grep /etcd:"))
+	stock := n.configuredImage()
 	n.importImage(etcdImage(stock, peers.ToolPath("etcd-3.5")))
 	n.run("kubeadm init --config kubeadm.yaml")
 	n.expectMembers(1, "etcd 3.5")
@@ -137,35 +137,28 @@ func TestOnNodeNewClusterGrowsAndShrinks(t *testing.T) {
 	first.expectMembers(1, "kvorum")
 	w := deployWorkload(first)
 
-	addNode := func(number int) *node {
-		n := startNode(t, number, share)
+	second, third := startNode(t, 2, share), startNode(t, 3, share)
+	for _, n := range []*node{second, third} {
 		n.connect(first)
 		n.prepare(archive)
 		n.install(current)
 		n.write("keys", first.run("cat keys"))
 		n.run(m.installPatch)
-		return n
 	}
-	joinCommand := func() string {
-		command := first.run(`kubeadm token create --print-join-command --certificate-key \
-  "$(kubeadm init phase upload-certs --upload-certs --config kubeadm.yaml | tail -n 1)"`)
-		return strings.TrimSpace(command) + skipPreflight
-	}
-	second, third := addNode(2), addNode(3)
 	w.step("join a second node", func() {
-		second.run(joinCommand() + withPatches)
+		second.run(first.joinCommand() + withPatches)
 		second.expectImage("/kvorum/etcd:" + tag)
 		second.expectMembers(2, "kvorum")
 	})
 	w.step("join a third node without the patch", func() {
-		_, err := third.try(joinCommand())
+		_, err := third.try(first.joinCommand())
 		expectText(t, fmt.Sprint(err), "can only promote a learner member which is in sync")
 		third.run("grep 'cannot read the backup key file' /var/log/pods/*_etcd-*/etcd/*.log")
 		first.expectFinding("was added but has never started")
 		third.reset()
 	})
 	w.step("join it with the patch", func() {
-		third.run(joinCommand() + withPatches)
+		third.run(first.joinCommand() + withPatches)
 		third.expectImage("/kvorum/etcd:" + tag)
 		third.expectMembers(3, "kvorum")
 	})
@@ -195,4 +188,50 @@ func TestOnNodeNewClusterGrowsAndShrinks(t *testing.T) {
 	first.restore()
 	w.containers = ""
 	w.step("resume after the restore", func() { first.expectMembers(1, "kvorum") })
+}
+
+func TestOnNodeThreeMembersFromEtcdAndBack(t *testing.T) {
+	archive, share := imageArchive(t), t.TempDir()
+	current := findKubernetes(t, "api")
+	nodes := []*node{startNode(t, 1, share), startNode(t, 2, share), startNode(t, 3, share)}
+	first, m := nodes[0], nodes[0].manual
+	var tag string
+	for _, n := range nodes {
+		tag = n.prepare(archive)
+		n.install(current)
+	}
+	first.writeConfig(current, nil, false)
+	stock := first.configuredImage()
+	for _, n := range nodes {
+		n.importImage(etcdImage(stock, peers.ToolPath("etcd-3.6")))
+	}
+	first.run("kubeadm init --config kubeadm.yaml")
+	for _, n := range nodes[1:] {
+		n.connect(first)
+		n.run(first.joinCommand())
+	}
+	first.expectMembers(3, "etcd 3.6")
+	w := deployWorkload(first)
+
+	w.step("convert", func() {
+		first.editConfig(m.editConfig, m.imageSettingsFor(t, tag))
+		for _, n := range nodes {
+			n.run(orWarning(m.applyConfig))
+			n.expectImage("/kvorum/etcd:" + tag)
+			n.healthyStatus()
+		}
+		first.expectMembers(3, "kvorum")
+	})
+	w.step("roll back within the hour", func() {
+		if table := first.run(m.showStorage); strings.Count(table, " 3.6.0 ") != len(nodes) {
+			t.Fatalf("the storage version is not 3.6.0 on every member:\n%s", table)
+		}
+		first.selectEtcd()
+		for _, n := range nodes {
+			n.write("cluster.yaml", first.run("cat cluster.yaml"))
+			n.replaceManifest(stock)
+			n.healthyStatus()
+		}
+		first.expectMembers(3, "etcd 3.6")
+	})
 }
