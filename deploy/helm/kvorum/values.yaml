@@ -9,6 +9,10 @@ replicaCount: 3
 # A change restarts no pod, and applies from each pod's next start.
 clusterExists: false
 
+# The release of Bitnami's etcd chart, or of its parent chart, whose volumes this release adopts.
+# Follow docs/helm-bitnami.md. It implies clusterExists, and cannot change after the installation.
+bitnamiRelease: ""
+
 diagnosticMode:
   # Pods that start with this value do not run the server, so that you can inspect their volumes.
   # A change restarts no pod. See "Recover from quorum loss" in docs/helm.md.
@@ -52,6 +56,16 @@ auth:
     rootPassword: ""
     existingSecret: ""
     existingSecretPasswordKey: password
+  token:
+    # simple or jwt. "enabled: false" also selects simple tokens.
+    enabled: true
+    type: simple
+    # For jwt: the Secret with the signing key, the algorithm, and the lifetime of a token.
+    privateKey:
+      existingSecret: ""
+      filename: jwt-token.pem
+    signMethod: RS256
+    ttl: 10m
   client:
     # Serves clients over TLS.
     secureTransport: true
@@ -73,6 +87,8 @@ auth:
     # Uses mTLS between members. With false, anyone who can reach port 2380 can join the cluster and
     # read all data. This value cannot change after the installation.
     secureTransport: true
+    # With bitnamiRelease: keeps self-signed certificates, which encrypt the traffic but admit anyone.
+    useAutoTLS: false
     # A Secret with the members' certificate, its key and the CA bundle. The CA must sign no other
     # certificates, unless allowedCN is set.
     existingSecret: ""

@@ -96,6 +96,8 @@ func TestWithAPIServer(t *testing.T) {
 	subtest("released", testUpgradeFromTheReleasedChart)
 	subtest("class", testInstallationKeepsTheGlobalStorageClass)
 	subtest("keys", testSecretsOfBitnamisChart)
+	subtest("adoption", testAdoptionChecksTheOldRelease)
+	subtest("adoption-tls", testAdoptionChecksTheCertificates)
 	subtest("addresses", testAddressesCannotChange)
 	subtest("recovery", testValuesOfTheDisasterRecovery)
 	subtest("bootstrap", testReinstallationBootstrapsOnlyWithoutVolumes)

@@ -22,7 +22,10 @@ import (
 // nodeRelease is a release on the cluster of the script with-node.
 type nodeRelease struct {
 	namespace
-	client *clientv3.Client
+	set      string // The name of the StatefulSet and of its Service.
+	selector string // The label selector of the members' pods.
+	dir      string // The working directory of the manual's commands.
+	client   *clientv3.Client
 }
 
 // addVolumes stands in for a provisioner.
@@ -39,21 +42,28 @@ func (r *nodeRelease) addVolumes(count int) {
 
 // connect creates a client of the Service, with the certificate in a Secret.
 func (r *nodeRelease) connect(secret string) *clientv3.Client {
+	return r.dial(clientv3.Config{TLS: r.clientTLS(secret, "tls.crt", "tls.key")})
+}
+
+func (r *nodeRelease) clientTLS(secret, certificate, key string) *tls.Config {
 	data := r.get("secret", secret).at("data")
-	pair, err := tls.X509KeyPair([]byte(data.at("tls.crt").decoded()), []byte(data.at("tls.key").decoded()))
+	pair, err := tls.X509KeyPair([]byte(data.at(certificate).decoded()), []byte(data.at(key).decoded()))
 	check(r.t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(data.at("ca.crt").decoded()))
-	address := r.get("service/kvorum").at("spec", "clusterIP").text() + ":2379"
+	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots}
+}
+
+// dial creates a client of the Service's current address, with the credentials in `config`.
+func (r *nodeRelease) dial(config clientv3.Config) *clientv3.Client {
+	address := r.get("service", r.set).at("spec", "clusterIP").text() + ":2379"
 	dial := func(ctx context.Context, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
-	client, err := clientv3.New(clientv3.Config{
-		Endpoints:   []string{"kvorum:2379"},
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)},
-		TLS:         &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots},
-		Logger:      zap.NewNop(), DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 5 * time.Second,
-	})
+	config.Endpoints, config.Logger = []string{r.set + ":2379"}, zap.NewNop()
+	config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(dial)}
+	config.DialKeepAliveTime, config.DialKeepAliveTimeout = 10*time.Second, 5*time.Second
+	client, err := clientv3.New(config)
 	check(r.t, err)
 	r.t.Cleanup(func() { client.Close() })
 	return client
@@ -78,10 +88,11 @@ func (r *nodeRelease) waitUntil(missing func() string) {
 func (r *nodeRelease) waitForSize(count int) {
 	r.t.Helper()
 	r.waitUntil(func() string {
-		set := r.get("statefulset/kvorum")
+		set := r.get("statefulset", r.set)
 		status, want := set.at("status"), fmt.Sprint(count)
 		if status.at("observedGeneration").text() != set.at("metadata", "generation").text() ||
 			status.at("replicas").text() != want || status.at("readyReplicas").text() != want ||
+			status.at("updatedReplicas").text() != want ||
 			status.at("currentRevision").text() != status.at("updateRevision").text() {
 			return status.text()
 		}
@@ -102,13 +113,15 @@ func (r *nodeRelease) waitForSize(count int) {
 }
 
 func (r *nodeRelease) etcdctl(pod string, args ...string) (string, error) {
-	return r.try("", "kubectl", append([]string{"exec", pod, "--", "etcdctl"}, args...)...)
+	// The pods in Bitnami's layout have a script that supplies the credentials.
+	const etcdctl = `ctl=/opt/bitnami/scripts/etcd/ctl.sh; [ -e $ctl ] || ctl=etcdctl; exec $ctl "$@"`
+	return r.try("", "kubectl", append([]string{"exec", pod, "--", "sh", "-c", etcdctl, "sh"}, args...)...)
 }
 
 // containers returns the container IDs of the first `count` pods, which change with every restart.
 func (r *nodeRelease) containers(count int) (ids []string) {
 	for ordinal := range count {
-		status := r.get(fmt.Sprint("pod/kvorum-", ordinal)).at("status", "containerStatuses", "0")
+		status := r.get(fmt.Sprint("pod/", r.set, "-", ordinal)).at("status", "containerStatuses", "0")
 		ids = append(ids, status.at("containerID").text())
 	}
 	return ids
@@ -169,7 +182,11 @@ func (r *nodeRelease) step(name string, acknowledged *[]string, change func()) {
 
 func (r *nodeRelease) expectKeys(keys []string) {
 	r.t.Helper()
-	for _, pod := range r.get("pods", "--selector=app.kubernetes.io/component=member").at("items").items() {
+	pods := r.get("pods", "--selector", r.selector).at("items").items()
+	if len(pods) == 0 {
+		r.t.Fatal("no pod matches ", r.selector)
+	}
+	for _, pod := range pods {
 		name, stored := pod.at("metadata", "name").text(), map[string]bool{}
 		r.waitUntil(func() string {
 			out, err := r.etcdctl(name, "get", "", "--prefix", "--keys-only")
@@ -186,19 +203,26 @@ func (r *nodeRelease) expectKeys(keys []string) {
 	}
 }
 
-// installOnNode installs a release with generated certificates and a generated root password.
-func installOnNode(t *testing.T, name string, count int) *nodeRelease {
+// newNodeRelease creates the namespace for a release.
+func newNodeRelease(t *testing.T, name, set, selector string) *nodeRelease {
 	if os.Getenv("KVORUM_NODE_STATE") == "" {
 		t.Skip("this test needs a Kubernetes node; run ./dev compat helm")
 	}
-	r := &nodeRelease{namespace: newNamespace(t, os.Getenv("KUBECONFIG"), name)}
+	r := &nodeRelease{namespace: newNamespace(t, os.Getenv("KUBECONFIG"), name), set: set, selector: selector,
+		dir: t.TempDir()}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(r.kubectl("get", "pods,pvc,events"))
-			t.Log(r.try("", "kubectl", "logs", "--selector=app.kubernetes.io/name=kvorum", "--prefix", "--tail=25"))
+			t.Log(r.try("", "kubectl", "logs", "--selector=app.kubernetes.io/name", "--prefix", "--tail=25"))
 		}
 		r.kubectl("delete", "namespace", name, "--wait=false")
 	})
+	return r
+}
+
+// installOnNode installs a release with generated certificates and a generated root password.
+func installOnNode(t *testing.T, name string, count int) *nodeRelease {
+	r := newNodeRelease(t, name, "kvorum", "app.kubernetes.io/component=member")
 	r.addVolumes(5)
 	r.install(count)
 	return r
@@ -257,24 +281,30 @@ func (r *nodeRelease) follow(heading string) {
 
 func (r *nodeRelease) runBlock(block string) {
 	r.t.Helper()
+	check(r.t, r.tryBlock(block))
+}
+
+func (r *nodeRelease) tryBlock(block string) error {
 	const inNamespace = `kubectl() { command kubectl -n "$0" "$@"; }; helm() { command helm -n "$0" "$@"; }; `
 	cmd := exec.Command("bash", "-c", inNamespace+strings.ReplaceAll(block, "deploy/helm/kvorum", chart), r.name)
-	cmd.Dir = os.Getenv("KVORUM_NODE_STATE")
+	cmd.Dir = r.dir
 	_, err := output(cmd)
-	check(r.t, err)
+	return err
+}
+
+func (r *nodeRelease) waitForLog(pod, text string) {
+	r.t.Helper()
+	r.waitUntil(func() string {
+		if log, _ := r.try("", "kubectl", "logs", pod); !strings.Contains(log, text) {
+			return pod + " has not logged " + text
+		}
+		return ""
+	})
 }
 
 // This test follows the recovery procedures of docs/helm.md.
 func TestOnNodeRecovery(t *testing.T) {
 	r := installOnNode(t, "recovery", 1)
-	waitForLog := func(pod, text string) {
-		r.waitUntil(func() string {
-			if log, _ := r.try("", "kubectl", "logs", pod); !strings.Contains(log, text) {
-				return pod + " has not logged " + text
-			}
-			return ""
-		})
-	}
 	_, err := r.client.Put(peers.WithTimeout(t), "saved", "value")
 	check(t, err)
 	keys := []string{"saved"}
@@ -284,7 +314,7 @@ func TestOnNodeRecovery(t *testing.T) {
 	r.follow("Back up")
 
 	r.loseVolume("kvorum-0")
-	waitForLog("kvorum-0", "single_member")
+	r.waitForLog("kvorum-0", "single_member")
 	r.follow("Restore a backup")
 	r.waitForSize(1)
 	r.step("growth after a restore", &keys, func() { r.scale(1, 3) })
@@ -298,12 +328,12 @@ func TestOnNodeRecovery(t *testing.T) {
 
 	r.addVolumes(2)
 	r.kubectl("delete", "pvc/data-kvorum-0", "pvc/data-kvorum-1", "pod/kvorum-0", "pod/kvorum-1")
-	waitForLog("kvorum-0", "quorum_lost")
+	r.waitForLog("kvorum-0", "quorum_lost")
 	expectError(t, r.upgrade(replicas(1), impatient), "The scale-down is refused")
 	steps := shellBlocks(t, "Recover from quorum loss")
 	r.runBlock(steps[0])
 	for _, pod := range []string{"kvorum-0", "kvorum-1", "kvorum-2"} {
-		waitForLog(pod, "diagnosticMode is enabled")
+		r.waitForLog(pod, "diagnosticMode is enabled")
 	}
 	for _, step := range steps[1:] {
 		r.runBlock(step)

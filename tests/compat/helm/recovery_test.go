@@ -12,9 +12,15 @@ import (
 )
 
 // shellBlocks returns the shell blocks under a heading of docs/helm.md.
-func shellBlocks(t testing.TB, heading string) (blocks []string) {
+func shellBlocks(t testing.TB, heading string) []string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "helm.md"))
+	return shellBlocksOf(t, "helm.md", heading)
+}
+
+// shellBlocksOf is shellBlocks for any page in docs/.
+func shellBlocksOf(t testing.TB, name, heading string) (blocks []string) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", name))
 	check(t, err)
 	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -22,7 +28,7 @@ func shellBlocks(t testing.TB, heading string) (blocks []string) {
 		blocks = append(blocks, match[1])
 	}
 	if len(blocks) == 0 {
-		t.Fatalf("docs/helm.md has no commands under %q", heading)
+		t.Fatalf("docs/%s has no commands under %q", name, heading)
 	}
 	return blocks
 }

@@ -33,6 +33,12 @@ resources: null`,
 replicaCount: 0
 auth: {rbac: {create: true}, client: {secureTransport: false}, peer: {existingSecret: peer}}
 affinity: {nodeAffinity: {}}`,
+	"adopted": `
+bitnamiRelease: old
+auth:
+  token: {type: jwt, privateKey: {existingSecret: "123"}}
+  client: {secureTransport: false}
+  peer: {useAutoTLS: true}`,
 	"customized": `
 replicaCount: 5
 fullnameOverride: a-name-that-has-the-maximum-length-of-48-letters

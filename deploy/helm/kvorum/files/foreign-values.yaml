@@ -46,15 +46,10 @@
 - paths: [auth.rbac.allowNoneAuthentication, allowNoneAuthentication]
   accept: [true]
   cause: Authentication has one setting. Use auth.rbac.create=true to require it.
-- paths: [auth.token]
-  accept: [{enabled: false}, {type: simple}, {enabled: true, type: simple}]
-  cause: >-
-    Members issue simple tokens. For JWTs, mount the key with extraVolumes, and set ETCD_AUTH_TOKEN
-    in extraEnvVars.
 - paths: [usePasswordFiles]
   accept: [false]
   cause: Pods receive the root password as a variable from a Secret. Use auth.rbac.existingSecret.
-- paths: [auth.client.useAutoTLS, auth.peer.useAutoTLS]
+- paths: [auth.client.useAutoTLS]
   accept: [false]
   cause: Self-signed certificates cannot be verified. Leave existingSecret empty, and the chart issues them from a CA.
 - paths: [auth.peer.enableAuthentication, auth.peer.enabled]

@@ -1,19 +1,31 @@
+{{/* An adopted release keeps the names and the pod labels that Bitnami's chart gave it. */}}
+{{- define "kvorum.name" -}}
+{{ default (empty .Values.bitnamiRelease | ternary .Chart.Name "etcd") .Values.nameOverride }}
+{{- end -}}
+{{- define "kvorum.instance" -}}
+{{ default .Release.Name .Values.bitnamiRelease }}
+{{- end -}}
+{{- define "kvorum.component" -}}
+{{ empty .Values.bitnamiRelease | ternary "member" "etcd" }}
+{{- end -}}
+
 {{/* The prefix of all names. 48 characters leave space for the longest suffix. */}}
 {{- define "kvorum.fullname" -}}
-{{- $name := default .Chart.Name .Values.nameOverride -}}
-{{- $default := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) -}}
+{{- $name := include "kvorum.name" . -}}
+{{- $instance := include "kvorum.instance" . -}}
+{{- $default := contains $name $instance | ternary $instance (printf "%s-%s" $instance $name) -}}
 {{- default $default .Values.fullnameOverride | replace "." "-" | trunc 48 | trimAll "-" -}}
 {{- end -}}
 
 {{- define "kvorum.instanceLabels" -}}
-app.kubernetes.io/name: {{ default .Chart.Name .Values.nameOverride | quote }}
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/name: {{ include "kvorum.name" . | quote }}
+app.kubernetes.io/instance: {{ include "kvorum.instance" . | quote }}
 {{- end -}}
 
 {{/* Selects the members' pods, but not those of the hooks or the restore drill. */}}
 {{- define "kvorum.selectorLabels" -}}
 {{ include "kvorum.instanceLabels" . }}
-app.kubernetes.io/component: member
+app.kubernetes.io/component: {{ include "kvorum.component" . }}
 {{- end -}}
 
 {{/* The metadata of an object. Takes a dict of root, and optionally name or suffix, labels and annotations. */}}
@@ -81,6 +93,21 @@ it, but no volume, needs a new value. Without `lookup`, the value never changes.
 {{- with .Values.auth.rbac -}}
 {{- if kindIs "bool" .create | ternary .create (or .rootPassword .existingSecret) }}true{{ end -}}
 {{- end -}}
+{{- end -}}
+
+{{/* Prints "true" if the members issue JWTs. */}}
+{{- define "kvorum.jwt" -}}
+{{- with .Values.auth.token }}{{ if and (ne (toString .enabled) "false") (eq (toString .type) "jwt") }}true{{ end }}{{ end -}}
+{{- end -}}
+
+{{/* Prints "true" if the members verify each other's certificates. */}}
+{{- define "kvorum.peerMTLS" -}}
+{{- with .Values.auth.peer }}{{ if and .secureTransport (not .useAutoTLS) }}true{{ end }}{{ end -}}
+{{- end -}}
+
+{{/* Prints "true" if pods without data must not create a cluster. */}}
+{{- define "kvorum.clusterExists" -}}
+{{- if or .Values.clusterExists (and .Values.bitnamiRelease (ne .Values.backup.bootstrap "restore")) }}true{{ end -}}
 {{- end -}}
 
 {{/* An empty existingSecretPasswordKey has the meaning that it has in Bitnami's chart. */}}

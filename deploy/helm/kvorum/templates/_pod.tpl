@@ -127,7 +127,7 @@ client:
   root: {commonName: root, dnsNames: [], ipAddresses: []}
 {{- end }}
 {{- end }}
-{{- if and .Values.auth.peer.secureTransport (not .Values.auth.peer.existingSecret) }}
+{{- if and (include "kvorum.peerMTLS" .) (not .Values.auth.peer.existingSecret) }}
 peer:
   peer:
     commonName: {{ $name }}-peer

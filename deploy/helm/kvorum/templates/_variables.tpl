@@ -29,7 +29,7 @@ ETCD_TRUSTED_CA_FILE: /tls/server/ca.crt
 ETCD_CLIENT_CERT_AUTH: "true"
 {{- end }}
 {{- end }}
-{{- if $peer.secureTransport }}
+{{- if include "kvorum.peerMTLS" . }}
 ETCD_PEER_CERT_FILE: /tls/peer/tls.crt
 ETCD_PEER_KEY_FILE: /tls/peer/tls.key
 ETCD_PEER_TRUSTED_CA_FILE: /tls/peer/ca.crt
@@ -39,6 +39,13 @@ ETCD_PEER_CERT_ALLOWED_CN: {{ include "kvorum.literal" (join "," $peer.allowedCN
 {{- end }}
 {{- else }}
 ETCD_AUTO_JOIN_INSECURE: "true"
+{{- if $peer.secureTransport }}
+ETCD_PEER_AUTO_TLS: "true"
+{{- end }}
+{{- end }}
+{{- if include "kvorum.jwt" . }}
+{{- $token := .Values.auth.token }}
+ETCD_AUTH_TOKEN: jwt,priv-key=/secrets/token/{{ default "jwt-token.pem" ($token.privateKey).filename }},sign-method={{ default "RS256" $token.signMethod }},ttl={{ default "10m" $token.ttl }}
 {{- end }}
 {{- include "kvorum.backupVariables" . }}
 ETCDCTL_ENDPOINTS: {{ $clientURL }}

@@ -12,6 +12,15 @@
   {{- if and .client.existingRootSecret (not .client.existingSecret) }}
     {{- fail "auth.client.existingRootSecret requires auth.client.existingSecret" }}
   {{- end }}
+  {{- if and (include "kvorum.jwt" $) (not ((.token).privateKey).existingSecret) }}
+    {{- fail "auth.token.type=jwt requires auth.token.privateKey.existingSecret, a Secret with the signing key" }}
+  {{- end }}
+  {{- if and .peer.useAutoTLS (not $.Values.bitnamiRelease) }}
+    {{- fail "auth.peer.useAutoTLS requires bitnamiRelease, because self-signed certificates cannot be verified; without it, the chart issues certificates from a CA" }}
+  {{- end }}
+  {{- if and .peer.useAutoTLS .peer.existingSecret }}
+    {{- fail "set only one of auth.peer.useAutoTLS and auth.peer.existingSecret" }}
+  {{- end }}
   {{- if and .peer.allowedCN (not .peer.existingSecret) }}
     {{- fail "auth.peer.allowedCN requires auth.peer.existingSecret" }}
   {{- end }}
@@ -87,12 +96,18 @@
   {{- if ne .data.peerURL $peerURL }}
     {{- fail (printf "the peer URLs cannot change from %s to %s; keep auth.peer.secureTransport and clusterDomain, for example with --reuse-values" .data.peerURL $peerURL) }}
   {{- end }}
+  {{- /* Helm would change the Services' selectors before the API server rejects that of the StatefulSet. */}}
+  {{- with ((lookup "apps/v1" "StatefulSet" $.Release.Namespace $name).spec).selector }}
+    {{- if ne (toJson .matchLabels) (include "kvorum.selectorLabels" $ | fromYaml | toJson) }}
+      {{- fail "the labels of the pods cannot change; keep bitnamiRelease and nameOverride, for example with --reuse-values" }}
+    {{- end }}
+  {{- end }}
 {{- else }}
   {{- range (lookup "v1" "ConfigMap" $.Release.Namespace "").items }}
     {{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" "" . }}
     {{- $chart := dig "metadata" "labels" "helm.sh/chart" "" . }}
     {{- if and (eq $owner $.Release.Name) (regexMatch (printf "^%s-[0-9]" $.Chart.Name) $chart) (dig "data" "peerURL" "" .) }}
-      {{- fail (printf "renaming %s to %s would replace it with an empty cluster; keep nameOverride and fullnameOverride, for example with --reuse-values" (trimSuffix "-members" .metadata.name) $name) }}
+      {{- fail (printf "renaming %s to %s would replace it with an empty cluster; keep nameOverride, fullnameOverride and bitnamiRelease, for example with --reuse-values" (trimSuffix "-members" .metadata.name) $name) }}
     {{- end }}
   {{- end }}
 {{- end }}

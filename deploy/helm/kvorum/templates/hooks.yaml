@@ -18,6 +18,9 @@ pre-upgrade hooks before the first installation too.
 {{- $_ = set $variables "REPLICAS" (dict "configMapKeyRef" (dict "name" (print $name "-members") "key" "replicas" "optional" true)) }}
 {{- $_ = set $variables "TARGET_REPLICAS" (int $root.Values.replicaCount) }}
 {{- $_ = set $variables "TIMEOUT_SECONDS" (int $root.Values.hooks.timeoutSeconds) }}
+{{- if .unverified }}
+  {{- $_ = set (unset $variables "ETCDCTL_CACERT") "ETCDCTL_INSECURE_SKIP_TLS_VERIFY" "true" }}
+{{- end }}
 {{- $annotations := dict "helm.sh/hook" .events "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed" }}
 apiVersion: batch/v1
 kind: Job
@@ -48,7 +51,7 @@ spec:
           {{- include "kvorum.containerSettings" $root | nindent 10 }}
           # Only the image's own user can enter the image's working directory.
           workingDir: /
-          command: {{- include "kvorum.script" (dict "root" $root "file" "hook.sh") | nindent 12 }}
+          command: {{- include "kvorum.script" (dict "root" $root "file" (default "hook.sh" .script)) | nindent 12 }}
           env: {{- include "kvorum.env" $variables | trim | nindent 12 }}
           resources: {{- toYaml (default dict $root.Values.hooks.resources) | nindent 12 }}
       {{- if $root.Values.auth.client.secureTransport }}
@@ -62,6 +65,7 @@ spec:
 {{- if gt (int .Values.replicaCount) 0 }}
 {{- $before := "pre-upgrade,pre-rollback" }}
 {{- $after := "post-upgrade,post-rollback" }}
+{{- $etcdPod := include "kvorum.bitnamiPod" (list . 0) | fromJson }}
 {{- /* An installation waits for the cluster only to record a single member's bootstrap, or to adopt volumes. */}}
 {{- $wait := or (eq (int .Values.replicaCount) 1) (include "kvorum.hasVolumes" .) }}
 # Tells a removed member whether its pod is about to be deleted, or may join again.
@@ -76,9 +80,15 @@ data:
 # The members' account may not exist yet when a hook runs, and a hook needs none of its roles.
 apiVersion: v1
 kind: ServiceAccount
-{{- $annotations = dict "helm.sh/hook" (print $before ",post-install," $after) "helm.sh/hook-weight" "-1" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- $annotations = dict "helm.sh/hook" (print (empty $etcdPod | ternary "" "pre-install,") $before ",post-install," $after) "helm.sh/hook-weight" "-1" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 metadata: {{- include "kvorum.metadata" (dict "root" . "suffix" "-hook" "annotations" $annotations) | nindent 2 }}
 automountServiceAccountToken: false
+{{- end }}
+{{- with $etcdPod }}
+{{- /* The repetition of a failed installation is an upgrade. */}}
+{{- $selfSigned := has (dict "name" "ETCD_AUTO_TLS" "value" "true") (first .spec.containers).env }}
+---
+{{- include "kvorum.hookJob" (dict "root" $ "suffix" "-pre-adoption" "phase" "before" "events" "pre-install,pre-upgrade" "script" "check-etcd.sh" "unverified" $selfSigned) }}
 {{- end }}
 ---
 {{- include "kvorum.hookJob" (dict "root" . "suffix" "-pre-upgrade" "phase" "before" "events" $before) }}

@@ -13,7 +13,7 @@ data:
   initialCluster: {{ join "," $members | quote }}
   peerURL: {{ quote $peerURL }}
   installation: {{ include "kvorum.installation" . | quote }}
-  {{- if .Values.clusterExists }}
+  {{- if include "kvorum.clusterExists" . }}
   clusterExists: "true"
   {{- end }}
   {{- if (.Values.diagnosticMode).enabled }}

@@ -1,8 +1,8 @@
 {{- /* Nothing in the pod template may depend on replicaCount, or scaling would restart the pods. */}}
 {{- $name := include "kvorum.fullname" . }}
 {{- $client := .Values.auth.client }}
-{{- $peer := .Values.auth.peer }}
-{{- $roles := concat ($client.secureTransport | ternary (list "server" "root") list) ($peer.secureTransport | ternary (list "peer") list) }}
+{{- $jwt := include "kvorum.jwt" . }}
+{{- $roles := concat ($client.secureTransport | ternary (list "server" "root") list) (empty (include "kvorum.peerMTLS" .) | ternary list (list "peer")) }}
 {{- $backupVolumes := include "kvorum.backupVolumes" . | trim }}
 {{- $variables := include "kvorum.memberVariables" . | fromYaml }}
 {{- range .Values.extraEnvVars }}{{ $_ := unset $variables .name }}{{ end }}
@@ -76,16 +76,25 @@ spec:
             {{- range $roles }}
             - {name: {{ . }}-tls, mountPath: /tls/{{ . }}, readOnly: true}
             {{- end }}
+            {{- if $jwt }}
+            - {name: token-key, mountPath: /secrets/token, readOnly: true}
+            {{- end }}
             {{- with include "kvorum.backupMounts" . | trim }}
             {{- nindent 12 . }}
             {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-      {{- if or $roles $backupVolumes .Values.extraVolumes (not .Values.persistence.enabled) }}
+      {{- if or $roles $jwt $backupVolumes .Values.extraVolumes (not .Values.persistence.enabled) }}
       volumes:
         {{- range $roles }}
         {{- include "kvorum.tlsVolume" (dict "root" $ "role" . "optional" false) | nindent 8 }}
+        {{- end }}
+        {{- if $jwt }}
+        - name: token-key
+          secret:
+            secretName: {{ quote (.Values.auth.token.privateKey).existingSecret }}
+            defaultMode: {{ include "kvorum.secretMode" . }}
         {{- end }}
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
