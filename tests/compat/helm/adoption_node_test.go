@@ -210,6 +210,26 @@ const (
 	apisixValues = "auth: {rbac: {create: false}}\nautoCompactionRetention: 1h\n"
 )
 
+// The adoption stops at the first pod, in which kvorum cannot start.
+func TestOnNodeAdoptionThatFailsCanBeUndone(t *testing.T) {
+	a := newAdoption(t, "adopt-failure", parentChart, 3)
+	a.installEtcd("3.5", apisixEtcd, clientv3.Config{})
+	a.replacePods("failed adoption and way back", "etcd", func() {
+		a.prepare(apisixValues + `extraEnvVars: [{name: ETCD_SNAPSHOT_COUNT, value: invalid}]`)
+		check(t, a.tryStep("Replace the pods", 0, " --wait ", " ", "kubectl rollout status", ":"))
+		a.waitUntil(func() string {
+			status := a.get("pod/old-etcd-2", "--ignore-not-found").at("status", "containerStatuses", "0")
+			if status.at("name").text() != "kvorum" || status.at("restartCount").text() == "0" {
+				return "kvorum has not exited in the last pod"
+			}
+			return ""
+		})
+		a.follow("Go back", 1)
+		a.kubectl("delete", "pod/old-etcd-2")
+		a.follow("Go back", 2, 4)
+	})
+}
+
 func TestOnNodeAdoptsASubchartWithEtcd35(t *testing.T) {
 	a := newAdoption(t, "adopt-subchart", parentChart, 3)
 	a.installEtcd("3.5", apisixEtcd, clientv3.Config{})
@@ -236,12 +256,25 @@ func TestOnNodeAdoptsTLSWithEtcd36(t *testing.T) {
 	certificate := a.clientTLS("clients", "cert.pem", "key.pem")
 	a.installEtcd("3.6", `password: secret, tokenTTL: 2h, clientTLS: clients, peerTLS: auto, serviceType: NodePort`,
 		clientv3.Config{TLS: certificate, Username: "root", Password: "secret"})
+	login, err := a.client.Authenticate(peers.WithTimeout(t), "root", "secret")
+	check(t, err)
 	a.adopt(`
 service: {type: NodePort}
 auth:
   token: {ttl: 2h}
   client: {secureTransport: true, enableAuthentication: true, existingSecret: clients}
   peer: {secureTransport: true, useAutoTLS: true}`)
+	_, err = a.dial(clientv3.Config{TLS: certificate, Token: login.Token}).Get(peers.WithTimeout(t), "key")
+	check(t, err)
+	expectText(t, a.must("", "helm", "get", "notes", "kvorum"), "Anyone who can reach port 2380 can join")
+
+	a.addVolumes(1)
+	a.step("scaling", &a.keys, func() {
+		a.scale(3, 4)
+		a.scale(4, 3)
+	})
+	a.goBack()
+	a.expectArmedHookToRemove()
 }
 
 func TestOnNodeAdoptsASingleMember(t *testing.T) {
