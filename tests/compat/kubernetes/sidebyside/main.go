@@ -25,6 +25,7 @@ import (
 func suites(workspace Workspace) []Suite {
 	var all []Suite
 	all = append(all, integrationSuites(workspace)...)
+	all = append(all, conformanceSuites(workspace)...)
 	return all
 }
 

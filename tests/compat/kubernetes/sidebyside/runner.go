@@ -151,6 +151,11 @@ func (r *runner) runBatch(ctx context.Context, b batch) error {
 	}
 	lock.Lock()
 	defer lock.Unlock()
+	if b.suite.Info().Paired {
+		if err := r.runFirstAttempts(ctx, b); err != nil {
+			return err
+		}
+	}
 	for ran := true; ran; {
 		ran = false
 		for _, server := range []string{kvorum, etcd} {
@@ -168,6 +173,22 @@ func (r *runner) runBatch(ctx context.Context, b batch) error {
 		}
 	}
 	return nil
+}
+
+// runFirstAttempts runs the tests that have no result on a server, on both servers at once.
+func (r *runner) runFirstAttempts(ctx context.Context, b batch) error {
+	var errs [2]error
+	var runs sync.WaitGroup
+	for i, server := range []string{kvorum, etcd} {
+		tests := slices.DeleteFunc(slices.Clone(b.tests), func(test string) bool {
+			return len(b.suite.journal.history(test)[server]) > 0
+		})
+		if len(tests) > 0 && ctx.Err() == nil && !r.isAbandoned(b.suite) {
+			runs.Go(func() { errs[i] = r.runOn(ctx, r.servers[server], batch{b.suite, tests}) })
+		}
+	}
+	runs.Wait()
+	return errors.Join(errs[:]...)
 }
 
 func (r *runner) runOn(ctx context.Context, server Server, b batch) error {

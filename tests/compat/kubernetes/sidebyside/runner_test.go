@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // A fakeSuite passes every test that its fixture has no outcome for.
@@ -235,4 +236,38 @@ func TestBrokenSuitesAreAbandonedAndOthersRun(t *testing.T) {
 	if !slices.Equal(f.ran, []string{"D@kvorum", "D@etcd"}) {
 		t.Errorf("ran %v", f.ran)
 	}
+}
+
+// A meetingSuite finishes a batch only while it runs on the other server too.
+type meetingSuite struct {
+	Suite
+	meeting chan bool
+}
+
+func (s meetingSuite) Run(ctx context.Context, _ Server, tests []string, _ string,
+	record func(Result)) error {
+	select {
+	case s.meeting <- true:
+	case <-s.meeting:
+	case <-ctx.Done():
+	}
+	for _, test := range tests {
+		record(Result{Test: test, Outcome: Passed})
+	}
+	return nil
+}
+
+func TestPairedBatchRunsOnBothServersAtOnce(t *testing.T) {
+	f := newFixture(t)
+	f.add("s", 1, "A").info.Paired = true
+	tracked := f.read()
+	tracked[0].Suite = meetingSuite{tracked[0].Suite, make(chan bool)}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	r := runner{servers: f.selector.servers, selected: regexp.MustCompile(""), parallel: 1,
+		progress: io.Discard}
+	if err := r.run(ctx, tracked); err != nil {
+		t.Fatal(err)
+	}
+	f.expectReport(true, "| s | 1 | 0 | 0 | 0 | 0 | 0 | 0 | 0 |")
 }

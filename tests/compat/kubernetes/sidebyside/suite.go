@@ -28,6 +28,8 @@ type SuiteInfo struct {
 	// BatchSize is the largest number of tests in one call of Run. A batch runs on kvorum, then on
 	// etcd, and then the tests whose results differ are repeated.
 	BatchSize int
+	// Paired runs the first attempts of a batch on both servers at the same time.
+	Paired bool
 	// Exclusive prevents any other batch from running at the same time as one of this suite.
 	Exclusive bool
 }
