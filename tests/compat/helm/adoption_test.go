@@ -137,6 +137,7 @@ func (r oldRelease) protect() {
   "metadata": {"annotations": {"kvorum/prestop": "disarmed"}, "labels": {"app.kubernetes.io/component": "etcd"}},
   "status": {"conditions": [{"type": "Ready", "status": "True"}]}}`)
 	r.kubectl("patch", "pvc/data-old-etcd-0", "--type=merge", `--patch={"metadata":{"ownerReferences":null}}`)
+	r.kubectl("annotate", "statefulset/old-etcd", "helm.sh/resource-policy=keep")
 }
 
 func (r oldRelease) dryRun(values string) (string, error) {
@@ -157,7 +158,8 @@ func (r oldRelease) expectProblems(values string, texts ...string) {
 func testAdoptionChecksTheOldRelease(t *testing.T, n namespace) {
 	r := installOld(t, n, `{password: a, componentLabel: false, env: {ETCD_SNAPSHOT_COUNT: "5"}}`)
 	r.expectProblems("", "would be deleted with its owner", "is not ready", "would remove its member",
-		"lacks the label app.kubernetes.io/component=etcd", "The pods set ETCD_SNAPSHOT_COUNT")
+		"lacks the label app.kubernetes.io/component=etcd", "The pods set ETCD_SNAPSHOT_COUNT",
+		"Helm would delete the StatefulSet old-etcd")
 	r.protect()
 	r.expectProblems("fullnameOverride: wrong", "The claim data-wrong-0 does not exist")
 	const copied = `extraEnvVars: [{name: ETCD_SNAPSHOT_COUNT, value: "5"}]` + "\n"
@@ -193,6 +195,34 @@ auth: {rbac: {existingSecret: typo}, token: {ttl: 1h, privateKey: {existingSecre
 	expectError(t, install(`bitnamiRelease: ""`), "the labels of the pods cannot change")
 	n.must("", "helm", "uninstall", "kvorum", noHooks)
 	n.kubectl("get", "service", "old-etcd", "old-etcd-headless")
+}
+
+func testDetachingASubchartDeletesNothing(t *testing.T, n namespace) {
+	n.must("etcd: {password: a, componentLabel: false, disasterRecovery: true}",
+		"helm", "install", "old", parentChart, "--values=-")
+	// A deleted claim remains here, because no controller removes its finalizer.
+	objects := func() string {
+		return n.kubectl("get", "statefulset,service,secret,serviceaccount,pdb,pvc", "--selector=app.kubernetes.io/name=etcd",
+			"--output=custom-columns=KIND:.kind,NAME:.metadata.name,DELETED:.metadata.deletionTimestamp")
+	}
+	before := objects()
+	expectText(t, before, "old-etcd-snapshotter")
+
+	const prelude = `kubectl() { "$KUBECTL" -n "$0" "$@"; }; helm() { "$HELM" -n "$0" "$@"; }; `
+	names := strings.NewReplacer("release=apisix name=apisix-etcd", "release=old name=old-etcd",
+		"./apisix-2.11.0.tgz", parentChart)
+	variables := adoptionBlocks(t, "Save the data and the Secrets")[0] + "\npods=\n" // No pod runs here.
+	for _, block := range []string{
+		adoptionBlocks(t, "Protect the members")[0], adoptionBlocks(t, "Detach the old release")[1],
+	} {
+		cmd := exec.Command("bash", "-c", prelude+names.Replace(variables+block), n.name)
+		cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + t.TempDir(), "KUBECONFIG=" + n.kubeconfig,
+			"KUBECTL=" + peers.KubernetesTool(t, "kubectl"), "HELM=" + peers.KubernetesTool(t, "helm")}
+		_, err := output(cmd)
+		check(t, err)
+	}
+	expectEqual(t, "the parent's endpoint", n.get("configmap/old").at("data", "etcd").text(), "http://old-etcd:2379")
+	expectEqual(t, "objects", objects(), before)
 }
 
 func testAdoptionChecksTheCertificates(t *testing.T, n namespace) {

@@ -98,6 +98,7 @@ func TestWithAPIServer(t *testing.T) {
 	subtest("keys", testSecretsOfBitnamisChart)
 	subtest("adoption", testAdoptionChecksTheOldRelease)
 	subtest("adoption-tls", testAdoptionChecksTheCertificates)
+	subtest("adoption-subchart", testDetachingASubchartDeletesNothing)
 	subtest("addresses", testAddressesCannotChange)
 	subtest("recovery", testValuesOfTheDisasterRecovery)
 	subtest("bootstrap", testReinstallationBootstrapsOnlyWithoutVolumes)

@@ -33,6 +33,11 @@
 {{- if hasKey $pods (printf "%s-%d" $name $count) -}}
   {{- $problems = append $problems (printf "replicaCount: The release has more than %d pods." $count) -}}
 {{- end -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+  {{- if ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" .) "keep" -}}
+    {{- $problems = append $problems (printf "Helm would delete the StatefulSet %s and its Secrets with the old release. Check the variable labels, and follow \"Protect the members\"." $name) -}}
+  {{- end -}}
+{{- end -}}
 {{- $restores := eq .Values.backup.bootstrap "restore" -}}
 {{- if and $pods $restores -}}
   {{- $problems = append $problems "backup.bootstrap: An adoption restores no backup. Remove this value." -}}

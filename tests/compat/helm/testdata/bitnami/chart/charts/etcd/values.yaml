@@ -10,4 +10,6 @@ clientTLS: ""
 peerTLS: ""
 tokenTTL: 10m
 serviceType: ClusterIP
+# Creates the claim for scheduled snapshots, which most versions of Bitnami's chart let Helm delete.
+disasterRecovery: false
 env: {}

@@ -45,6 +45,13 @@ data: {jwt-token.pem: {{ or (dig "data" "jwt-token.pem" "" $existing) (b64enc (g
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: {{ $name }}, labels: {{ $labels }}}
+{{- if .Values.disasterRecovery }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: {{ $name }}-snapshotter, labels: {{ $labels }}}
+spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 2Gi}}}
+{{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
