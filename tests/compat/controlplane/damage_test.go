@@ -13,7 +13,8 @@ import (
 func TestDamageIsDetected(t *testing.T) {
 	requireFull(t)
 	const nodes = 4
-	p := startPlane(t, logDir("damage"))
+	// The API server's compactor would panic after the rollback has removed its key.
+	p := startPlane(t, logDir("damage"), "--etcd-compaction-interval=0")
 	check(t, p.grow(nodes))
 	copies := t.TempDir()
 

@@ -48,7 +48,7 @@ func buildPath(names ...string) string {
 func program(name string) string { return buildPath("bin", name) }
 
 // startPlane starts an empty cluster on three etcd members. It replaces the contents of `logDir`.
-func startPlane(t *testing.T, logDir string) *plane {
+func startPlane(t *testing.T, logDir string, apiServerFlags ...string) *plane {
 	check(t, os.RemoveAll(logDir))
 	check(t, os.MkdirAll(logDir, 0o755))
 	p := &plane{t: t, logDir: logDir, authority: peers.NewAuthority(t), ledger: newLedger()}
@@ -59,7 +59,8 @@ func startPlane(t *testing.T, logDir string) *plane {
 	p.seats = peers.Seats(t, p.cluster.Members...)
 	t.Cleanup(p.saveMemberLogs)
 	// With the default interval, the first compaction would come after the end of a run.
-	p.api = p.startAPIServer("kube-apiserver", "--etcd-compaction-interval=1m")
+	p.api = p.startAPIServer("kube-apiserver",
+		append([]string{"--etcd-compaction-interval=1m"}, apiServerFlags...)...)
 	p.startControllers()
 	p.startKwok()
 	p.observerAddress = peers.FreeAddr(t)
