@@ -21,12 +21,12 @@ const (
 	storeURL = "http://127.0.0.1:2379"
 )
 
-// sandboxSetup is a shell script with the arguments SCRATCH, MODULE and API.
+// sandboxSetup is a shell script with the arguments SCRATCH, MODULE, API and PACKAGE.
 //
 // kube-apiserver refuses to start without a default route and a global address to advertise, so the
 // loopback gets both. Tests write certificates into their source tree, which is in Go's module
 // cache, so that gets an overlay. TestEtcdStoragePath reads the fixtures of the module k8s.io/api from
-// their place in Kubernetes' repository.
+// their place in Kubernetes' repository. A Go module does not keep the modes of scripts.
 const sandboxSetup = `
 mount --make-rprivate /
 mount -t proc proc /proc
@@ -35,6 +35,7 @@ mkdir "$1/bin" "$1/tmp" "$1/upper" "$1/work"
 mount -t overlay overlay -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" "$2"
 mkdir -p "$2/staging/src/k8s.io"
 ln -s "$3" "$2/staging/src/k8s.io/api"
+find "$4" -name exec-plugin.sh -exec chmod +x {} +
 if [ -e /etc/resolv.conf ]; then mount --bind /dev/null /etc/resolv.conf; fi
 ln -s /proc/1/exe "$1/bin/etcd"
 ip link set lo up
@@ -86,7 +87,8 @@ func sandboxMain(args []string) (bool, error) {
 		return false, errors.New("the sandbox must have its own namespaces")
 	}
 	scratch, module, api, dir, program := args[0], args[1], args[2], args[3], args[4:]
-	if err := inheritOutput("sh", "-ec", sandboxSetup, "sh", scratch, module, api).Run(); err != nil {
+	setup := inheritOutput("sh", "-ec", sandboxSetup, "sh", scratch, module, api, dir)
+	if err := setup.Run(); err != nil {
 		return false, fmt.Errorf("cannot set up the namespaces: %w", err)
 	}
 	// These are the flags of Kubernetes' own script.
