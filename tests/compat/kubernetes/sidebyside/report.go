@@ -133,7 +133,7 @@ func (r *report) print(w io.Writer, used machineTime) {
 		fmt.Fprintf(w, "Attempts on %s: %d.\n", server, r.attempts[server])
 	}
 	fmt.Fprintf(w, "Revisions committed: %d on kvorum, %d on etcd.\n", r.writes[kvorum], r.writes[etcd])
-	fmt.Fprintf(w, "Machine time with builds: %.0f minutes, %.0f CPU-minutes.\n",
+	fmt.Fprintf(w, "Sum of all runs, with builds: %.0f minutes, %.0f CPU-minutes.\n",
 		used.Seconds/60, used.CPUSeconds/60)
 	// ./dev release-check reads this line.
 	fmt.Fprintf(w, "%d passed, %d failed, %d retried\n",
