@@ -50,6 +50,8 @@ type report struct {
 	// notes describes every test that has failed, has been repeated or has been restarted.
 	notes   []string
 	unbuilt []string
+	// suspects counts the tests that have failed on kvorum and have no verdict yet.
+	suspects int
 	// attempts counts the results by the server's name and version.
 	attempts map[string]int
 	// writes counts the revisions that the tests have committed, by the server's name.
@@ -75,6 +77,9 @@ func (r *report) addSuite(name string, j *journal) {
 		v, _ := h.judge()
 		suite.add(v, h.repeats())
 		r.total.add(v, h.repeats())
+		if v == undecided && h.endsInFailure(kvorum) {
+			r.suspects++
+		}
 		counted, restarts := j.counted(test)
 		for _, e := range counted {
 			r.attempts[e.Server.Name+" "+e.Server.Version]++
@@ -126,6 +131,9 @@ func (r *report) print(w io.Writer, used machineTime) {
 	for _, note := range r.notes {
 		fmt.Fprintln(w, note)
 	}
+	if r.suspects > 0 {
+		fmt.Fprintf(w, "Failed on kvorum and without a verdict: %d. Run this again.\n", r.suspects)
+	}
 	if r.unbuilt != nil {
 		fmt.Fprintf(w, "Not built, and not counted above: %s.\n", strings.Join(r.unbuilt, ", "))
 	}
@@ -143,5 +151,5 @@ func (r *report) print(w io.Writer, used machineTime) {
 // succeeded reports whether etcd shares every failure. At least one test must have passed, because a
 // broken harness fails all tests on both servers.
 func (r *report) succeeded() bool {
-	return r.total.verdicts[failsOnlyOnKvorum] == 0 && r.total.verdicts[passesOnBoth] > 0
+	return r.total.verdicts[failsOnlyOnKvorum]+r.suspects == 0 && r.total.verdicts[passesOnBoth] > 0
 }

@@ -178,6 +178,17 @@ func TestStoppedRunResumesWithTheInterruptedAttempt(t *testing.T) {
 	f.expectReport(true, "Not built, and not counted above: new.")
 }
 
+func TestRunFailsWhileAFailureOnKvorumHasNoVerdict(t *testing.T) {
+	f := newFixture(t)
+	f.add("s", 1, "A", "B")
+	f.outcomes, f.stopAt = map[string][]Outcome{"B@kvorum": {Failed}}, "B@etcd"
+	f.expectRun("A@kvorum A@etcd B@kvorum B@etcd")
+	f.expectReport(false, "Failed on kvorum and without a verdict: 1.")
+	f.stopAt = ""
+	f.expectRun("B@etcd B@kvorum")
+	f.expectReport(true, "2 passed")
+}
+
 func TestRunResumesAfterATornJournalLine(t *testing.T) {
 	f := newFixture(t)
 	f.add("s", 1, "A")

@@ -54,6 +54,10 @@ func (h history) judge() (verdict, string) {
 
 func (h history) last(server string) Result { return h[server][len(h[server])-1] }
 
+func (h history) endsInFailure(server string) bool {
+	return len(h[server]) > 0 && outcomeRanks[h.last(server).Outcome] == 0
+}
+
 func (h history) repeatOr(server string, final verdict) (verdict, string) {
 	if len(h[server]) < maxAttempts {
 		return undecided, server

@@ -36,11 +36,11 @@ type evidence struct {
 	// Server is the name that the metrics revealed, or "" if they could not be read.
 	Server string
 	Writes int64
-	// Crashed is set if the server exited before it was told to.
+	// Crashed is set if the server exited before it was told to, or failed while stopping.
 	Crashed bool
 }
 
-// witnessMain runs the server until SIGTERM, and returns false if the server exits earlier.
+// witnessMain runs the server until SIGTERM, and returns false if the server has crashed.
 func witnessMain(args []string) (bool, error) {
 	i := slices.Index(args, "--listen-client-urls")
 	if i < 0 || i == len(args)-1 {
@@ -65,8 +65,19 @@ func witnessMain(args []string) (bool, error) {
 	}
 	found, inspectErr := inspect(args[i+1])
 	err := errors.Join(inspectErr, writeJSON(path, found), server.Process.Signal(syscall.SIGTERM))
-	<-exited
+	if status := <-exited; !stoppedCleanly(status) {
+		fmt.Fprintln(os.Stderr, "side-by-side: the server failed while stopping:", status)
+		found.Crashed = true
+		return false, errors.Join(err, writeJSON(path, found))
+	}
 	return true, err
+}
+
+// stoppedCleanly judges the result of waiting for a server that has received SIGTERM. After its
+// shutdown, a server may raise that signal again.
+func stoppedCleanly(waited error) bool {
+	exit, ok := errors.AsType[*exec.ExitError](waited)
+	return waited == nil || ok && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGTERM
 }
 
 // get returns the body of a path on the server at an http:// or unix:// URL.
