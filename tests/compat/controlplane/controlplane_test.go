@@ -15,7 +15,7 @@ import (
 var (
 	full       = flag.Bool("full", false, "Run the tests that start a control plane.")
 	nodesFlag  = flag.Int("nodes", 0, "Nodes of the fault runs (default: half of the calibrated size).")
-	firstNodes = flag.Int("first-nodes", 200, "Nodes of the calibration's first step.")
+	firstNodes = flag.Int("first-nodes", 80, "Nodes of the calibration's first step.")
 )
 
 func TestMain(m *testing.M) {

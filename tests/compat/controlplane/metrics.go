@@ -2,14 +2,18 @@ package controlplane
 
 import (
 	"bytes"
+	"io"
 	"maps"
 	"math"
+	"net/http"
 	"slices"
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"kvorum/tests/compat/peers"
 )
 
 // apiMetrics are the API server's metrics that the test uses.
@@ -39,6 +43,24 @@ func (p *plane) metrics() apiMetrics {
 	metrics, err := parseMetrics(page)
 	check(p.t, err)
 	return metrics
+}
+
+// expectStore fails the test unless every member runs `store`. Only kvorum has metrics with its name.
+func (p *plane) expectStore(store peers.Program) {
+	for _, member := range p.cluster.Members {
+		transport := &http.Transport{TLSClientConfig: member.ClientTLS(), DisableKeepAlives: true}
+		client := http.Client{Transport: transport, Timeout: peers.CallTimeout}
+		response, err := client.Get(member.URL() + "/metrics")
+		check(p.t, err)
+		page, err := io.ReadAll(response.Body)
+		response.Body.Close()
+		check(p.t, err)
+		isKvorum := bytes.Contains(page, []byte("\nkvorum_"))
+		if response.StatusCode != http.StatusOK || isKvorum != (store == peers.KvorumProgram) {
+			p.t.Fatalf("%s runs the wrong program: %s, metrics of kvorum: %t", member.Name,
+				response.Status, isKvorum)
+		}
+	}
 }
 
 func parseMetrics(page []byte) (apiMetrics, error) {

@@ -49,8 +49,10 @@ func (p *plane) runFaults(store peers.Program, nodes int) outcome {
 	hold(warmUp)
 
 	schedule := p.schedule(store)
+	p.expectStore(peers.EtcdProgram)
 	first := p.metrics()
 	result.Faults = append(result.Faults, p.inject(schedule[0]))
+	p.expectStore(store)
 	converted := p.metrics()
 	for _, f := range schedule[1:] {
 		result.Faults = append(result.Faults, p.inject(f))
@@ -66,6 +68,7 @@ func (p *plane) runFaults(store peers.Program, nodes int) outcome {
 	}
 	p.stopControllers()
 	p.verify(&result)
+	p.expectStore(store)
 	peers.ExpectSameData(p.t, p.seats)
 	return result
 }
