@@ -22,6 +22,7 @@ type manual struct {
 	initialize                                        string
 	editConfig, applyConfig                           string
 	createKey, installPatch, features, applyPatch     string
+	removeNode                                        string
 	showStorage, downgrade, selectEtcd, writeManifest string
 	listBackup, createSnapshot                        string
 	stopAPIServer, stopMember, restore                string
@@ -35,6 +36,7 @@ func readManual(t testing.TB) (m manual) {
 	readBlocks(t, "kubeadm.md", "Convert an existing cluster", &m.editConfig, &m.applyConfig)
 	readBlocks(t, "kubeadm.md", "Enable the backup, the audit log and automatic maintenance",
 		&m.createKey, &m.installPatch, &m.features, &m.applyPatch)
+	readBlocks(t, "kubeadm.md", "Replace a failed node", &m.removeNode)
 	readBlocks(t, "kubeadm.md", "Roll back to etcd",
 		&m.showStorage, &m.downgrade, &m.selectEtcd, &m.writeManifest)
 	readBlocks(t, "restore.md", "Choose the point to restore", &m.listBackup, new(string))

@@ -190,7 +190,7 @@ func (n *node) rollBack(program string) {
 // createSnapshot waits until the backup has all writes so far, and restores it to backup.db.
 func (n *node) createSnapshot() {
 	n.t.Helper()
-	const url = "file:///mnt/backup/kvorum"
+	const url = "file:///mnt/backup/shared/kvorum"
 	n.eventually(fmt.Sprintf(`(($(kvorumctl status | grep -oP '^Backup:.* revision \K\d+') >= %d))`,
 		n.revision()))
 	timeline := n.healthyStatus().Backup.Timeline
@@ -198,15 +198,31 @@ func (n *node) createSnapshot() {
 	expectText(n.t, n.run(list+set(n.t, n.manual.createSnapshot, "timeline", timeline)), timeline)
 }
 
-// restore follows "On kubeadm nodes" for a single member.
-func (n *node) restore() {
+// restore follows "On kubeadm nodes" with this node's backup.db, on this node and on `others`.
+func (n *node) restore(others ...*node) {
 	n.t.Helper()
-	n.run(n.manual.stopAPIServer)
-	n.run(n.manual.stopMember)
-	n.run(set(n.t, n.manual.restore, "members", n.name+"=https://"+n.address+":2380"))
-	n.run(n.manual.startMember)
-	n.eventually("etcdctl endpoint health")
-	n.run(n.manual.startAPIServer)
+	nodes := append([]*node{n}, others...)
+	var members []string
+	for _, each := range nodes {
+		members = append(members, each.name+"=https://"+each.address+":2380")
+	}
+	for _, other := range others {
+		n.run("cp backup.db " + other.state)
+	}
+	onAll := func(script string) {
+		for _, each := range nodes {
+			each.run(script)
+		}
+	}
+	onAll(n.manual.stopAPIServer)
+	onAll(n.manual.stopMember)
+	script := set(n.t, n.manual.restore, "members", strings.Join(members, ","))
+	for _, each := range nodes {
+		each.run(set(n.t, set(n.t, script, "name", each.name), "address", each.address))
+	}
+	onAll(n.manual.startMember)
+	n.eventually("etcdctl endpoint health --cluster")
+	onAll(n.manual.startAPIServer)
 	if revision := n.revision(); revision < 1_000_000_000 {
 		n.t.Fatalf("the revision %d was not bumped", revision)
 	}

@@ -20,7 +20,7 @@ func imageArchive(t *testing.T) string {
 }
 
 const expectBackupAndAuditLog = `cmp keys /etc/kvorum/backup-keys &&
-kvorumutl backup verify file:///mnt/backup/kvorum --key-file /etc/kvorum/backup-keys &&
+kvorumutl backup verify file:///mnt/backup/shared/kvorum --key-file /etc/kvorum/backup-keys &&
 grep -q /registry/configmaps/default/write- /var/log/kvorum/audit.log`
 
 const shortUpgradeTimeout = `
@@ -78,7 +78,7 @@ func TestOnNodeFromEtcdAndBack(t *testing.T) {
 		n.run("kubeadm upgrade node phase control-plane")
 		n.expectFinding("backup fails on member node-1")
 		n.eventually(`grep -q '"type":"change".*/default/write-' /var/log/pods/*_etcd-*/etcd/*.log`)
-		n.run(`[[ -z $(ls /mnt/backup/kvorum) ]]`)
+		n.run(`[[ -z $(ls /mnt/backup/shared/kvorum) ]]`)
 	})
 	w.step("apply the patch", func() {
 		n.run(orWarning(m.applyPatch))
