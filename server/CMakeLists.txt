@@ -136,6 +136,7 @@ kvorum_library(kvorum_server
     stages/job_stage.cc
     stages/leader_transfers.cc
     stages/local_snapshot.cc
+    stages/leader_pause.cc
     stages/log_read_stage.cc
     stages/log_retention.cc
     stages/raft_fence.cc

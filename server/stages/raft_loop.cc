@@ -69,6 +69,7 @@ RaftLoop::RaftLoop(Options options, const Deps& deps, Output output)
                                                       }}),
       next_tick_(options_.clock->Now() + options_.tick_interval),
       held_(options_.log_bounds.proposal_bytes, deps.wait_list),
+      pause_(options_.election_timeout_ticks * options_.tick_interval, options_.clock->Now()),
       disk_stall_({.election_timeout_ticks = options_.election_timeout_ticks,
                    .tick_interval = options_.tick_interval}),
       retention_(options_.catchup_entries, options_.log_bounds) {
@@ -169,6 +170,7 @@ bool RaftLoop::Step(Wait wait) {
 bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   const bool applied = CheckApplied();
   if (events.empty() && !ticked && !applied && !node_.HasReady()) return false;
+  CheckForPause(now);  // Before the events, which include forwarded proposals.
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
   if (ticked) CheckDisks();  // After the events, which report completed writes.
   CampaignIfSoleVoter();
@@ -236,6 +238,13 @@ void RaftLoop::CampaignIfSoleVoter() {
   const bool alone = state.voters_size() == 1 && state.voters_outgoing_size() == 0 &&
                      MemberId(state.voters(0)) == id_;
   if (alone) node_.Campaign();
+}
+
+void RaftLoop::CheckForPause(TimePoint now) {
+  if (!pause_.Detect(node_, now)) return;
+  const uint64_t id = deps_.request_ids->Next();
+  pause_.AwaitRound(id);
+  node_.ReadIndex(ReadContext(id));
 }
 
 // Returns false if the message should be dropped, which Raft treats like network loss.
@@ -323,11 +332,11 @@ void RaftLoop::Handle(Applied& applied) {
 }
 
 bool RaftLoop::AwaitsLeader() const {
-  return node_.leader() == raft::kNone || node_.transferee() != raft::kNone;
+  return node_.leader() == raft::kNone || node_.transferee() != raft::kNone || pause_.Holds(node_);
 }
 
-// Held proposals wait for a leader (the new one, during a transfer), and until the WAL and the
-// followers have caught up. They are delayed, not dropped.
+// Held proposals wait for a leader (the new one during a transfer, a confirmed one after a pause),
+// and until the WAL and the followers have caught up. They are delayed, not dropped.
 bool RaftLoop::MayPropose() const {
   if (AwaitsLeader() || output_.log_congested()) return false;
   const uint64_t uncommitted = node_.uncommitted_bytes();
@@ -354,7 +363,12 @@ void RaftLoop::HandleReady(raft::Ready ready) {
   if (ready.soft_state) OnSoftState(*ready.soft_state);
   for (const raft::ReadState& state : ready.read_states) {
     CHECK_EQ(state.context.size(), sizeof(uint64_t));
-    deps_.read_index->OnResponse(ReadBigEndian64(state.context.view()), state.index);
+    const uint64_t id = ReadBigEndian64(state.context.view());
+    if (pause_.Confirm(id)) {
+      ProposeHeld();
+    } else {
+      deps_.read_index->OnResponse(id, state.index);
+    }
   }
   // A completed round lets the next one start, for the reads that arrived meanwhile.
   if (!ready.read_states.empty()) RequestReadIndex(options_.clock->Now());

@@ -32,6 +32,7 @@
 #include "server/conditions.h"
 #include "server/stages/disk_health.h"
 #include "server/stages/held_proposals.h"
+#include "server/stages/leader_pause.h"
 #include "server/stages/log_retention.h"
 #include "server/stages/raft_fence.h"
 #include "server/stages/stage.h"
@@ -186,6 +187,7 @@ class RaftLoop : public Stage {
   bool TickIfDue(TimePoint now);
   void CheckDisks();
   void CampaignIfSoleVoter();
+  void CheckForPause(TimePoint now);
   bool AwaitsLeader() const;
   bool MayPropose() const;
   void ProposeHeld();
@@ -216,6 +218,7 @@ class RaftLoop : public Stage {
   // Accessed only by the loop.
   TimePoint next_tick_;
   HeldProposals held_;
+  LeaderPause pause_;
   // WAL writes that only advance the commit index. Nothing waits for them, so they are submitted
   // with the next urgent write or at the next tick, which saves a wakeup.
   WalStage::Append deferred_;
