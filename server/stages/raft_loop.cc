@@ -392,6 +392,7 @@ void RaftLoop::WriteReady(raft::Ready& ready) {
       timeline != nullptr && !ready.entries.empty()) {
     timeline->OnLogged(ready.entries.back().index, options_.clock->Now());
   }
+  DropRepeatedAcks(ready);
   deferred_.entries = std::move(ready.entries);
   if (PromisesNothingNew(ready)) {
     SendDurable(std::move(ready.messages_after_append));
@@ -401,8 +402,21 @@ void RaftLoop::WriteReady(raft::Ready& ready) {
   if (!ready.commit_only) FlushDeferred();
 }
 
-// Returns true if a follower's responses refer only to durable state, as for an append that just
-// advances the commit index. Sending them through the WAL stage would cost two wakeups and a write.
+// The leader sends an empty append for each new commit index, and learns nothing from the response.
+// If the earlier response was lost, the leader repeats the append after the next heartbeat. That one
+// does not advance the commit index, and so it gets a response.
+void RaftLoop::DropRepeatedAcks(raft::Ready& ready) {
+  const bool only_commits = ready.hard_state.has_value() && !ready.must_sync;
+  const size_t dropped = std::erase_if(ready.messages_after_append, [&](const auto& message) {
+    if (message.type != raft::MessageType::kAppResp || message.reject) return false;
+    const raft::EntryId ack = {.term = message.term, .index = message.index};
+    return std::exchange(last_ack_, ack) == ack && only_commits;
+  });
+  if (dropped > 0 && ready.messages_after_append.empty()) ready.commit_only = true;
+}
+
+// Returns true if a follower's responses refer only to durable state, as for a repeated
+// append. Sending them through the WAL stage would cost two wakeups and a write.
 bool RaftLoop::PromisesNothingNew(const raft::Ready& ready) const {
   return !ready.must_sync && !disk_stall_.writing() && node_.role() == raft::Role::kFollower;
 }

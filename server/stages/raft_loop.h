@@ -195,6 +195,7 @@ class RaftLoop : public Stage {
   void HandleReady(raft::Ready ready);
   void OnSoftState(const raft::SoftState& state);
   void WriteReady(raft::Ready& ready);
+  void DropRepeatedAcks(raft::Ready& ready);
   bool PromisesNothingNew(const raft::Ready& ready) const;
   void SendDurable(std::vector<raft::Message> messages);
   void HandOutCommitted(std::vector<LogEntry> entries);
@@ -222,6 +223,7 @@ class RaftLoop : public Stage {
   // WAL writes that only advance the commit index. Nothing waits for them, so they are submitted
   // with the next urgent write or at the next tick, which saves a wakeup.
   WalStage::Append deferred_;
+  raft::EntryId last_ack_;  // The term and index of the latest append response that accepted.
   DiskStall disk_stall_;
   DiskFullStepDown disk_full_;
   BackendStallStepDown backend_stall_{options_.election_timeout_ticks};

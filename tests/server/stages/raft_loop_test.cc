@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,8 @@ using raft::MessageType;
 constexpr MemberId kLeader(2);
 constexpr MemberId kThird(3);
 constexpr Term kTerm(1);
+constexpr Duration kTick = std::chrono::milliseconds(100);
+constexpr int kElectionTicks = 10;
 // The limit for entries being applied, for applied entries in memory and for all other entries.
 constexpr uint64_t kBoundBytes = 1 << 20;
 
@@ -37,7 +40,8 @@ class RaftLoopTest : public testing::Test {
                    [this](std::vector<raft::Message> messages) {
                      for (raft::Message& message : messages) sent_.push_back(std::move(message));
                    },
-               .on_leadership = [](bool) {}}) {}
+               .on_leadership = [](bool) {},
+               .timeout_reason = [](TimePoint) { return Error::kTimeout; }}) {}
 
   void StepAll() {
     while (loop_.Step(Wait::kNo)) {
@@ -117,7 +121,8 @@ class RaftLoopTest : public testing::Test {
     EXPECT_OK(node.status());
     options.node = *std::move(node);
     options.clock = &clock_;
-    options.tick_interval = std::chrono::milliseconds(100);
+    options.tick_interval = kTick;
+    options.election_timeout_ticks = kElectionTicks;
     options.log_bounds.memory_bytes = kBoundBytes;
     options.log_bounds.uncommitted_bytes = kBoundBytes;
     return options;
@@ -131,10 +136,13 @@ TEST_F(RaftLoopTest, AnEntryIsAcknowledgedWhenItIsDurable) {
   EXPECT_EQ(Responses(), std::vector<Index>{Index(1)});
 }
 
-TEST_F(RaftLoopTest, CommitOnlyUpdateIsAcknowledgedWithoutAWrite) {
+TEST_F(RaftLoopTest, CommitOnlyUpdateNeedsNoWriteAndNoResponse) {
   Append(0, {{}}, 0);
   FinishWrites();
   Responses();
+  Append(1, {}, 1);
+  EXPECT_EQ(Responses(), std::vector<Index>());
+  // The leader repeats the append if it has missed the first response.
   Append(1, {}, 1);
   EXPECT_EQ(Responses(), std::vector<Index>{Index(1)});
   EXPECT_TRUE(writes_.empty());
@@ -150,7 +158,7 @@ TEST_F(RaftLoopTest, CommitOnlyUpdateIsAcknowledgedWithoutAWrite) {
 
 TEST_F(RaftLoopTest, ResponseDoesNotOvertakeAWrite) {
   Append(0, {{}, {}}, 0);
-  Append(2, {}, 1);
+  Append(2, {}, 0);
   EXPECT_EQ(Responses(), std::vector<Index>()) << "it would promise what is not durable";
   FinishWrites();
   EXPECT_EQ(Responses(), (std::vector<Index>{Index(2), Index(2)}));
@@ -244,6 +252,99 @@ TEST_F(RaftLoopTest, SendsOnlyTheLastOfTheDeferredResponses) {
   loop_.OnApplied(Index(1));
   StepAll();
   EXPECT_EQ(Responses(), std::vector<Index>{Index(2)});
+}
+
+// A leader that has committed the first entry of its term. The test acts as its followers.
+class PausedLeaderTest : public RaftLoopTest {
+ protected:
+  PausedLeaderTest() {
+    loop_.Run([](raft::RawNode& node) { node.Campaign(); });
+    StepAll();
+    FinishWrites();
+    Deliver({.type = MessageType::kPreVoteResp, .term = kTerm});
+    Deliver({.type = MessageType::kVoteResp, .term = kTerm});
+    Deliver({.type = MessageType::kAppResp, .term = kTerm, .index = Index(1)});
+    EXPECT_TRUE(loop_.is_leader());
+    EXPECT_EQ(loop_.committed(), Index(1));
+    sent_.clear();
+  }
+
+  // Delivers `message` from the third member.
+  void Deliver(raft::Message message) {
+    message.from = kThird;
+    message.to = kSelf;
+    EXPECT_TRUE(loop_.Receive(std::move(message)));
+    StepAll();
+    FinishWrites();
+  }
+  void Write() {
+    EXPECT_TRUE(loop_.Propose({.request_id = request_ids_.Next(),
+                               .deadline = clock_.Now() + std::chrono::seconds(7),
+                               .data = SharedBytes(std::string("write"))}));
+    StepAll();
+  }
+  // Returns the number of entries in the sent messages of one type.
+  size_t SentEntries(MessageType type) const {
+    size_t entries = 0;
+    for (const raft::Message& message : sent_) {
+      if (message.type == type && message.to == kThird) entries += message.entries.size();
+    }
+    return entries;
+  }
+  raft::Message ResponseToLastHeartbeat() const {
+    raft::Message response = {.type = MessageType::kHeartbeatResp, .term = kTerm};
+    for (const raft::Message& message : sent_) {
+      if (message.type == MessageType::kHeartbeat) response.context = message.context;
+    }
+    return response;
+  }
+};
+
+TEST_F(PausedLeaderTest, AShortDelayHoldsNothing) {
+  clock_.Advance(3 * kTick);
+  Write();
+  EXPECT_EQ(SentEntries(MessageType::kApp), 1u);
+}
+
+TEST_F(PausedLeaderTest, ForwardsQueuedWritesToItsSuccessor) {
+  clock_.Advance(std::chrono::seconds(5));
+  Write();
+  Deliver({.type = MessageType::kProp, .entries = {{.data = SharedBytes(std::string("other"))}}});
+  Deliver({.type = MessageType::kHeartbeatResp, .term = kTerm});  // Sent before the pause.
+  EXPECT_EQ(SentEntries(MessageType::kApp), 0u);
+  Deliver({.type = MessageType::kHeartbeat, .term = kTerm + 1});
+  EXPECT_EQ(SentEntries(MessageType::kApp), 0u);
+  EXPECT_EQ(SentEntries(MessageType::kProp), 2u);
+}
+
+TEST_F(PausedLeaderTest, ResumesWhenAQuorumConfirmsIt) {
+  clock_.Advance(std::chrono::seconds(5));
+  Write();
+  EXPECT_EQ(SentEntries(MessageType::kApp), 0u);
+  Deliver(ResponseToLastHeartbeat());
+  EXPECT_EQ(SentEntries(MessageType::kApp), 1u);
+}
+
+TEST_F(PausedLeaderTest, ASecondPauseNeedsItsOwnConfirmation) {
+  clock_.Advance(std::chrono::seconds(5));
+  Write();
+  const raft::Message stale = ResponseToLastHeartbeat();
+  clock_.Advance(std::chrono::seconds(5));
+  Deliver(stale);
+  EXPECT_EQ(SentEntries(MessageType::kApp), 0u);
+  Deliver(ResponseToLastHeartbeat());
+  EXPECT_EQ(SentEntries(MessageType::kApp), 1u);
+}
+
+TEST_F(PausedLeaderTest, WaitsForAtMostAnElectionTimeout) {
+  clock_.Advance(std::chrono::seconds(5));
+  Write();
+  for (int tick = 0; tick < kElectionTicks; ++tick) {
+    EXPECT_EQ(SentEntries(MessageType::kApp), 0u);
+    clock_.Advance(kTick);
+    Deliver({.type = MessageType::kHeartbeatResp, .term = kTerm});
+  }
+  EXPECT_EQ(SentEntries(MessageType::kApp), 1u);
 }
 
 }  // namespace
