@@ -5,7 +5,6 @@ package main
 
 import (
 	"errors"
-	"os"
 	"time"
 )
 
@@ -38,12 +37,4 @@ func (s *Server) withAnonymousPeak(run func() (Sample, error)) (Sample, error) {
 		case <-time.After(anonymousSampleInterval):
 		}
 	}
-}
-
-func (s *Server) anonymousMiB() (float64, error) {
-	status, err := os.ReadFile(s.proc("status"))
-	if err != nil {
-		return 0, err
-	}
-	return parseMemory(status, "RssAnon:")
 }

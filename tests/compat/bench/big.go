@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"syscall"
 	"time"
 
@@ -78,17 +77,7 @@ func withIndex(run func(context.Context, *Bed) (Sample, error)) func(context.Con
 
 // indexMiB asks the server for what its index takes.
 func (s *Server) indexMiB(ctx context.Context) (float64, error) {
-	const name = "kvorum_mvcc_index_bytes"
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.Addr()+"/metrics", nil)
-	if err != nil {
-		return 0, err
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return 0, err
-	}
-	defer response.Body.Close()
-	bytes, err := parseGauge(response.Body, name)
+	bytes, err := s.gauge(ctx, "kvorum_mvcc_index_bytes")
 	return bytes / (1 << 20), err
 }
 

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"kvorum/tests/compat/process"
 )
 
 const (
@@ -38,7 +40,7 @@ type processTimes struct {
 }
 
 func readProcessTimes(pid int) (processTimes, error) {
-	total, err := cpuOf(pid)
+	total, err := process.CPU(pid)
 	if err != nil {
 		return processTimes{}, err
 	}
@@ -104,7 +106,7 @@ func threadShares(before, after processTimes) Sample {
 // withThreadShares returns a function that calls run and adds the server's thread shares to its sample.
 func (s *Server) withThreadShares(run func() (Sample, error)) func() (Sample, error) {
 	return func() (Sample, error) {
-		before, err := readProcessTimes(s.cmd.Process.Pid)
+		before, err := readProcessTimes(s.pid())
 		if err != nil {
 			return nil, err
 		}
@@ -112,7 +114,7 @@ func (s *Server) withThreadShares(run func() (Sample, error)) func() (Sample, er
 		if err != nil {
 			return nil, err
 		}
-		after, err := readProcessTimes(s.cmd.Process.Pid)
+		after, err := readProcessTimes(s.pid())
 		if err != nil {
 			return nil, err
 		}

@@ -2,31 +2,26 @@ package main
 
 import (
 	"bufio"
-	"bytes"
+	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"strconv"
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"kvorum/tests/compat/process"
 )
 
-// CPU returns what the running server has used so far, user and kernel.
-func (s *Server) CPU() (time.Duration, error) { return cpuOf(s.cmd.Process.Pid) }
+func (s *Server) pid() int { return s.cmd.Process.Pid }
 
-// cpuOf reads the clock that clock_getcpuclockid(3) names. /proc counts in steps of 10 ms only.
-func cpuOf(pid int) (time.Duration, error) {
-	const scheduled = 2 // the kind of clock, in the low three bits
-	var used unix.Timespec
-	err := unix.ClockGettime(int32(^pid<<3|scheduled), &used)
-	return time.Duration(used.Nano()), err
-}
+// CPU returns what the running server has used so far, user and kernel.
+func (s *Server) CPU() (time.Duration, error) { return process.CPU(s.pid()) }
 
 // ResetPeak makes PeakMiB forget what was before, and returns the resident memory of now.
 func (s *Server) ResetPeak() (mib float64, err error) {
-	if err := os.WriteFile(s.proc("clear_refs"), []byte("5"), 0); err != nil {
+	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.pid()), []byte("5"), 0); err != nil {
 		return 0, err
 	}
 	return s.PeakMiB()
@@ -34,35 +29,36 @@ func (s *Server) ResetPeak() (mib float64, err error) {
 
 // PeakMiB returns the highest resident memory since ResetPeak, or since the start.
 func (s *Server) PeakMiB() (float64, error) {
-	status, err := os.ReadFile(s.proc("status"))
-	if err != nil {
-		return 0, err
-	}
-	return parseMemory(status, "VmHWM:")
+	memory, err := process.ReadMemory(s.pid())
+	return mebibytes(memory.Peak), err
 }
 
 // ResidentMiB returns the resident memory of now.
 func (s *Server) ResidentMiB() (float64, error) {
-	status, err := os.ReadFile(s.proc("status"))
+	memory, err := process.ReadMemory(s.pid())
+	return mebibytes(memory.Resident), err
+}
+
+func (s *Server) anonymousMiB() (float64, error) {
+	memory, err := process.ReadMemory(s.pid())
+	return mebibytes(memory.Anonymous), err
+}
+
+func mebibytes(bytes uint64) float64 { return float64(bytes) / (1 << 20) }
+
+// gauge returns the value of one of the server's metrics, which must have no labels.
+func (s *Server) gauge(ctx context.Context, name string) (float64, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.secure.scheme()+s.Addr()+"/metrics", nil)
 	if err != nil {
 		return 0, err
 	}
-	return parseMemory(status, "VmRSS:")
-}
-
-func parseMemory(status []byte, name string) (mib float64, err error) {
-	lines := bufio.NewScanner(bytes.NewReader(status))
-	for lines.Scan() {
-		if rest, ok := strings.CutPrefix(lines.Text(), name); ok {
-			kib, err := strconv.ParseFloat(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 64)
-			return kib / 1024, err
-		}
+	transport := &http.Transport{TLSClientConfig: s.secure.clientConfig(), DisableKeepAlives: true}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return 0, err
 	}
-	return 0, fmt.Errorf("no %s in /proc", name)
-}
-
-func (s *Server) proc(file string) string {
-	return fmt.Sprintf("/proc/%d/%s", s.cmd.Process.Pid, file)
+	defer response.Body.Close()
+	return parseGauge(response.Body, name)
 }
 
 // parseGauge finds a gauge without labels in a page of metrics.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
+
+	"kvorum/tests/compat/process"
 )
 
 // storeUsage is the sum over the three members.
@@ -19,15 +21,13 @@ type storeUsage struct {
 func (p *plane) storeUsage() storeUsage {
 	var total storeUsage
 	for _, member := range p.cluster.Members {
-		process, err := procfs.NewProc(member.Pid())
+		cpu, err := process.CPU(member.Pid())
 		check(p.t, err)
-		stat, err := process.Stat()
+		memory, err := process.ReadMemory(member.Pid())
 		check(p.t, err)
-		status, err := process.NewStatus()
-		check(p.t, err)
-		total.cpuSeconds += stat.CPUTime()
-		total.residentBytes += status.VmRSS
-		total.anonymousBytes += status.RssAnon
+		total.cpuSeconds += cpu.Seconds()
+		total.residentBytes += memory.Resident
+		total.anonymousBytes += memory.Anonymous
 	}
 	return total
 }
