@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 )
 
@@ -180,11 +181,19 @@ func (w *writers) takeAcks() []ack {
 type memberClients []*grpc.ClientConn
 
 func connectAll(cluster Cluster) (memberClients, error) {
-	const redial = 2 * time.Millisecond
+	return connectAllEvery(cluster, 2*time.Millisecond)
+}
+
+// connectAllEvery is like connectAll, with a given pause between two attempts to connect.
+func connectAllEvery(cluster Cluster, redial time.Duration) (memberClients, error) {
 	var clients memberClients
 	for _, member := range cluster {
+		transport := insecure.NewCredentials()
+		if member.secure != nil {
+			transport = credentials.NewTLS(member.secure.clientConfig())
+		}
 		conn, err := grpc.NewClient("passthrough:///"+member.Addr(),
-			grpc.WithTransportCredentials(insecure.NewCredentials()),
+			grpc.WithTransportCredentials(transport),
 			grpc.WithConnectParams(grpc.ConnectParams{
 				Backoff:           backoff.Config{BaseDelay: redial, Multiplier: 1, MaxDelay: redial},
 				MinConnectTimeout: time.Second,

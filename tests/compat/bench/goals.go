@@ -109,9 +109,15 @@ func coresGoals() []Goal {
 
 // withRegressionGoals replaces the goals that are ratios to etcd with those for an earlier kvorum.
 func withRegressionGoals(all []Goal) []Goal {
-	return append(slices.DeleteFunc(slices.Clone(all), func(g Goal) bool { return !g.Own && !g.OfFloor }),
-		Goal{Workload: "put-1000", Metric: CPUPerOp, Bound: 1.15},
-		Goal{Workload: "get-1000", Metric: CPUPerOp, Bound: 1.15})
+	const tolerance = 1.15
+	all = append(slices.DeleteFunc(slices.Clone(all), func(g Goal) bool { return !g.Own && !g.OfFloor }),
+		Goal{Workload: "put-1000", Metric: CPUPerOp, Bound: tolerance},
+		Goal{Workload: "get-1000", Metric: CPUPerOp, Bound: tolerance})
+	for _, goal := range deployedGoals {
+		goal.Bound = tolerance
+		all = append(all, goal)
+	}
+	return all
 }
 
 var clusterGoals = []Goal{

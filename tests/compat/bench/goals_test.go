@@ -135,6 +135,27 @@ func TestLongSessionsRunOnlyByTheirName(t *testing.T) {
 	}
 }
 
+func TestPhasesAreSelectedByName(t *testing.T) {
+	for args, want := range map[string]string{
+		"--run deployed":                   "deployed-create, deployed-update, deployed-catch-up",
+		"--run deployed --phases catch-up": "deployed-create, deployed-catch-up",
+		"--run deployed --phases create":   "deployed-create",
+		"--run deployed --phases restart":  "invalid --phases",
+		"--run put-1 --phases update":      "invalid --phases",
+		"--run deployed --servers other":   "invalid --servers",
+	} {
+		var got string
+		if plan, _, err := parseFlags(strings.Fields(args)); err != nil {
+			got, _, _ = strings.Cut(err.Error(), ":")
+		} else {
+			got = plan.selected()[0].names()
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", args, got, want)
+		}
+	}
+}
+
 func TestEveryGoalNamesAWorkload(t *testing.T) {
 	for _, members := range []int{1, 3} {
 		report := newReport(Plan{Members: members, Only: regexp.MustCompile(".|big|cores|k8s")})

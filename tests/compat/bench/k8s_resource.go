@@ -3,35 +3,102 @@ package main
 // This file writes and lists the objects of one Kubernetes resource, as an API server does.
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"kvorum/tests/compat/bench/k8sobjects"
 )
 
 const (
 	// watchCachePageKeys is the page size with which an API server fills its watch cache.
 	watchCachePageKeys = 10_000
-	// updateStride is a prime, so consecutive updates are far apart and each cycle visits every object.
-	updateStride = 7919
+	// The strides are primes, so consecutive writes are far apart and each cycle visits every object.
+	// They differ, so that updates do not read the previous values in the order of their creation.
+	updateStride   = 7919
+	creationStride = 2_654_435_761
+	retryPause     = 50 * time.Millisecond
 
 	listCommand = "list-resource"
 )
 
-// change identifies a write, or the watch event that reports it.
+// objectSource generates the keys and values of a resource. Keys ascend with the object's number.
+type objectSource interface {
+	Key(object int) string
+	Value(object int, version int64) []byte
+}
+
+// resourceKind selects the objects of a resource. A child process receives it as an argument.
+type resourceKind string
+
+const (
+	randomLeases  resourceKind = "random-leases"
+	randomPods    resourceKind = "random-pods"
+	encodedLeases resourceKind = "leases"
+	encodedPods   resourceKind = "pods"
+)
+
+// objects returns the key prefix and the source of a number of objects, or nil for an unknown kind.
+func (k resourceKind) objects(count int) (string, objectSource) {
+	switch k {
+	case randomLeases:
+		source := randomObjects{"/registry/leases/kube-node-lease/", nodeLeaseBytes}
+		return source.prefix, source
+	case randomPods:
+		source := randomObjects{"/registry/pods/default/", podBytes}
+		return source.prefix, source
+	case encodedLeases:
+		source := k8sobjects.Leases(count)
+		return source.Prefix, source
+	case encodedPods:
+		source := k8sobjects.Pods(count)
+		return source.Prefix, source
+	}
+	return "", nil
+}
+
+// randomObjects have incompressible values of one size.
+type randomObjects struct {
+	prefix     string
+	valueBytes int
+}
+
+func (o randomObjects) Key(object int) string { return fmt.Sprintf("%sobject-%09d", o.prefix, object) }
+
+func (o randomObjects) Value(int, int64) []byte {
+	value := make([]byte, o.valueBytes)
+	rand.Read(value)
+	return value
+}
+
+// change identifies an update, or the watch event that reports it.
 type change struct {
 	revision int64
 	key      string
+	previous int64  // the revision that the update replaced
+	checksum uint32 // of the new value
+}
+
+// timedChange has the intended send time of an update, or the arrival time of an event.
+type timedChange struct {
+	change
+	at time.Time
 }
 
 type storedObject struct {
@@ -41,46 +108,37 @@ type storedObject struct {
 
 // resource is a set of objects with a common key prefix, and the history of their updates.
 type resource struct {
-	prefix     string
-	valueBytes int
-	writeRate  int // per second
-	objects    []storedObject
-	epoch      time.Time // Times in values are relative to it, and so use the monotonic clock.
-	updates    atomic.Int64
+	objectSource
+	kind      resourceKind
+	prefix    string
+	writeRate int // per second
+	objects   []storedObject
+	updates   atomic.Int64
 
 	mu           sync.Mutex
-	acknowledged []change
+	acknowledged []timedChange
 }
 
-func newResource(prefix string, objects, valueBytes, writeRate int) *resource {
-	return &resource{prefix: prefix, valueBytes: valueBytes, writeRate: writeRate,
-		objects: make([]storedObject, objects), epoch: time.Now()}
+func newResource(kind resourceKind, objects, writeRate int) *resource {
+	prefix, source := kind.objects(objects)
+	return &resource{objectSource: source, kind: kind, prefix: prefix, writeRate: writeRate,
+		objects: make([]storedObject, objects)}
 }
 
-func (r *resource) key(object int) string { return fmt.Sprintf("%sobject-%09d", r.prefix, object) }
-
-// newValue returns the intended send time of a write, followed by incompressible bytes.
-func (r *resource) newValue(due time.Time) string {
-	value := make([]byte, r.valueBytes)
-	rand.Read(value)
-	binary.BigEndian.PutUint64(value, uint64(due.Sub(r.epoch)))
-	return string(value)
-}
-
-// dueTime returns the intended send time that newValue stored in a value of the right size.
-func (r *resource) dueTime(value []byte) time.Time {
-	return r.epoch.Add(time.Duration(binary.BigEndian.Uint64(value)))
-}
-
-// create stores all objects and records their revisions.
-func (r *resource) create(ctx context.Context, b *Bed) error {
+// createInBatches stores all objects, many in each transaction, and records their revisions.
+func (r *resource) createInBatches(ctx context.Context, b *Bed) error {
 	err := putBatches(ctx, b, len(r.objects), func(i int) clientv3.Op {
-		return clientv3.OpPut(r.key(i), r.newValue(r.epoch))
+		return clientv3.OpPut(r.Key(i), string(r.Value(i, 0)))
 	})
 	if err != nil {
 		return err
 	}
-	client, err := b.Server.Connect(ctx)
+	return r.loadRevisions(ctx, b.Server)
+}
+
+// loadRevisions records the revisions of the objects that the server already stores.
+func (r *resource) loadRevisions(ctx context.Context, server *Server) error {
+	client, err := server.Connect(ctx)
 	if err != nil {
 		return err
 	}
@@ -105,14 +163,14 @@ func (r *resource) list(ctx context.Context, client *clientv3.Client, visit func
 		}
 		revision = cmp.Or(revision, page.Header.Revision)
 		for _, kv := range page.Kvs {
-			if listed == len(r.objects) || string(kv.Key) != r.key(listed) {
+			if listed == len(r.objects) || string(kv.Key) != r.Key(listed) {
 				return 0, fmt.Errorf("unexpected key %s at position %d of the list", kv.Key, listed)
 			}
 			visit(listed, kv)
 			listed++
 		}
 		if more = page.More && len(page.Kvs) > 0; more {
-			next = r.key(listed-1) + "\x00"
+			next = r.Key(listed-1) + "\x00"
 		}
 	}
 	if listed != len(r.objects) {
@@ -123,7 +181,11 @@ func (r *resource) list(ctx context.Context, client *clientv3.Client, visit func
 
 // listInChildProcess lists all objects as list does, and returns the revision.
 func (r *resource) listInChildProcess(ctx context.Context, server *Server) (int64, error) {
-	output, err := runChild(ctx, listCommand, server.Addr(), r.prefix, strconv.Itoa(len(r.objects)))
+	args := []string{server.Addr(), string(r.kind), strconv.Itoa(len(r.objects))}
+	if s := server.secure; s != nil {
+		args = append(args, s.ca, s.clientCert, s.clientKey)
+	}
+	output, err := runChild(ctx, listCommand, args...)
 	if err != nil {
 		return 0, err
 	}
@@ -132,19 +194,28 @@ func (r *resource) listInChildProcess(ctx context.Context, server *Server) (int6
 
 // listResource is the child process of listInChildProcess. It prints the revision.
 func listResource(args []string) error {
-	if len(args) != 3 {
-		return fmt.Errorf("expected ADDRESS PREFIX COUNT, got %q", args)
+	if len(args) != 3 && len(args) != 6 {
+		return fmt.Errorf("expected ADDRESS KIND COUNT [CA CERT KEY], got %q", args)
 	}
 	objects, err := strconv.Atoi(args[2])
 	if err != nil {
 		return err
 	}
-	client, err := clientv3.New(clientv3.Config{Endpoints: args[:1], Logger: zap.NewNop()})
+	r := newResource(resourceKind(args[1]), objects, 0)
+	if r.objectSource == nil {
+		return fmt.Errorf("unknown kind %q", args[1])
+	}
+	config := clientv3.Config{Endpoints: args[:1], Logger: zap.NewNop()}
+	if len(args) == 6 {
+		if config.TLS, err = loadClientConfig(args[3], args[4], args[5]); err != nil {
+			return err
+		}
+	}
+	client, err := clientv3.New(config)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	r := &resource{prefix: args[1], objects: make([]storedObject, objects)}
 	revision, err := r.list(context.Background(), client, func(int, *mvccpb.KeyValue) {})
 	if err == nil {
 		_, err = fmt.Print(revision)
@@ -152,26 +223,76 @@ func listResource(args []string) error {
 	return err
 }
 
-// updateNext updates the next object with a transaction that is guarded by the object's revision.
+// create creates the nth object, in an order that mixes the pods of different Deployments.
+func (r *resource) create(ctx context.Context, client *clientv3.Client, n int) error {
+	_, err := r.write(ctx, client, n*creationStride%len(r.objects))
+	return err
+}
+
+// nextToUpdate returns the object whose update is next.
+func (r *resource) nextToUpdate() int {
+	return int(r.updates.Add(1) * updateStride % int64(len(r.objects)))
+}
+
+// updateNext updates the next object, and records the update for the verification of watches.
 func (r *resource) updateNext(ctx context.Context, client *clientv3.Client, due time.Time) error {
-	index := int(r.updates.Add(1) * updateStride % int64(len(r.objects)))
-	object, key := &r.objects[index], r.key(index)
-	object.mu.Lock()
-	defer object.mu.Unlock()
-	if err := update(ctx, client, key, r.newValue(due), &object.revision); err != nil {
+	written, err := r.write(ctx, client, r.nextToUpdate())
+	if err != nil {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.acknowledged = append(r.acknowledged, change{object.revision, key})
+	r.acknowledged = append(r.acknowledged, timedChange{written, due})
 	return nil
 }
 
+// write stores a new version of an object, with a transaction that is guarded by the object's
+// revision, which is 0 for a new object. It retries while the cluster is unavailable.
+func (r *resource) write(ctx context.Context, client *clientv3.Client, index int) (change, error) {
+	object := &r.objects[index]
+	object.mu.Lock()
+	defer object.mu.Unlock()
+	key, value := []byte(r.Key(index)), r.Value(index, object.revision)
+	request := &pb.TxnRequest{
+		Compare: []*pb.Compare{{Key: key, Target: pb.Compare_MOD, Result: pb.Compare_EQUAL,
+			TargetUnion: &pb.Compare_ModRevision{ModRevision: object.revision}}},
+		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: value}}}},
+	}
+	get := []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}}}
+	if object.revision != 0 { // An API server reads the conflicting object only in an update.
+		request.Failure = get
+	}
+	kv := pb.NewKVClient(client.ActiveConnection()) // It avoids clientv3's copies of the value.
+	begin, retried := time.Now(), false
+	response, err := kv.Txn(ctx, request, grpc.WaitForReady(true))
+	for status.Code(err) == codes.Unavailable && time.Since(begin) < putPatience && sleep(ctx, retryPause) == nil {
+		request.Failure, retried = get, true
+		response, err = kv.Txn(ctx, request)
+	}
+	if err != nil {
+		return change{}, fmt.Errorf("writing %s: %w", key, err)
+	}
+	written := change{response.Header.Revision, string(key), object.revision, crc32.ChecksumIEEE(value)}
+	if !response.Succeeded {
+		// After a retry, the conflict may be with the first attempt.
+		var stored []*mvccpb.KeyValue
+		if retried {
+			stored = response.Responses[0].GetResponseRange().Kvs
+		}
+		if len(stored) != 1 || !bytes.Equal(stored[0].Value, value) {
+			return change{}, fmt.Errorf("%s does not have the expected revision %d", key, object.revision)
+		}
+		written.revision = stored[0].ModRevision
+	}
+	object.revision = written.revision
+	return written, nil
+}
+
 // changesAfter returns the acknowledged updates after a revision, in revision order.
-func (r *resource) changesAfter(revision int64) []change {
+func (r *resource) changesAfter(revision int64) []timedChange {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	changes := slices.DeleteFunc(slices.Clone(r.acknowledged), func(c change) bool { return c.revision <= revision })
-	slices.SortFunc(changes, func(a, b change) int { return cmp.Compare(a.revision, b.revision) })
+	changes := slices.DeleteFunc(slices.Clone(r.acknowledged), func(c timedChange) bool { return c.revision <= revision })
+	slices.SortFunc(changes, func(a, b timedChange) int { return cmp.Compare(a.revision, b.revision) })
 	return changes
 }

@@ -50,8 +50,8 @@ func k8sScale(nodes int) func(context.Context, *Bed) (Sample, error) {
 		defer cancel()
 		stored := b.Sizes.part(nodes)
 		cluster := k8sCluster{server: b.Server, window: b.Sizes.K8sWindow, resources: []*resource{
-			newResource("/registry/leases/kube-node-lease/", stored, nodeLeaseBytes, nodes/nodeLeaseSeconds),
-			newResource("/registry/pods/default/", stored*podsPerNode, podBytes, nodes*podsPerNode/podUpdateSeconds),
+			newResource(randomLeases, stored, nodes/nodeLeaseSeconds),
+			newResource(randomPods, stored*podsPerNode, nodes*podsPerNode/podUpdateSeconds),
 		}}
 		defer cluster.stop()
 		if err := cluster.prepare(ctx, b); err != nil {
@@ -81,7 +81,7 @@ type k8sCluster struct {
 // prepare creates the objects and starts the watches.
 func (c *k8sCluster) prepare(ctx context.Context, b *Bed) error {
 	for _, r := range c.resources {
-		if err := r.create(ctx, b); err != nil {
+		if err := r.createInBatches(ctx, b); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"sync/atomic"
 	"time"
 
@@ -18,13 +19,15 @@ type resourceWatch struct {
 	client   *clientv3.Client
 	start    int64        // The watch begins after this revision.
 	revision atomic.Int64 // of the last event, or start
+	created  time.Time
 	cancel   context.CancelFunc
 	done     chan struct{}
 
 	// These fields may be read once done is closed.
-	events []change
-	delays []time.Duration
+	events []timedChange
 	err    error
+
+	delays []time.Duration // from each write's intended send time to its event; set by verify
 }
 
 // startWatch connects and watches the resource from the current revision. With relist, it first lists
@@ -46,10 +49,10 @@ func startWatch(ctx context.Context, server *Server, r *resource, relist bool) (
 	w.revision.Store(w.start)
 	ctx, w.cancel = context.WithCancel(ctx)
 	responses := client.Watch(ctx, r.prefix, clientv3.WithPrefix(), clientv3.WithRev(w.start+1), clientv3.WithPrevKV())
-	created := time.Now()
+	w.created = time.Now()
 	go func() {
 		defer close(w.done)
-		if err := w.receive(responses, created); ctx.Err() == nil {
+		if err := w.receive(responses); ctx.Err() == nil {
 			w.err = err
 		}
 	}()
@@ -64,9 +67,8 @@ func currentRevision(ctx context.Context, client *clientv3.Client) (int64, error
 	return response.Header.Revision, nil
 }
 
-// receive records events until the watch ends, and returns the reason. It records no delay for writes
-// that were due before the watch was created, because that delay is the duration of the list.
-func (w *resourceWatch) receive(responses clientv3.WatchChan, created time.Time) error {
+// receive records events until the watch ends, and returns the reason.
+func (w *resourceWatch) receive(responses clientv3.WatchChan) error {
 	for response := range responses {
 		received := time.Now()
 		if err := response.Err(); err != nil {
@@ -74,13 +76,12 @@ func (w *resourceWatch) receive(responses clientv3.WatchChan, created time.Time)
 		}
 		for _, event := range response.Events {
 			kv := event.Kv
-			if len(kv.Value) != w.resource.valueBytes {
-				return fmt.Errorf("the event of revision %d has a value of %d bytes", kv.ModRevision, len(kv.Value))
+			if len(event.PrevKv.GetValue()) != len(kv.Value) { // All versions of an object have one size.
+				return fmt.Errorf("the event of revision %d has a value of %d bytes and a previous value of %d bytes",
+					kv.ModRevision, len(kv.Value), len(event.PrevKv.GetValue()))
 			}
-			w.events = append(w.events, change{kv.ModRevision, string(kv.Key)})
-			if due := w.resource.dueTime(kv.Value); !due.Before(created) {
-				w.delays = append(w.delays, received.Sub(due))
-			}
+			reported := change{kv.ModRevision, string(kv.Key), event.PrevKv.GetModRevision(), crc32.ChecksumIEEE(kv.Value)}
+			w.events = append(w.events, timedChange{reported, received})
 			w.revision.Store(kv.ModRevision)
 		}
 	}
@@ -108,7 +109,16 @@ func (w *resourceWatch) verify(ctx context.Context, interrupted bool) error {
 	if interrupted {
 		want = want[:min(len(want), len(w.events))]
 	}
-	return compareEvents(w.events, want)
+	if err := compareEvents(w.events, want); err != nil {
+		return err
+	}
+	for i, write := range want {
+		// The delay of a write that was due before the watch was created is the duration of the list.
+		if !write.at.Before(w.created) {
+			w.delays = append(w.delays, w.events[i].at.Sub(write.at))
+		}
+	}
+	return nil
 }
 
 // awaitRevision returns when the watch has reached the revision or has ended, or when ctx is done.
@@ -124,12 +134,11 @@ func (w *resourceWatch) awaitRevision(ctx context.Context, revision int64) {
 	}
 }
 
-// compareEvents returns an error if an event is missing, duplicated, out of order or has the wrong key.
-func compareEvents(got, want []change) error {
+// compareEvents returns an error if an event is missing, duplicated, out of order or differs from its write.
+func compareEvents(got, want []timedChange) error {
 	for i := range min(len(got), len(want)) {
-		if got[i] != want[i] {
-			return fmt.Errorf("received revision %d of %s, expected revision %d of %s",
-				got[i].revision, got[i].key, want[i].revision, want[i].key)
+		if got[i].change != want[i].change {
+			return fmt.Errorf("received the event %+v, expected %+v", got[i].change, want[i].change)
 		}
 	}
 	if len(got) != len(want) {

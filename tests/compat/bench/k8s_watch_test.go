@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"slices"
+	"hash/crc32"
 	"testing"
 	"time"
 
@@ -10,28 +10,38 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
+// endedWatch returns a watch from revision 10 that has received its last event.
+func endedWatch(acknowledged, events []timedChange) *resourceWatch {
+	watch := &resourceWatch{
+		resource: &resource{acknowledged: acknowledged}, client: clientv3.NewCtxClient(context.Background()),
+		start: 10, cancel: func() {}, done: make(chan struct{}), events: events,
+	}
+	close(watch.done)
+	return watch
+}
+
 func TestAWatchMustReceiveEveryAcknowledgedWrite(t *testing.T) {
-	a, b, c := change{11, "a"}, change{13, "b"}, change{14, "a"}
+	write := func(revision int64, key string, previous int64, checksum uint32) timedChange {
+		return timedChange{change: change{revision, key, previous, checksum}}
+	}
+	a, b, c := write(11, "a", 2, 7), write(13, "b", 3, 8), write(14, "a", 11, 9)
 	for _, test := range []struct {
 		name            string
-		events          []change
+		events          []timedChange
 		interrupted, ok bool
 	}{
-		{"complete", []change{a, b, c}, false, true},
-		{"first missing", []change{b, c}, false, false},
-		{"last missing", []change{a, b}, false, false},
-		{"duplicate", []change{a, b, c, c}, false, false},
-		{"reordered", []change{b, a, c}, false, false},
-		{"wrong key", []change{a, {13, "a"}, c}, false, false},
-		{"interrupted", []change{a, b}, true, true},
-		{"interrupted with a gap", []change{a, c}, true, false},
+		{"complete", []timedChange{a, b, c}, false, true},
+		{"first missing", []timedChange{b, c}, false, false},
+		{"last missing", []timedChange{a, b}, false, false},
+		{"duplicate", []timedChange{a, b, c, c}, false, false},
+		{"reordered", []timedChange{b, a, c}, false, false},
+		{"wrong key", []timedChange{a, write(13, "a", 3, 8), c}, false, false},
+		{"wrong previous revision", []timedChange{a, b, write(14, "a", 2, 9)}, false, false},
+		{"wrong value", []timedChange{a, b, write(14, "a", 11, 7)}, false, false},
+		{"interrupted", []timedChange{a, b}, true, true},
+		{"interrupted with a gap", []timedChange{a, c}, true, false},
 	} {
-		watch := &resourceWatch{
-			resource: &resource{acknowledged: []change{c, {10, "before the watch"}, a, b}},
-			client:   clientv3.NewCtxClient(context.Background()),
-			start:    10, cancel: func() {}, done: make(chan struct{}), events: test.events,
-		}
-		close(watch.done)
+		watch := endedWatch([]timedChange{c, write(10, "before the watch", 1, 0), a, b}, test.events)
 		if err := watch.verify(context.Background(), test.interrupted); (err == nil) != test.ok {
 			t.Errorf("%s: got %v", test.name, err)
 		}
@@ -39,21 +49,25 @@ func TestAWatchMustReceiveEveryAcknowledgedWrite(t *testing.T) {
 }
 
 func TestWatchDelayCountsFromTheIntendedSendTime(t *testing.T) {
-	r := newResource("pods/", 1, podBytes, 1)
-	r.epoch = time.Now().Add(-3 * time.Hour)
-	event := func(revision int64, due time.Duration) *clientv3.Event {
-		value := []byte(r.newValue(r.epoch.Add(due)))
-		return &clientv3.Event{Kv: &mvccpb.KeyValue{Key: []byte("a"), ModRevision: revision, Value: value}}
+	now, value := time.Now(), []byte("new")
+	var writes []timedChange
+	var events []*clientv3.Event
+	for i, ago := range []time.Duration{3 * time.Hour, time.Hour} {
+		revision := int64(11 + i)
+		writes = append(writes, timedChange{change{revision, "a", revision - 1, crc32.ChecksumIEEE(value)}, now.Add(-ago)})
+		events = append(events, &clientv3.Event{Kv: &mvccpb.KeyValue{Key: []byte("a"), ModRevision: revision, Value: value},
+			PrevKv: &mvccpb.KeyValue{ModRevision: revision - 1, Value: []byte("old")}})
 	}
 	responses := make(chan clientv3.WatchResponse, 1)
-	responses <- clientv3.WatchResponse{Events: []*clientv3.Event{event(2, 0), event(3, 2*time.Hour)}}
+	responses <- clientv3.WatchResponse{Events: events}
 	close(responses)
-	watch := &resourceWatch{resource: r}
-	if watch.receive(responses, r.epoch.Add(time.Hour)) == nil {
+	watch := endedWatch(writes, nil)
+	watch.created = now.Add(-2 * time.Hour)
+	if watch.receive(responses) == nil {
 		t.Error("a closed watch was not reported")
 	}
-	if want := []change{{2, "a"}, {3, "a"}}; !slices.Equal(watch.events, want) {
-		t.Errorf("got events %v, want %v", watch.events, want)
+	if err := watch.verify(context.Background(), false); err != nil {
+		t.Error(err)
 	}
 	if len(watch.delays) != 1 || watch.delays[0].Truncate(time.Hour) != time.Hour {
 		t.Errorf("got delays %v, want one of an hour", watch.delays)

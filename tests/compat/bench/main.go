@@ -11,6 +11,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -81,7 +82,16 @@ func parseFlags(args []string) (Plan, string, error) {
 		"would take the total time beyond "+quickBudget.String())
 	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
 	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
-		"\"big\" and \"cores\" (kvorum only), \"k8s\" and \"growth\" (draws a plot) run only if it contains that word")
+		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"k8s\" and \"growth\" (draws a plot)\n"+
+		"run only if it contains that word")
+	phases := flags.String("phases", "", "comma-separated phases of \"deployed\" to run, such as \"update\" (default all);\n"+
+		"the first phase, which stores the objects, always runs")
+	servers := flags.String("servers", "", "comma-separated servers to measure: \"kvorum\", \"etcd\" or both (default both)")
+	pods := flags.Int("pods", 0, fmt.Sprintf("number of pods in \"deployed\" (default %d, or %d with --quick)",
+		fullSizes.DeployedPods, quickSizes.DeployedPods))
+	rate := flags.Int("rate", fullSizes.DeployedRate, "updates per second in \"deployed\"")
+	window := flags.Duration("window", 0, fmt.Sprintf("duration of the updates in \"deployed\" (default %v, or %v with --quick)",
+		fullSizes.DeployedWindow, quickSizes.DeployedWindow))
 	bigGiB := flags.Int64("big-gib", fullSizes.BigBytes>>30, "total size of the values in the \"big\" workloads, in GiB")
 	kvorum := flags.String("kvorum", filepath.Join(build, "release", "kvorum"), "path of the kvorum binary to measure")
 	against := flags.String("against", peers.ToolPath("etcd"),
@@ -125,7 +135,24 @@ func parseFlags(args []string) (Plan, string, error) {
 		}
 	})
 	plan.Sizes.BigBytes = *bigGiB << 30
-	return plan, *jsonPath, nil
+	if *pods < 0 || *window < 0 || *rate < 4 || *rate > 100_000 {
+		return Plan{}, "", fmt.Errorf("expected no negative --pods or --window, and --rate from 4 to 100000, got %d, %v and %d",
+			*pods, *window, *rate)
+	}
+	plan.Sizes.DeployedRate = *rate
+	plan.Sizes.DeployedPods = cmp.Or(*pods, plan.Sizes.DeployedPods)
+	plan.Sizes.DeployedWindow = cmp.Or(*window, plan.Sizes.DeployedWindow)
+	plan.Phases, plan.Servers = commaSeparated(*phases), commaSeparated(*servers)
+	for _, server := range plan.Servers {
+		if server != "kvorum" && server != "etcd" {
+			return Plan{}, "", fmt.Errorf("invalid --servers: %q is neither kvorum nor etcd", server)
+		}
+	}
+	return plan, *jsonPath, plan.checkPhases()
+}
+
+func commaSeparated(list string) []string {
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
 }
 
 func bareStorePath() string {

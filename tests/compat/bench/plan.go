@@ -21,9 +21,11 @@ type Plan struct {
 	Rounds   int
 	Budget   time.Duration // no round begins that would end later than this; 0: all do
 	Only     *regexp.Regexp
-	Dir      string // data directories are made in it, and removed
-	Members  int    // of each cluster
-	Port     int    // of the first member, which also takes the next; the others take those behind
+	Phases   []string // of the sessions that have phases; empty for all
+	Servers  []string // "etcd", "kvorum" or both; empty for each session's default
+	Dir      string   // data directories are made in it, and removed
+	Members  int      // of each cluster
+	Port     int      // of the first member, which also takes the next; the others take those behind
 	Progress io.Writer
 	TLS      bool // of clients and between members
 	Auth     bool // calls are those of a user
@@ -43,6 +45,9 @@ type side struct {
 // error is returned only if nothing can be measured.
 func (p Plan) Execute(ctx context.Context) (*Report, error) {
 	sides := []side{{"etcd", p.Reference}, {"kvorum", p.Kvorum}}
+	if len(p.Servers) > 0 {
+		sides = slices.DeleteFunc(sides, func(s side) bool { return !slices.Contains(p.Servers, s.name) })
+	}
 	report := newReport(p)
 	for _, side := range sides {
 		version, err := versionOf(ctx, side)
@@ -88,10 +93,14 @@ func (p Plan) fits(spent time.Duration, rounds int) bool {
 
 func (p Plan) selected() []Session {
 	only := cmp.Or(p.Only, regexp.MustCompile(""))
-	return slices.DeleteFunc(p.sessions(), func(s Session) bool {
+	sessions := slices.DeleteFunc(p.sessions(), func(s Session) bool {
 		named := strings.Contains(only.String(), s.keyword())
 		return !named || !slices.ContainsFunc(s, func(w Workload) bool { return only.MatchString(w.Name) })
 	})
+	for i, session := range sessions {
+		sessions[i] = session.withPhases(p.Phases)
+	}
+	return sessions
 }
 
 // runSession runs each workload of the session on a new cluster. If the first one fails, the others fail
@@ -113,6 +122,7 @@ func (p Plan) runSession(ctx context.Context, session Session, side side, report
 	bed := &Bed{Cluster: cluster, Server: cluster[0], Generator: p.Generator, Drain: p.Drain, BareStore: p.BareStore,
 		Sizes: p.Sizes}
 	for i, workload := range session {
+		bed.announce = func(event string) { p.progress("  phase %s %s %s", workload.Name, side.name, event) }
 		sample, err := workload.Run(ctx, bed)
 		if err != nil && i == 0 {
 			failAll(err)
@@ -122,6 +132,12 @@ func (p Plan) runSession(ctx context.Context, session Session, side side, report
 			p.progress("  %s: %v", workload.Name, err)
 		}
 		report.add(workload.Name, side.name, sample, err)
+		if workload.phase != "" {
+			if err != nil {
+				break // The phase may have left the cluster without a member.
+			}
+			bed.announce("result " + sample.summary())
+		}
 	}
 	if err := cluster.Stop(); err != nil {
 		report.add(session[len(session)-1].Name, side.name, nil, err)
@@ -143,7 +159,7 @@ func (p Plan) startCluster(ctx context.Context, side side, session Session) (str
 	if p.usesTLS(session) {
 		certificates = p.secure
 	}
-	cluster := newCluster(side.binary, dir, p.Members, p.Port, certificates)
+	cluster := newCluster(side.binary, dir, cmp.Or(session[0].members, p.Members), p.Port, certificates)
 	for _, member := range cluster {
 		member.quotaBytes, member.auth = session.quotaBytes(), p.Auth
 		if configure := session[0].configure; configure != nil {

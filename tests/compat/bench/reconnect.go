@@ -6,12 +6,10 @@ package main
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"math"
 	"net/http"
-	"os"
 	"strconv"
 	"sync"
 	"time"
@@ -120,18 +118,12 @@ func connectClients(args []string) error {
 	if err != nil {
 		return err
 	}
-	ca, err := os.ReadFile(caFile)
-	if err != nil {
-		return err
-	}
-	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+	config, err := loadClientConfig(caFile, certFile, keyFile)
 	if err != nil {
 		return err
 	}
 	// By default, etcd would also compute an ML-KEM key exchange, which kvorum's OpenSSL may lack.
-	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{pair},
-		CurvePreferences: []tls.CurveID{tls.X25519}}
-	config.RootCAs.AppendCertsFromPEM(ca)
+	config.CurvePreferences = []tls.CurveID{tls.X25519}
 	results := make(chan error, clients)
 	for range clients {
 		go func() {

@@ -50,7 +50,11 @@ func newReport(p Plan) *Report {
 	kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease")
 	report := &Report{Started: time.Now(), Members: p.Members, TLS: p.TLS, Auth: p.Auth, CPUs: runtime.NumCPU(), Sizes: p.Sizes,
 		Kernel: strings.TrimSpace(string(kernel))}
-	for _, session := range p.selected() {
+	selected := p.selected()
+	if len(selected) > 0 && !slices.ContainsFunc(selected, func(s Session) bool { return s[0].phase == "" }) {
+		report.Members, report.TLS = deployedMembers, true
+	}
+	for _, session := range selected {
 		for _, workload := range session {
 			report.Workloads = append(report.Workloads, &Line{Name: workload.Name, Point: workload.point})
 		}
@@ -136,6 +140,9 @@ func (r *Report) WriteTable(w io.Writer) {
 			continue
 		}
 		writeRow(table, columns, line.Name, "etcd", line.Etcd.Median, "")
+		if !line.Kvorum.ran() {
+			continue
+		}
 		writeRow(table, columns, "", "kvorum", line.Kvorum.Median, "")
 		writeRow(table, columns, "", "ratio", line.Ratio, "x")
 	}

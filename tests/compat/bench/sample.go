@@ -32,6 +32,9 @@ const (
 	LivezP99      Metric = "livez_p99_ms"       // on the metrics port
 	LivezTLSP99   Metric = "livez_tls_p99_ms"   // on the client port, including the TLS handshake
 	KeepaliveP99  Metric = "keepalive_p99_ms"   // on an established connection
+
+	Anonymous Metric = "anon_mib" // anonymous memory after the workload, averaged over the members
+	Sent      Metric = "sent_mib" // from its peers to a member that catches up
 )
 
 // toFloor names, in a floor's sample, the goal's value by the floor's. It is no column of the report.
@@ -41,6 +44,7 @@ func (m Metric) toFloor() Metric { return m + "_to_floor" }
 var metrics = []Metric{
 	OpsPerSecond, P50, P99, P999, Slowest, CPUPerOp, Resident, PeakMemory, PeakGrowth, BesideIndex, Took, Pause,
 	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99,
+	Anonymous, Sent,
 }
 
 // Sample is what one run of one workload measured. A metric that has no meaning for the workload, or

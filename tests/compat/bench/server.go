@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -27,10 +28,13 @@ type Server struct {
 	name           string
 	binary         string
 	dir            string
-	port           int    // for clients; the next one is for members
-	initialCluster string // names and URLs of all members
+	port           int           // for clients; the next one is for members
+	initialCluster string        // names and URLs of all members
+	joins          bool          // The member was added to a running cluster.
+	slowStart      time.Duration // It replaces startTimeout if it is not 0.
+	launched       func()        // It is called after the process has started, if it is not nil.
 	quotaBytes     int64
-	ownFlags       []string // of kvorum, where it runs alone
+	ownFlags       []string // further flags; those that etcd lacks only where kvorum runs alone
 	env            []string // the environment, besides GOMAXPROCS
 	maxProcs       int      // GOMAXPROCS; if it is not 0, samples include the shares of the threads
 	metricsURL     string   // of a separate listener for metrics and probes, if it is not empty
@@ -47,11 +51,16 @@ func (s *Server) peerURL() string { return fmt.Sprintf("%s127.0.0.1:%d", s.secur
 
 func (s *Server) flags() []string {
 	client, peer := s.secure.scheme()+s.Addr(), s.peerURL()
+	state := "new"
+	if s.joins {
+		state = "existing"
+	}
 	return append(slices.Concat(s.secure.serverFlags(), s.authFlags(), s.metricsFlags(), s.ownFlags),
 		"--name="+s.name, "--data-dir="+filepath.Join(s.dir, "data"),
 		"--listen-client-urls="+client, "--advertise-client-urls="+client,
 		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer,
-		"--initial-cluster="+s.initialCluster, fmt.Sprintf("--quota-backend-bytes=%d", s.quotaBytes))
+		"--initial-cluster="+s.initialCluster, "--initial-cluster-state="+state,
+		fmt.Sprintf("--quota-backend-bytes=%d", s.quotaBytes))
 }
 
 func (s *Server) metricsFlags() []string {
@@ -90,11 +99,16 @@ func (s *Server) launch() error {
 	}
 	s.cmd, s.exited = cmd, make(chan error, 1)
 	go func() { s.exited <- cmd.Wait() }()
+	if s.launched != nil {
+		s.launched()
+	}
 	return nil
 }
 
+func (s *Server) startTimeout() time.Duration { return cmp.Or(s.slowStart, startTimeout) }
+
 func (s *Server) awaitRead(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.startTimeout())
 	defer cancel()
 	read := make(chan error, 1)
 	go func() {

@@ -13,9 +13,11 @@ type Workload struct {
 	own  bool // of kvorum alone: it needs a flag or a store that etcd does not have
 
 	point *Point // of growthSessions
+	phase string // the name for --phases, in a session that has phases
 
 	// These fields apply to the whole session, and are read from its first workload.
 	keyword   string        // The session runs only if the --run pattern contains this word.
+	members   int           // If it is not 0, it replaces --members.
 	tls       bool          // The session uses mTLS even without --tls.
 	configure func(*Server) // It is called for each member before the member starts.
 }
@@ -32,6 +34,9 @@ type Bed struct {
 	Drain     string  // path of the program that takes a snapshot
 	BareStore string  // path of tests/bench/bare_store.cc, built
 	Sizes     Sizes
+
+	announce func(event string) // It prints an event of the current phase.
+	objects  *k8sObjects        // The first phase sets it for the later phases.
 }
 
 // sessions are those for clusters of so many members.

@@ -35,6 +35,10 @@ type Sizes struct {
 
 	K8sWindow time.Duration // how long the "k8s" workloads send writes
 
+	DeployedPods   int
+	DeployedRate   int           // updates per second, of which a quarter are of pods
+	DeployedWindow time.Duration // how long "deployed-update" sends writes
+
 	Fraction int // of clients, watches and objects, of which there are fixed numbers; 0: all
 }
 
@@ -50,6 +54,7 @@ var fullSizes = Sizes{
 	Leases: 50_000, LeaseSeconds: 15, ManyLeases: 1_000_000,
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
 	Kills: 10, K8sWindow: 2 * time.Minute,
+	DeployedPods: 30_000, DeployedRate: 600, DeployedWindow: time.Minute,
 }
 
 var quickSizes = Sizes{
@@ -61,4 +66,5 @@ var quickSizes = Sizes{
 	Leases: 10_000, LeaseSeconds: 10, ManyLeases: 100_000,
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
 	Kills: 5, K8sWindow: 30 * time.Second,
+	DeployedPods: writesForSnapshot, DeployedRate: 600, DeployedWindow: 5 * time.Second,
 }

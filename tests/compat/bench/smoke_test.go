@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"kvorum/tests/compat/bench/k8sobjects"
 	"kvorum/tests/compat/peers"
 )
 
@@ -23,6 +24,7 @@ var tinySizes = Sizes{
 	Leases: 100, LeaseSeconds: 2, ManyLeases: 100,
 	FewKeys: 1000, ManyKeys: 2000, Rest: time.Millisecond,
 	Kills: 1, Fraction: 100, K8sWindow: 400 * time.Millisecond,
+	DeployedPods: 120, DeployedRate: 40, DeployedWindow: 400 * time.Millisecond,
 }
 
 // The metrics that every workload has to measure, whatever their values.
@@ -35,6 +37,10 @@ var expected = map[string][]Metric{
 	"failover":        {P50, Slowest},
 	"reconnect":       {CPUPerOp, Took, LivezP99, LivezTLSP99, KeepaliveP99},
 	"k8s-5000":        {OpsPerSecond, P50, Slowest, CPUPerOp, SteadyCPU, PeakMemory, PeakAnonymous, Took, WatchP99},
+
+	"deployed-create":   {OpsPerSecond, P99, CPUPerOp},
+	"deployed-update":   {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous},
+	"deployed-catch-up": {P99, WatchP99, Took, Sent},
 
 	"get-500-beside-200":   {P50, Slowest},
 	"get-2000-beside-200":  {P50, Slowest},
@@ -81,7 +87,7 @@ var expectedOfWork = []Metric{OpsPerSecond, CPUPerOp}
 var expectedOfCalls = []Metric{OpsPerSecond, P50, Slowest, CPUPerOp, PeakMemory, PeakGrowth}
 
 // smokePort stays below the ports of the tests in the other packages, which may run meanwhile.
-func smokePort() int { return 20000 + 6*rand.IntN(63) }
+func smokePort() int { return 20000 + 8*rand.IntN(47) }
 
 func TestMain(m *testing.M) {
 	runIfChildProcess()
@@ -135,6 +141,20 @@ func TestKubernetesScaleRunsOnBothServers(t *testing.T) {
 	runEveryWorkload(t, plan)
 }
 
+func TestDeployedRunsOnBothServers(t *testing.T) {
+	plan := smokePlan(t, 1)
+	plan.Only = regexp.MustCompile("deployed")
+	report := runEveryWorkload(t, plan)
+	if len(report.Goals) != len(deployedGoals) {
+		t.Errorf("got the goals %v", report.Goals)
+	}
+	// etcd sends its bbolt file uncompressed.
+	values := mebibytes(uint64(plan.Sizes.DeployedPods * k8sobjects.PodBytes))
+	if sent := report.line("deployed-catch-up").Etcd.Median[Sent]; sent < values {
+		t.Errorf("etcd sent %.1f MiB for %.1f MiB of pods", sent, values)
+	}
+}
+
 // The baselines run the same code with the default settings, so the test runs only one of them.
 func TestCoresWorkloadsMeasureTheBusiestThread(t *testing.T) {
 	plan := smokePlan(t, 1)
@@ -162,7 +182,7 @@ func smokePlan(t *testing.T, members int) Plan {
 		BareStore: bareStorePath(), Reference: peers.Tool(t, "etcd"), Kvorum: peers.Kvorum(t)}
 }
 
-func runEveryWorkload(t *testing.T, plan Plan) {
+func runEveryWorkload(t *testing.T, plan Plan) *Report {
 	report, err := plan.Execute(context.Background())
 	if err != nil {
 		t.Fatal(err)
@@ -180,6 +200,7 @@ func runEveryWorkload(t *testing.T, plan Plan) {
 	if left, err := os.ReadDir(plan.Dir); err != nil || len(left) > 0 {
 		t.Errorf("left in the directory of data: %v, %v", left, err)
 	}
+	return report
 }
 
 func checkRuns(t *testing.T, what string, runs Runs, metrics []Metric) {
@@ -193,7 +214,7 @@ func checkRuns(t *testing.T, what string, runs Runs, metrics []Metric) {
 		}
 	}
 	for _, metric := range []Metric{
-		P50, Slowest, PeakMemory, PeakAnonymous, Took, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99,
+		P50, Slowest, PeakMemory, PeakAnonymous, Took, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99, Anonymous, Sent,
 	} {
 		if value, ok := runs.Median[metric]; ok && value <= 0 {
 			t.Errorf("%s: %s is %v", what, metric, value)

@@ -162,12 +162,31 @@ func (s *secure) clientConfig() *tls.Config {
 	return s.client
 }
 
+// loadClientConfig returns the client's TLS settings in a child process.
+func loadClientConfig(caFile, certFile, keyFile string) (*tls.Config, error) {
+	ca, err := os.ReadFile(caFile)
+	if err != nil {
+		return nil, err
+	}
+	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+	if err != nil {
+		return nil, err
+	}
+	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{pair}}
+	config.RootCAs.AppendCertsFromPEM(ca)
+	return config, nil
+}
+
 // sessions are those that the plan chooses from.
 func (p Plan) sessions() []Session {
-	if p.TLS || p.Auth {
+	if p.Auth {
 		return callSessions(p.Members)
 	}
-	return sessions(p.Members)
+	phased := []Session{deployedSession(p.Sizes)}
+	if p.TLS {
+		return append(callSessions(p.Members), phased...)
+	}
+	return append(sessions(p.Members), phased...)
 }
 
 // callSessions are what encryption and authentication add to: calls, by few and by many.
@@ -196,6 +215,7 @@ func (r *Report) goals() []Goal {
 	if r.TLS || r.Auth {
 		all = callGoals
 	}
+	all = slices.Concat(all, deployedGoals)
 	if r.AgainstKvorum {
 		return withRegressionGoals(all)
 	}

@@ -1,0 +1,73 @@
+package k8sobjects
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+	"testing"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+)
+
+func decode(t *testing.T, value []byte, kind string, into interface{ Unmarshal([]byte) error }) {
+	t.Helper()
+	var envelope runtime.Unknown
+	rest, ok := bytes.CutPrefix(value, []byte("k8s\x00"))
+	if err := envelope.Unmarshal(rest); !ok || err != nil || envelope.Kind != kind {
+		t.Fatalf("the envelope of a %s is invalid: %v: %q", kind, err, value)
+	}
+	if err := into.Unmarshal(envelope.Raw); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestPodsDecodeAndDifferAsRealPodsDo(t *testing.T) {
+	const count = 1000
+	pods := Pods(count)
+	seen, total := map[string]bool{}, 0
+	for i := range count {
+		var pod, updated corev1.Pod
+		decode(t, pods.Value(i, 0), "Pod", &pod)
+		decode(t, pods.Value(i, 7), "Pod", &updated)
+		key := pods.Key(i)
+		if key != "/registry/pods/"+pod.Namespace+"/"+pod.Name || i > 0 && key <= pods.Key(i-1) {
+			t.Fatalf("pod %d, %s in %s, has the key %s", i, pod.Name, pod.Namespace, key)
+		}
+		for _, unique := range []string{string(pod.UID), pod.Status.ContainerStatuses[0].ContainerID,
+			updated.Status.ContainerStatuses[0].ContainerID, pod.Spec.NodeName + pod.Status.PodIP} {
+			if seen[unique] {
+				t.Fatalf("%s repeats %s", key, unique)
+			}
+			seen[unique] = true
+		}
+		if updated.UID != pod.UID || updated.Spec.String() != pod.Spec.String() || updated.Status.PodIP != pod.Status.PodIP {
+			t.Fatalf("an update changed the identity of %s", key)
+		}
+		spec, status := pod.ManagedFields[0].FieldsV1.Raw, pod.ManagedFields[1].FieldsV1.Raw
+		variables := pod.Spec.Containers[0].Env
+		if !json.Valid(spec) || !strings.Contains(string(spec), `"k:{\"name\":\"`+variables[len(variables)-1].Name) ||
+			!strings.Contains(string(status), `"k:{\"ip\":\"`+pod.Status.PodIP) {
+			t.Fatalf("%s has the managed fields %s and %s", key, spec, status)
+		}
+		total += pods.Bytes(i)
+	}
+	if average := total / count; average < PodBytes*95/100 || average > PodBytes*105/100 {
+		t.Errorf("a pod has %d bytes on average", average)
+	}
+}
+
+func TestLeasesDecodeAndAreRenewed(t *testing.T) {
+	leases := Leases(100)
+	for i := range 100 {
+		var lease, renewed coordinationv1.Lease
+		value := leases.Value(i, 0)
+		decode(t, value, "Lease", &lease)
+		decode(t, leases.Value(i, 7), "Lease", &renewed)
+		if leases.Key(i) != leases.Prefix+*lease.Spec.HolderIdentity || renewed.UID != lease.UID ||
+			renewed.Spec.RenewTime.Equal(lease.Spec.RenewTime) || len(value) < 460 || len(value) > 500 {
+			t.Fatalf("%s has %d bytes: %v, then %v", leases.Key(i), len(value), &lease, &renewed)
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package main
+
+// The workloads of the "deployed" and "large" sessions are phases. They can be selected with --phases,
+// and they announce their measured part with the members' PIDs, so that a profiler can attach.
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// withPhases returns the session without the phases that are not named. The first phase always
+// remains, because it stores the objects. An empty list selects all phases.
+func (s Session) withPhases(names []string) Session {
+	if len(names) == 0 || s[0].phase == "" {
+		return s
+	}
+	return slices.DeleteFunc(slices.Clone(s), func(w Workload) bool {
+		return w.Name != s[0].Name && !slices.Contains(names, w.phase)
+	})
+}
+
+// checkPhases returns an error if --phases names a phase that no selected session has.
+func (p Plan) checkPhases() error {
+	names := p.Phases
+	p.Phases = nil
+	var known []string
+	for _, workload := range slices.Concat(p.selected()...) {
+		if workload.phase != "" {
+			known = append(known, workload.phase)
+		}
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("invalid --phases: %q is not among the phases that --run selects, %q", name, known)
+		}
+	}
+	return nil
+}
+
+// measurePhase announces the start and the end of `measure`, and adds the leader's thread shares to
+// its sample. The leader must not be restarted meanwhile.
+func (b *Bed) measurePhase(ctx context.Context, measure func() (Sample, error)) (Sample, error) {
+	leader, err := b.Cluster.Leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// The live heap is small, so the garbage collector would otherwise run after every few hundred pods.
+	defer runtime.KeepAlive(make([]byte, 64<<20))
+	var pids []string
+	for _, member := range b.Cluster {
+		pids = append(pids, strconv.Itoa(member.pid()))
+	}
+	b.announce(fmt.Sprintf("begin pids=%s leader=%d", strings.Join(pids, ","), leader.pid()))
+	defer b.announce("end")
+	return leader.withThreadShares(measure)()
+}
+
+// announceStartOf announces the PID of a member that starts during the phase.
+func (b *Bed) announceStartOf(member *Server) {
+	member.launched = func() {
+		b.announce(fmt.Sprintf("started pid=%d", member.pid()))
+		member.launched = nil
+	}
+}
+
+// summary lists the sample's values in the order of the report's columns.
+func (s Sample) summary() string {
+	var parts []string
+	for _, metric := range metrics {
+		if value, ok := s[metric]; ok {
+			parts = append(parts, fmt.Sprintf("%s=%s", metric, threeDigits(value)))
+		}
+	}
+	return strings.Join(parts, " ")
+}
