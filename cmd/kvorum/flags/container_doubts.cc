@@ -74,12 +74,21 @@ bool HasOverlayRoot() {
 
 }  // namespace
 
+bool IsContainerMain(const ProcessView& process) {
+  // The container may have an init process or a shared PID namespace.
+  if (process.overlay_root) return process.pid == 1 || process.parent_pid <= 1;
+  // With any storage driver, Docker, Podman and the kubelet mount a hosts file.
+  return process.pid == 1 && ParseMountPoints(process.mountinfo).contains("/etc/hosts");
+}
+
 std::string ReadContainerMounts() {
-  // A container with an init process or a shared PID namespace is recognized by its file system.
-  if (getpid() != 1 && (getppid() > 1 || !HasOverlayRoot())) return "";
   std::ostringstream text;
   text << std::ifstream("/proc/self/mountinfo").rdbuf();
-  return text.str();
+  const ProcessView self{.pid = getpid(),
+                         .parent_pid = getppid(),
+                         .overlay_root = HasOverlayRoot(),
+                         .mountinfo = text.str()};
+  return IsContainerMain(self) ? self.mountinfo : "";
 }
 
 void DoubtContainerFiles(std::string_view mountinfo, Outcome* outcome) {

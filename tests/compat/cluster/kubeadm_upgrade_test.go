@@ -324,20 +324,27 @@ func TestAForgottenKubeadmPatchIsReported(t *testing.T) {
 	if peers.OriginalUnderTest(t) {
 		t.Skip("etcd has no backup")
 	}
-	asProcess1 := []string{"unshare", "--pid", "--fork"}
-	if err := exec.Command("unshare", "--pid", "--fork", "true").Run(); err != nil {
+	asProcess1 := []string{"unshare", "--pid", "--fork", "--mount", "sh", "-ec"}
+	if err := exec.Command("unshare", "--pid", "--fork", "--mount", "true").Run(); err != nil {
 		t.Skip("may not create a PID namespace here: run it as root")
 	}
+	// The test itself may run in a container, which every PID namespace then inherits.
+	const looksLikeContainer = `[ "$(stat -f -c %T /)" = overlayfs ] || mountpoint -q /etc/hosts`
+	hostIsContainer := exec.Command("sh", "-c", looksLikeContainer).Run() == nil
 	// The check creates neither directory. /dev stands for the data volume.
 	check := []string{peers.Kvorum(t), "--check-config", "--data-dir=/dev/kvorum-data",
 		"--backup-url=file:///kvorum-backup"}
-	for _, inContainer := range []bool{false, true} {
-		command := check
-		if inContainer {
-			command = slices.Concat(asProcess1, check)
-		}
+	for _, c := range []struct {
+		prefix   []string
+		reported bool
+	}{
+		{nil, false},
+		{slices.Concat(asProcess1, []string{`exec "$0" "$@"`}), hostIsContainer},
+		{slices.Concat(asProcess1, []string{`mount -n --bind /etc/hosts /etc/hosts; exec "$0" "$@"`}), true},
+	} {
+		command := slices.Concat(c.prefix, check)
 		out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
-		if err != nil || strings.Contains(string(out), "deleted with the container") != inContainer {
+		if err != nil || strings.Contains(string(out), "deleted with the container") != c.reported {
 			t.Errorf("%v: %v\n%s", command, err, out)
 		}
 	}

@@ -53,6 +53,24 @@ TEST(ContainerDoubtsTest, NothingIsReportedOnAHostOrIfTheDataIsTemporaryToo) {
   EXPECT_EQ(LostWithContainer({"--audit-log=/pod/audit", "--data-dir=/pod/other"}), "");
 }
 
+TEST(ContainerDoubtsTest, APidNamespaceAloneIsNoContainer) {
+  const std::string host =
+      "32 2 8:1 / / rw - ext4 /dev/sda1 rw\n"
+      "33 32 8:17 / /var/lib/etcd rw - ext4 /dev/sdb1 rw\n";
+  const std::string hosts_file =
+      "34 32 8:1 /containers/1/hosts /etc/hosts rw - ext4 /dev/sda1 rw\n";
+  EXPECT_FALSE(IsContainerMain({.pid = 1, .mountinfo = host}));
+  EXPECT_TRUE(IsContainerMain({.pid = 1, .mountinfo = host + hosts_file}));
+  // This is a service in a system container, whose file system persists.
+  EXPECT_FALSE(IsContainerMain({.pid = 7, .parent_pid = 1, .mountinfo = host + hosts_file}));
+}
+
+TEST(ContainerDoubtsTest, OnOverlayfsTheMainProcessMayHaveAnInitProcess) {
+  EXPECT_TRUE(IsContainerMain({.pid = 1, .overlay_root = true}));
+  EXPECT_TRUE(IsContainerMain({.pid = 7, .parent_pid = 1, .overlay_root = true}));
+  EXPECT_FALSE(IsContainerMain({.pid = 8, .parent_pid = 7, .overlay_root = true}));
+}
+
 TEST(ContainerDoubtsTest, SymbolicLinksAreFollowed) {
   const TempDir dir;
   std::filesystem::create_symlink("/pod/data", dir / "volume");
