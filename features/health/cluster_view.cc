@@ -111,11 +111,13 @@ std::optional<int64_t> FirstExpiryOf(const MemberState& state, int64_t now) {
 }
 
 // A member that has no leader or is far behind does not know of the latest writes. Of the others,
-// one that uploads has current figures, and one write needs only one successful upload.
+// one that uploads has current figures, and one write needs only one successful upload. A member
+// that has not found its timeline may report no age only because it has just restarted.
 const Member* BackupReporterOf(const ClusterView& view) {
   const auto rank = [&view](const MemberState& state) {
     const bool outdated = state.leader == MemberId() || LagOf(state, view) > kLagEntriesMax;
-    return std::tuple(outdated, !state.backup->uploading, state.backup->age_milliseconds);
+    return std::tuple(outdated, !state.backup->uploading, state.backup->timeline.empty(),
+                      state.backup->age_milliseconds);
   };
   const Member* best = nullptr;
   for (const Member& member : view.members) {

@@ -104,9 +104,20 @@ std::string VerdictOf(const ClusterView& view, const health::Findings& findings)
   if (WorstOf(findings) != health::Severity::kNotice) return " needs attention.\n";
   const auto unexamined = std::ranges::count_if(
       view.members, [](const Member& member) { return RoleOf(member) == health::Role::kRunning; });
-  if (unexamined == 0) return " is healthy.\n";
-  return StrCat(" has no known problem, but ", unexamined, " of its ", view.members.size(),
-                " members ", unexamined == 1 ? "was" : "were", " not examined.\n");
+  if (unexamined > 0) {
+    return StrCat(" has no known problem, but ", unexamined, " of its ", view.members.size(),
+                  " members ", unexamined == 1 ? "was" : "were", " not examined.\n");
+  }
+  std::vector<std::string> unconfirmed;
+  for (const Member& member : view.members) {
+    if (member.state && member.state->backup && member.state->backup->revision == Revision(0)) {
+      unconfirmed.push_back(NameOf(member));
+    }
+  }
+  if (unconfirmed.empty()) return " is healthy.\n";
+  return StrCat(" has no known problem, but the backup has not yet been confirmed by ",
+                unconfirmed.size() == 1 ? "member " : "members ",
+                cli::Printable(absl::StrJoin(unconfirmed, ", ")), ".\n");
 }
 
 }  // namespace

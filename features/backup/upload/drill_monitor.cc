@@ -32,11 +32,22 @@ bool HasDrillDirectory(ObjectStore& store, const std::string& timeline) {
 TimePoint DrillMonitor::Step(TimePoint now) {
   const std::string timeline = timeline_();
   if (timeline.empty()) return now + target_.schedule.segment_interval;
-  if (std::exchange(polled_timeline_, timeline) != timeline) next_poll_ = next_search_ = now;
+  if (std::exchange(polled_timeline_, timeline) != timeline) {
+    next_poll_ = next_search_ = now;
+    known_ = false;
+  }
   if (now < next_poll_) return std::min(next_poll_, now + target_.schedule.check_interval);
 
   StatusOr<Results> results = Poll(timeline);
-  next_poll_ = clock_.Now() + kPollInterval;
+  if (!known_) {
+    // Poll has found no drill directory in a timeline to which access is denied.
+    known_ = results.ok() || absl::IsPermissionDenied(results.status());
+    report_(known_ ? absl::OkStatus()
+                   : Status(results.status().code(),
+                            StrCat("the results of restore drills are unknown: ",
+                                   results.status().message())));
+  }
+  next_poll_ = clock_.Now() + (known_ ? kPollInterval : target_.schedule.check_interval);
   const bool failed_before = std::exchange(poll_failed_, !results.ok());
   if (!results.ok()) {
     if (!failed_before && !absl::IsCancelled(results.status())) {

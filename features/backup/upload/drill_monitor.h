@@ -5,7 +5,8 @@
 // A backup that has never had a drill has nothing to report. Otherwise these count as failures too:
 // a drill that has recorded no result, a result from the future, records that the member may not
 // list, and drills that cover only other timelines. While the target is unreachable, the last known
-// results stay and grow older.
+// results stay and grow older. If none are known yet, as after a restart, the failure to list them
+// is an error of the backup, because it may hide a failed drill.
 //
 // Step may block. The other methods are thread-safe.
 
@@ -34,9 +35,14 @@ class DrillMonitor final : public server::Job {
   static constexpr Duration kMaxClockSkew = std::chrono::hours(1);
 
   // `timeline` returns the member's timeline, or "" if it is unknown. It must be thread-safe.
+  // `report` receives the outcome of each poll until the timeline's results are known.
   // `target` and `clock` must outlive this.
-  DrillMonitor(const Target& target, const Clock& clock, std::function<std::string()> timeline)
-      : target_(target), clock_(clock), timeline_(std::move(timeline)) {}
+  DrillMonitor(const Target& target, const Clock& clock, std::function<std::string()> timeline,
+               std::function<void(const Status&)> report)
+      : target_(target),
+        clock_(clock),
+        timeline_(std::move(timeline)),
+        report_(std::move(report)) {}
 
   TimePoint Step(TimePoint now) override;
 
@@ -60,10 +66,12 @@ class DrillMonitor final : public server::Job {
   const Target& target_;
   const Clock& clock_;
   const std::function<std::string()> timeline_;
+  const std::function<void(const Status&)> report_;
 
   // Only Step uses these.
   std::string polled_timeline_;
   TimePoint next_poll_ = TimePoint::min();
+  bool known_ = false;  // Whether the results of `polled_timeline_` are known.
   bool poll_failed_ = false;
   bool drill_failed_ = false;
   std::optional<DrillName> read_failure_;  // The record from which `read_error_` comes.

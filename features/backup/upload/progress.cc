@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/log/log.h"
+#include "base/strings.h"
 
 namespace kvorum::backup {
 
@@ -102,6 +103,16 @@ void Progress::SetUploading(bool uploading) {
   uploading_ = uploading;
 }
 
+void Progress::BeginFirstCheck() {
+  absl::MutexLock lock(&mutex_);
+  if (!first_check_due_) first_check_due_ = clock_.Now() + kMaxFirstCheck;
+}
+
+void Progress::EndFirstCheck() {
+  absl::MutexLock lock(&mutex_);
+  first_check_due_ = TimePoint::max();
+}
+
 void Progress::Report(Activity activity, const Status& status) {
   if (absl::IsCancelled(status)) return;  // The member is stopping.
   bool changed = false;
@@ -114,8 +125,9 @@ void Progress::Report(Activity activity, const Status& status) {
     if (!status.ok()) ++failures_;
   }
   if (!changed) return;
-  constexpr std::array kParts = {"segments", "base snapshots", "credentials or encryption",
-                                 "audit",    "hashes",         "retention"};
+  constexpr std::array kParts = {"segments",      "base snapshots", "credentials or encryption",
+                                 "audit",         "hashes",         "retention",
+                                 "restore drills"};
   const char* const part = kParts[static_cast<size_t>(activity)];
   const bool upload = activity < Activity::kAudit;
   if (status.ok()) {
@@ -142,11 +154,18 @@ void Progress::CountGap() {
   ++gaps_;
 }
 
+std::string Progress::FirstError() const {
+  const auto error = std::ranges::find_if(errors_, [](const auto& text) { return !text.empty(); });
+  if (error != errors_.end()) return *error;
+  if (!first_check_due_ || clock_.Now() < *first_check_due_) return "";
+  return StrCat("the first check of the target has not finished within ",
+                kMaxFirstCheck / std::chrono::seconds(1), " seconds");
+}
+
 BackupStatus Progress::status() const {
   std::optional<TimePoint> since = history_.FirstWriteAfter(timeline().end());
   absl::MutexLock lock(&mutex_);
   if (unprotected_since_) since = unprotected_since_;
-  const auto error = std::ranges::find_if(errors_, [](const auto& text) { return !text.empty(); });
   const Timestamp time = TimestampNow(clock_);
   return {.uploading = uploading_,
           .timeline = timeline_.name,
@@ -154,7 +173,7 @@ BackupStatus Progress::status() const {
           .age = since ? clock_.Now() - *since : Duration::zero(),
           .time_ahead = timeline_.tip ? std::max(timeline_.tip->time, time) - time : Duration(0),
           .problems = problems_,
-          .error = error == errors_.end() ? "" : *error};
+          .error = FirstError()};
 }
 
 void Progress::CollectMetrics(metrics::Samples* samples) const {

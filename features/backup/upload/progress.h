@@ -36,7 +36,11 @@ struct TimelineState {
 class Progress {
  public:
   // kLatent stands for ObjectStore::LatentError.
-  enum class Activity { kSegments, kBases, kLatent, kAudit, kHashes, kRetention };
+  enum class Activity { kSegments, kBases, kLatent, kAudit, kHashes, kRetention, kDrills };
+
+  // A member knows nothing of its backup until it has checked the target once. A hung target fails
+  // that check only after a minute or more, so the status shows an error after this time.
+  static constexpr Duration kMaxFirstCheck = std::chrono::seconds(10);
 
   // Both must outlive this.
   Progress(const Clock& clock, const ApplyHistory& history) : clock_(clock), history_(history) {}
@@ -65,6 +69,10 @@ class Progress {
   bool uploading() const;
   void SetUploading(bool uploading);
 
+  // These mark the first check of the target since the start. Later calls have no effect.
+  void BeginFirstCheck();
+  void EndFirstCheck();
+
   // Records the outcome of a step, and logs a new failure or the recovery.
   void Report(Activity activity, const Status& status);
   // Forgets the failure of an activity that this member no longer performs.
@@ -76,6 +84,8 @@ class Progress {
   void CollectMetrics(metrics::Samples* samples) const;
 
  private:
+  std::string FirstError() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
   const Clock& clock_;
   const ApplyHistory& history_;
 
@@ -86,9 +96,11 @@ class Progress {
   // While the timeline needs a base snapshot, the time of the oldest write that is not restorable.
   std::optional<TimePoint> unprotected_since_ ABSL_GUARDED_BY(mutex_);
   bool uploading_ ABSL_GUARDED_BY(mutex_) = false;
+  // Unset before the first check begins, and TimePoint::max() once it has succeeded.
+  std::optional<TimePoint> first_check_due_ ABSL_GUARDED_BY(mutex_);
   std::string conflicting_timeline_ ABSL_GUARDED_BY(mutex_);
   BackupProblems problems_ ABSL_GUARDED_BY(mutex_);
-  std::array<std::string, 6> errors_ ABSL_GUARDED_BY(mutex_);  // By Activity.
+  std::array<std::string, 7> errors_ ABSL_GUARDED_BY(mutex_);  // By Activity.
   uint64_t failures_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t gaps_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t uploaded_bytes_ ABSL_GUARDED_BY(mutex_) = 0;

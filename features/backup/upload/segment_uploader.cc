@@ -63,12 +63,15 @@ TimePoint SegmentUploader::Step(TimePoint now) {
   const bool finishing = finishing_;
   const Duration interval = schedule_.segment_interval;
   const bool leads = member_.leader() == member_.id;
+  // Under a leader that is not ready yet, the other members already accept writes.
+  const bool may_work = leads || member_.ready();
+  if (may_work) progress_.BeginFirstCheck();
   progress_.Report(Progress::Activity::kLatent, member_.target->store->LatentError());
   if (std::exchange(led_, leads) != leads) next_check_ = retry_at_ = now;
   if (now < retry_at_ && !finishing) return std::min(retry_at_, now + interval);
 
   const StatusOr<bool> more =
-      finishing && !leads && !progress_.uploading() ? false : Work(now, leads);
+      !may_work || (finishing && !leads && !progress_.uploading()) ? false : Work(now, leads);
   if (more.ok()) {
     backoff_.Reset();
   } else {
@@ -91,8 +94,6 @@ void SegmentUploader::Finish(TimePoint deadline) {
 }
 
 StatusOr<bool> SegmentUploader::Work(TimePoint now, bool leads) {
-  // Under a leader that is not ready yet, the other members already accept writes.
-  if (!leads && !member_.ready()) return false;
   TimelineState timeline = progress_.timeline();
   if (IsIdle(now, leads, timeline)) return false;
   bool check =
@@ -104,6 +105,7 @@ StatusOr<bool> SegmentUploader::Work(TimePoint now, bool leads) {
   unconfirmed_ = false;
   if (check) {
     RETURN_IF_ERROR(Check(leads));
+    progress_.EndFirstCheck();
     next_check_ = member_.clock->Now() + schedule_.check_interval;
     timeline = progress_.timeline();
   }

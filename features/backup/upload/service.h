@@ -47,8 +47,9 @@ class Service final : public server::Extension, public server::ApplyObserver {
   Timekeeper timekeeper_;
   SegmentUploader segments_;
   BaseUploader bases_;
-  DrillMonitor drills_{*member_.target, *member_.clock,
-                       [this] { return progress_.timeline().name; }};
+  DrillMonitor drills_{
+      *member_.target, *member_.clock, [this] { return progress_.timeline().name; },
+      [this](const Status& status) { progress_.Report(Progress::Activity::kDrills, status); }};
   server::JobStage clock_stage_;
   server::JobStage segment_stage_;
   server::JobStage base_stage_;

@@ -407,6 +407,12 @@ TEST_F(DiagnosisTest, AnIsolatedMemberDoesNotHideTheBackupAge) {
   EXPECT_THAT(Codes(), HasSubstr("backup-behind!"));
 }
 
+TEST_F(DiagnosisTest, ARestartedMemberDoesNotHideTheBackupAge) {
+  state(0).backup = BackupState();
+  state(1).backup = state(2).backup = {.timeline = "t", .age_milliseconds = 90'000};
+  EXPECT_EQ(Codes(), "backup-behind!");
+}
+
 TEST_F(DiagnosisTest, BackupSettingsDiffer) {
   state(0).backup = {.uploading = true, .timeline = "t"};
   state(1).backup.emplace();

@@ -51,6 +51,19 @@ TEST(ReportTest, TheReportNamesWhatWasNotExamined) {
                                   "examined.\n"));
 }
 
+TEST(ReportTest, ABackupThatAMemberHasNotConfirmedIsNotCalledHealthy) {
+  ClusterView view = HealthyView();
+  for (Member& member : view.members) {
+    member.state->backup = {.timeline = "t", .revision = Revision(5)};
+  }
+  EXPECT_THAT(StatusText(view, Diagnose(view)), ::testing::EndsWith("c1 is healthy.\n"));
+  view.members[1].state->backup = health::BackupState();
+  EXPECT_THAT(
+      StatusText(view, Diagnose(view)),
+      ::testing::EndsWith(
+          "c1 has no known problem, but the backup has not yet been confirmed by member m2.\n"));
+}
+
 TEST(ReportTest, TheBackupAgeIsThatOfTheUploadingMember) {
   ClusterView view = HealthyView();
   EXPECT_THAT(StatusText(view, {}), ::testing::Not(HasSubstr("Backup")));

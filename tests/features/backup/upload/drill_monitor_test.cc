@@ -73,7 +73,9 @@ class DrillTest : public ::testing::Test {
   bool outage_ = false;
   std::string denied_;  // The member may not access the names with this prefix.
   Target target_;
-  DrillMonitor monitor_{target_, clock_, [this] { return timeline_; }};
+  Status reported_;
+  DrillMonitor monitor_{target_, clock_, [this] { return timeline_; },
+                        [this](const Status& status) { reported_ = status; }};
 };
 
 TEST(DrillNameTest, ParsesOnlyWhatItWrites) {
@@ -126,11 +128,23 @@ TEST_F(DrillTest, ResultsGrowOlderDuringAnOutage) {
   After(hours(1));
   outage_ = true;
   EXPECT_EQ(After(hours(99)).last_verified_drill.value().age, hours(100));
+  EXPECT_OK(reported_);
+}
+
+TEST_F(DrillTest, ResultsThatWereNeverListedAreAnError) {
+  Record(State::kFailed, "damaged");
+  outage_ = true;
+  EXPECT_EQ(ErrorAfter(), "no drill");
+  EXPECT_THAT(std::string(reported_.message()), HasSubstr("drills are unknown: injected"));
+  outage_ = false;
+  EXPECT_EQ(ErrorAfter(target_.schedule.check_interval), "damaged");
+  EXPECT_OK(reported_);
 }
 
 TEST_F(DrillTest, RecordsThatTheMemberMayNotListAreAFailure) {
   denied_ = DrillDirectory(timeline_);
   EXPECT_EQ(ErrorAfter(), "no drill");
+  EXPECT_OK(reported_);
   Record(State::kVerified);
   EXPECT_THAT(ErrorAfter(), HasSubstr("may not read its records"));
   denied_.clear();

@@ -154,6 +154,38 @@ TEST_F(SegmentUploaderTest, TimesDoNotDecreaseWhenTheClockStepsBack) {
   EXPECT_GT(segments.back().time, segments.front().time);
 }
 
+TEST_F(SegmentUploaderTest, ATargetThatHangsAfterARestartIsAnErrorBeforeItsTimeout) {
+  for (UploadMember* const member : {&a_, &b_}) {
+    Restart(*member);
+    std::vector<std::string> errors;
+    // The first request blocks, and the status is read meanwhile.
+    fails_ = [&](Call, const std::string&) {
+      while (errors.size() < 2) {
+        clock_.Advance(Progress::kMaxFirstCheck / 2);
+        errors.push_back(member->status().error);
+      }
+      return false;
+    };
+    member->jobs->segments.Step(clock_.Now());
+    fails_ = nullptr;
+    EXPECT_EQ(errors, (std::vector<std::string>{
+                          "", "the first check of the target has not finished within 10 seconds"}));
+    EXPECT_EQ(member->status().error, "");
+    EXPECT_EQ(member->status().revision, Revision(10));
+  }
+}
+
+TEST_F(SegmentUploaderTest, AMemberThatBecomesReadyLateReportsNoError) {
+  b_.ready = false;
+  Restart(b_);
+  for (int second = 0; second < 60; ++second) {
+    b_.ready = second >= 30;
+    RunSeconds(1);
+    ASSERT_EQ(b_.status().error, "") << second;
+  }
+  EXPECT_EQ(b_.status().revision, Revision(10));
+}
+
 TEST_F(SegmentUploaderTest, ALeaderThatStopsRightAfterItsStartUploadsItsWrites) {
   Restart(a_);
   Write(all_, 5);

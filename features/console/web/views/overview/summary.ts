@@ -54,11 +54,14 @@ function backupStat(report: Report, states: MemberStatus[]): HTMLElement {
       ".",
     ]);
   }
-  const age = backup.ageSeconds < 1 ? "< 1 s behind" : `${duration(backup.ageSeconds)} behind`;
-  const detail = backup.error
-    ? "The last operation failed."
-    : `At revision ${count(backup.revision)}`;
-  return stat("Continuous backup", age, detail, toneOf(report, /^backup(?!-drill)/));
+  let value = backup.ageSeconds < 1 ? "< 1 s behind" : `${duration(backup.ageSeconds)} behind`;
+  let detail = `At revision ${count(backup.revision)}`;
+  if (backup.revision === 0) {
+    value = "Unconfirmed";
+    detail = "Nothing is known to be restorable.";
+  }
+  if (backup.error) detail = "The last operation failed.";
+  return stat("Continuous backup", value, detail, toneOf(report, /^backup(?!-drill)/));
 }
 
 function drillStat(report: Report, { last, lastVerified }: Drills): HTMLElement {
