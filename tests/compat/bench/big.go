@@ -39,9 +39,9 @@ func (s Session) quotaBytes() int64 {
 	return usualQuota
 }
 
-// sides are those of the two that the session runs on.
-func (s Session) sides(both []side) []side {
-	if !s.big() && !s[0].own {
+// sides are those of the two that the session runs on. `named` is true if --servers has selected them.
+func (s Session) sides(both []side, named bool) []side {
+	if !s.big() && !s[0].own && (named || !s[0].kvorumByDefault) {
 		return both
 	}
 	var kvorum []side
@@ -160,7 +160,7 @@ func bigRestart(end func(context.Context, *Bed) error) func(context.Context, *Be
 		if err != nil {
 			return nil, err
 		}
-		if err := expectKeys(ctx, b); err != nil {
+		if err := b.Server.expectKeys(ctx, "store/", b.Sizes.Keys); err != nil {
 			return nil, err
 		}
 		peakMiB, err := b.Server.PeakMiB()
@@ -168,15 +168,16 @@ func bigRestart(end func(context.Context, *Bed) error) func(context.Context, *Be
 	}
 }
 
-func expectKeys(ctx context.Context, b *Bed) error {
-	client, err := b.Server.Connect(ctx)
+// expectKeys returns an error unless the server has this number of keys under the prefix.
+func (s *Server) expectKeys(ctx context.Context, prefix string, keys int) error {
+	client, err := s.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	response, err := client.Get(ctx, "store/", clientv3.WithPrefix(), clientv3.WithCountOnly())
-	if err == nil && response.Count != int64(b.Sizes.Keys) {
-		err = fmt.Errorf("found %d keys, expected %d", response.Count, b.Sizes.Keys)
+	response, err := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
+	if err == nil && response.Count != int64(keys) {
+		err = fmt.Errorf("%s has %d keys under %s, expected %d", s.name, response.Count, prefix, keys)
 	}
 	return err
 }

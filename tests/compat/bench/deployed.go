@@ -88,13 +88,10 @@ func (o *k8sObjects) createPods(ctx context.Context, members Cluster) (Sample, e
 
 // deployedUpdate sends the traffic for a fixed time, and then reads the members' anonymous memory.
 func deployedUpdate(ctx context.Context, b *Bed) (Sample, error) {
-	sample, err := b.measurePhase(ctx, func() (Sample, error) {
-		return b.objects.duringTraffic(ctx, b.Cluster, func() error { return sleep(ctx, b.Sizes.DeployedWindow) })
-	})
+	sample, err := b.measureTraffic(ctx, b.Sizes.DeployedWindow)
 	if err != nil {
 		return nil, err
 	}
-	delete(sample, Took)
 	mib, err := b.Cluster.sumMiB((*Server).anonymousMiB)
 	sample[Anonymous] = mib / float64(len(b.Cluster))
 	return sample, err

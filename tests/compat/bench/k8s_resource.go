@@ -109,11 +109,12 @@ type storedObject struct {
 // resource is a set of objects with a common key prefix, and the history of their updates.
 type resource struct {
 	objectSource
-	kind      resourceKind
-	prefix    string
-	writeRate int // per second
-	objects   []storedObject
-	updates   atomic.Int64
+	kind         resourceKind
+	prefix       string
+	writeRate    int // per second
+	objects      []storedObject
+	updates      atomic.Int64
+	writtenBytes atomic.Int64 // of the keys and values that write has stored
 
 	mu           sync.Mutex
 	acknowledged []timedChange
@@ -285,6 +286,7 @@ func (r *resource) write(ctx context.Context, client *clientv3.Client, index int
 		written.revision = stored[0].ModRevision
 	}
 	object.revision = written.revision
+	r.writtenBytes.Add(int64(len(key) + len(value)))
 	return written, nil
 }
 

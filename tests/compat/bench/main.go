@@ -82,16 +82,23 @@ func parseFlags(args []string) (Plan, string, error) {
 		"would take the total time beyond "+quickBudget.String())
 	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
 	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
-		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"k8s\" and \"growth\" (draws a plot)\n"+
+		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"k8s\" and \"growth\" (draws a plot)\n"+
 		"run only if it contains that word")
-	phases := flags.String("phases", "", "comma-separated phases of \"deployed\" to run, such as \"update\" (default all);\n"+
+	phases := flags.String("phases", "", "comma-separated phases of \"deployed\" or \"large\" to run, such as \"update\" (default all);\n"+
 		"the first phase, which stores the objects, always runs")
-	servers := flags.String("servers", "", "comma-separated servers to measure: \"kvorum\", \"etcd\" or both (default both)")
+	servers := flags.String("servers", "", "comma-separated servers to measure: \"kvorum\", \"etcd\" or both\n"+
+		"(default both, but only kvorum for \"large\")")
 	pods := flags.Int("pods", 0, fmt.Sprintf("number of pods in \"deployed\" (default %d, or %d with --quick)",
 		fullSizes.DeployedPods, quickSizes.DeployedPods))
 	rate := flags.Int("rate", fullSizes.DeployedRate, "updates per second in \"deployed\"")
-	window := flags.Duration("window", 0, fmt.Sprintf("duration of the updates in \"deployed\" (default %v, or %v with --quick)",
-		fullSizes.DeployedWindow, quickSizes.DeployedWindow))
+	window := flags.Duration("window", 0, fmt.Sprintf("duration of the updates in \"deployed\" and \"large\"\n"+
+		"(default %v and %v, or %v and %v with --quick)",
+		fullSizes.DeployedWindow, fullSizes.LargeWindow, quickSizes.DeployedWindow, quickSizes.LargeWindow))
+	largeGB := flags.Float64("large-gb", float64(fullSizes.LargeBytes)/1e9, "logical size of the \"large\" cluster, in GB")
+	nodes := flags.Int("nodes", fullSizes.LargeNodes, "number of Kubernetes nodes whose traffic the \"large\" cluster receives")
+	memberMiB := flags.Int64("member-mib", fullSizes.MemberBytes>>20, "memory limit of each member in \"large\", in MiB;\n"+
+		"it requires root and cgroup v1, and 0 is unlimited")
+	keep := flags.String("keep", "", "directory in which \"large\" keeps its data, so that a later run can resume with other --phases")
 	bigGiB := flags.Int64("big-gib", fullSizes.BigBytes>>30, "total size of the values in the \"big\" workloads, in GiB")
 	kvorum := flags.String("kvorum", filepath.Join(build, "release", "kvorum"), "path of the kvorum binary to measure")
 	against := flags.String("against", peers.ToolPath("etcd"),
@@ -142,6 +149,13 @@ func parseFlags(args []string) (Plan, string, error) {
 	plan.Sizes.DeployedRate = *rate
 	plan.Sizes.DeployedPods = cmp.Or(*pods, plan.Sizes.DeployedPods)
 	plan.Sizes.DeployedWindow = cmp.Or(*window, plan.Sizes.DeployedWindow)
+	plan.Sizes.LargeWindow = cmp.Or(*window, plan.Sizes.LargeWindow)
+	if !(*largeGB >= 0.001 && *largeGB <= 1000) || *nodes < 1 || *nodes > 1_000_000 || *memberMiB < 0 {
+		return Plan{}, "", fmt.Errorf("expected --large-gb from 0.001 to 1000, --nodes from 1 to 1000000 and "+
+			"--member-mib of at least 0, got %g, %d and %d", *largeGB, *nodes, *memberMiB)
+	}
+	plan.Sizes.LargeBytes, plan.Sizes.LargeNodes, plan.Sizes.MemberBytes = int64(*largeGB*1e9), *nodes, *memberMiB<<20
+	plan.Keep = *keep
 	plan.Phases, plan.Servers = commaSeparated(*phases), commaSeparated(*servers)
 	for _, server := range plan.Servers {
 		if server != "kvorum" && server != "etcd" {

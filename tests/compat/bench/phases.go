@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // withPhases returns the session without the phases that are not named. The first phase always
@@ -57,6 +58,15 @@ func (b *Bed) measurePhase(ctx context.Context, measure func() (Sample, error)) 
 	b.announce(fmt.Sprintf("begin pids=%s leader=%d", strings.Join(pids, ","), leader.pid()))
 	defer b.announce("end")
 	return leader.withThreadShares(measure)()
+}
+
+// measureTraffic is a phase in which the cluster only serves the API servers' traffic.
+func (b *Bed) measureTraffic(ctx context.Context, duration time.Duration) (Sample, error) {
+	sample, err := b.measurePhase(ctx, func() (Sample, error) {
+		return b.objects.duringTraffic(ctx, b.Cluster, func() error { return sleep(ctx, duration) })
+	})
+	delete(sample, Took)
+	return sample, err
 }
 
 // announceStartOf announces the PID of a member that starts during the phase.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,6 +25,7 @@ type Plan struct {
 	Phases   []string // of the sessions that have phases; empty for all
 	Servers  []string // "etcd", "kvorum" or both; empty for each session's default
 	Dir      string   // data directories are made in it, and removed
+	Keep     string   // If it is set, a session that can resume keeps its directories in it.
 	Members  int      // of each cluster
 	Port     int      // of the first member, which also takes the next; the others take those behind
 	Progress io.Writer
@@ -65,7 +67,7 @@ func (p Plan) Execute(ctx context.Context) (*Report, error) {
 	begin := time.Now()
 	for round := 0; round < p.Rounds && p.fits(time.Since(begin), round); round++ {
 		for _, session := range p.selected() {
-			for _, side := range session.sides(sides) {
+			for _, side := range session.sides(sides, len(p.Servers) > 0) {
 				p.progress("round %d of %d: %s: %s", round+1, p.Rounds, side.name, session.names())
 				p.runSession(ctx, session, side, report)
 			}
@@ -112,16 +114,20 @@ func (p Plan) runSession(ctx context.Context, session Session, side side, report
 			report.add(workload.Name, side.name, nil, err)
 		}
 	}
-	dir, cluster, err := p.startCluster(ctx, side, session)
-	if err != nil {
+	bed := &Bed{Generator: p.Generator, Drain: p.Drain, BareStore: p.BareStore, Sizes: p.Sizes}
+	defer func() {
+		if err := p.cleanUp(session, bed); err != nil {
+			report.add(session[len(session)-1].Name, side.name, nil, err)
+		}
+	}()
+	if err := p.startCluster(ctx, side, session, bed); err != nil {
 		failAll(err)
 		return
 	}
-	defer os.RemoveAll(dir)
-	defer cluster.Stop()
-	bed := &Bed{Cluster: cluster, Server: cluster[0], Generator: p.Generator, Drain: p.Drain, BareStore: p.BareStore,
-		Sizes: p.Sizes}
 	for i, workload := range session {
+		if workload.own && side.name != "kvorum" {
+			continue
+		}
 		bed.announce = func(event string) { p.progress("  phase %s %s %s", workload.Name, side.name, event) }
 		sample, err := workload.Run(ctx, bed)
 		if err != nil && i == 0 {
@@ -139,31 +145,58 @@ func (p Plan) runSession(ctx context.Context, session Session, side side, report
 			bed.announce("result " + sample.summary())
 		}
 	}
-	if err := cluster.Stop(); err != nil {
-		report.add(session[len(session)-1].Name, side.name, nil, err)
-	}
 }
 
-// startCluster starts members on empty directories inside the one it returns. If one does not start,
-// the ends of the logs are in the error.
-func (p Plan) startCluster(ctx context.Context, side side, session Session) (string, Cluster, error) {
-	if err := os.MkdirAll(p.Dir, 0o755); err != nil {
-		return "", nil, err
+func (p Plan) keeps(session Session) bool { return p.Keep != "" && session[0].prepare != nil }
+
+// cleanUp stops the members, and removes their cgroups and, unless they are kept, their directories.
+func (p Plan) cleanUp(session Session, bed *Bed) error {
+	err := bed.Cluster.Stop()
+	for _, member := range bed.Cluster {
+		err = errors.Join(err, member.cgroup.remove())
 	}
-	unix.Sync() // or the disk is still busy with what the session before wrote and removed
-	dir, err := os.MkdirTemp(p.Dir, side.name+"-")
+	if !p.keeps(session) {
+		err = errors.Join(err, os.RemoveAll(bed.dir))
+	}
+	return err
+}
+
+// makeDir returns the absolute path of the directory that holds a session's members.
+func (p Plan) makeDir(side side, session Session) (dir string, err error) {
+	if p.keeps(session) {
+		dir = filepath.Join(p.Keep, side.name)
+		err = os.MkdirAll(dir, 0o755)
+	} else if err = os.MkdirAll(p.Dir, 0o755); err == nil {
+		dir, err = os.MkdirTemp(p.Dir, side.name+"-")
+	}
 	if err != nil {
-		return "", nil, err
+		return "", err
+	}
+	return filepath.Abs(dir)
+}
+
+// startCluster starts the bed's members, on empty directories unless they are kept. If one does not
+// start, the ends of the logs are in the error.
+func (p Plan) startCluster(ctx context.Context, side side, session Session, bed *Bed) (err error) {
+	unix.Sync() // or the disk is still busy with what the session before wrote and removed
+	if bed.dir, err = p.makeDir(side, session); err != nil {
+		return err
 	}
 	var certificates *secure
 	if p.usesTLS(session) {
 		certificates = p.secure
 	}
-	cluster := newCluster(side.binary, dir, cmp.Or(session[0].members, p.Members), p.Port, certificates)
+	cluster := newCluster(side.binary, bed.dir, cmp.Or(session[0].members, p.Members), p.Port, certificates)
 	for _, member := range cluster {
 		member.quotaBytes, member.auth = session.quotaBytes(), p.Auth
 		if configure := session[0].configure; configure != nil {
 			configure(member)
+		}
+	}
+	bed.Cluster, bed.Server = cluster, cluster[0]
+	if prepare := session[0].prepare; prepare != nil {
+		if err := prepare(bed); err != nil {
+			return err
 		}
 	}
 	err = cluster.Start(ctx)
@@ -171,11 +204,9 @@ func (p Plan) startCluster(ctx context.Context, side side, session Session) (str
 		err = cluster.enableAuth(ctx)
 	}
 	if err != nil {
-		stopErr, tails := cluster.Stop(), cluster.logTails()
-		os.RemoveAll(dir)
-		return "", nil, errors.Join(err, stopErr, tails)
+		return errors.Join(err, cluster.Stop(), cluster.logTails())
 	}
-	return dir, cluster, nil
+	return nil
 }
 
 func (p Plan) progress(format string, args ...any) {

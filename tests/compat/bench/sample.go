@@ -35,6 +35,13 @@ const (
 
 	Anonymous Metric = "anon_mib" // anonymous memory after the workload, averaged over the members
 	Sent      Metric = "sent_mib" // from its peers to a member that catches up
+
+	Logical        Metric = "logical_mib" // keys and values of all revisions
+	Disk           Metric = "disk_mib"    // the largest data directory after the workload
+	DiskShare      Metric = "disk_pct"    // of the logical size
+	Backup         Metric = "backup_mib"
+	ThroughputLoss Metric = "throughput_loss_pct" // of the throughput before the workload
+	LeaderChanges  Metric = "leader_changes"
 )
 
 // toFloor names, in a floor's sample, the goal's value by the floor's. It is no column of the report.
@@ -44,7 +51,7 @@ func (m Metric) toFloor() Metric { return m + "_to_floor" }
 var metrics = []Metric{
 	OpsPerSecond, P50, P99, P999, Slowest, CPUPerOp, Resident, PeakMemory, PeakGrowth, BesideIndex, Took, Pause,
 	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99,
-	Anonymous, Sent,
+	Anonymous, Sent, Logical, Disk, DiskShare, Backup, ThroughputLoss, LeaderChanges,
 }
 
 // Sample is what one run of one workload measured. A metric that has no meaning for the workload, or
@@ -74,12 +81,12 @@ func middle(values []float64) float64 {
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
-// ratio divides metric by metric, where both are there and the divisor is positive. A pause and retained
-// memory are differences that noise makes negative: they have no ratio.
+// ratio divides metric by metric, where both are there and the divisor is positive. A pause, retained
+// memory and a loss are differences that noise makes negative: they have no ratio.
 func ratio(kvorum, reference Sample) Sample {
 	result := Sample{}
 	for metric, value := range kvorum {
-		if divisor := reference[metric]; divisor > 0 && metric != Pause && metric != Retained {
+		if divisor := reference[metric]; divisor > 0 && metric != Pause && metric != Retained && metric != ThroughputLoss {
 			result[metric] = value / divisor
 		}
 	}

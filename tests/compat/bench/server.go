@@ -33,6 +33,7 @@ type Server struct {
 	joins          bool          // The member was added to a running cluster.
 	slowStart      time.Duration // It replaces startTimeout if it is not 0.
 	launched       func()        // It is called after the process has started, if it is not nil.
+	cgroup         memoryCgroup
 	quotaBytes     int64
 	ownFlags       []string // further flags; those that etcd lacks only where kvorum runs alone
 	env            []string // the environment, besides GOMAXPROCS
@@ -56,7 +57,7 @@ func (s *Server) flags() []string {
 		state = "existing"
 	}
 	return append(slices.Concat(s.secure.serverFlags(), s.authFlags(), s.metricsFlags(), s.ownFlags),
-		"--name="+s.name, "--data-dir="+filepath.Join(s.dir, "data"),
+		"--name="+s.name, "--data-dir="+s.dataDir(),
 		"--listen-client-urls="+client, "--advertise-client-urls="+client,
 		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer,
 		"--initial-cluster="+s.initialCluster, "--initial-cluster-state="+state,
@@ -87,7 +88,8 @@ func (s *Server) launch() error {
 		return err
 	}
 	defer log.Close()
-	cmd := exec.Command(s.binary, s.flags()...)
+	command := s.cgroup.command(s.binary, s.flags()...)
+	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Env = append([]string{}, s.env...) // no ETCD_* of the user's
 	if s.maxProcs > 0 {
 		cmd.Env = append(cmd.Env, fmt.Sprintf("GOMAXPROCS=%d", s.maxProcs))
@@ -173,6 +175,8 @@ func (s *Server) Kill() {
 	<-s.exited
 	s.cmd = nil
 }
+
+func (s *Server) dataDir() string { return filepath.Join(s.dir, "data") }
 
 func (s *Server) logPath() string { return filepath.Join(s.dir, "log") }
 

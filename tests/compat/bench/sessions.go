@@ -16,10 +16,13 @@ type Workload struct {
 	phase string // the name for --phases, in a session that has phases
 
 	// These fields apply to the whole session, and are read from its first workload.
-	keyword   string        // The session runs only if the --run pattern contains this word.
-	members   int           // If it is not 0, it replaces --members.
-	tls       bool          // The session uses mTLS even without --tls.
-	configure func(*Server) // It is called for each member before the member starts.
+	keyword         string        // The session runs only if the --run pattern contains this word.
+	members         int           // If it is not 0, it replaces --members.
+	tls             bool          // The session uses mTLS even without --tls.
+	configure       func(*Server) // It is called for each member before the member starts.
+	kvorumByDefault bool          // The session runs on etcd only if --servers names it.
+	// A session with this function can resume in the directory of --keep. It is called before the members start.
+	prepare func(*Bed) error
 }
 
 // Session is a sequence of workloads on one server that starts empty. The later ones count on what the
@@ -37,6 +40,8 @@ type Bed struct {
 
 	announce func(event string) // It prints an event of the current phase.
 	objects  *k8sObjects        // The first phase sets it for the later phases.
+	dir      string             // It holds the directories of the members.
+	large    *largeState
 }
 
 // sessions are those for clusters of so many members.

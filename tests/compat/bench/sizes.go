@@ -39,6 +39,11 @@ type Sizes struct {
 	DeployedRate   int           // updates per second, of which a quarter are of pods
 	DeployedWindow time.Duration // how long "deployed-update" sends writes
 
+	LargeBytes  int64         // the logical size of the "large" cluster
+	LargeNodes  int           // of the Kubernetes cluster whose traffic it receives
+	LargeWindow time.Duration // of its traffic, and of the baseline of its compaction
+	MemberBytes int64         // the memory limit of each of its members; 0: unlimited
+
 	Fraction int // of clients, watches and objects, of which there are fixed numbers; 0: all
 }
 
@@ -55,6 +60,7 @@ var fullSizes = Sizes{
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
 	Kills: 10, K8sWindow: 2 * time.Minute,
 	DeployedPods: 30_000, DeployedRate: 600, DeployedWindow: time.Minute,
+	LargeBytes: 30e9, LargeNodes: 5000, LargeWindow: 2 * time.Minute, MemberBytes: 4 << 30,
 }
 
 var quickSizes = Sizes{
@@ -67,4 +73,5 @@ var quickSizes = Sizes{
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
 	Kills: 5, K8sWindow: 30 * time.Second,
 	DeployedPods: writesForSnapshot, DeployedRate: 600, DeployedWindow: 5 * time.Second,
+	LargeBytes: 30e9, LargeNodes: 5000, LargeWindow: 30 * time.Second, MemberBytes: 4 << 30,
 }

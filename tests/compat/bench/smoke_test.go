@@ -25,6 +25,7 @@ var tinySizes = Sizes{
 	FewKeys: 1000, ManyKeys: 2000, Rest: time.Millisecond,
 	Kills: 1, Fraction: 100, K8sWindow: 400 * time.Millisecond,
 	DeployedPods: 120, DeployedRate: 40, DeployedWindow: 400 * time.Millisecond,
+	LargeBytes: 5e6, LargeNodes: 300, LargeWindow: 400 * time.Millisecond,
 }
 
 // The metrics that every workload has to measure, whatever their values.
@@ -41,6 +42,16 @@ var expected = map[string][]Metric{
 	"deployed-create":   {OpsPerSecond, P99, CPUPerOp},
 	"deployed-update":   {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous},
 	"deployed-catch-up": {P99, WatchP99, Took, Sent},
+
+	"large-fill":       {OpsPerSecond, P99, CPUPerOp, Took, Logical, Disk, DiskShare, LeaderChanges},
+	"large-traffic":    {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous, LeaderChanges},
+	"large-list":       expectedDuringTraffic,
+	"large-restart":    expectedDuringTraffic,
+	"large-crash":      expectedDuringTraffic,
+	"large-replace":    append([]Metric{Sent}, expectedDuringTraffic...),
+	"large-backup":     append([]Metric{Backup}, expectedDuringTraffic...),
+	"large-restore":    {Took},
+	"large-compaction": {OpsPerSecond, Took, LeaderChanges},
 
 	"get-500-beside-200":   {P50, Slowest},
 	"get-2000-beside-200":  {P50, Slowest},
@@ -81,6 +92,8 @@ var expected = map[string][]Metric{
 }
 
 var expectedOfPages = []Metric{OpsPerSecond, P50, Slowest, CPUPerOp, PeakMemory, BesideIndex, Took}
+
+var expectedDuringTraffic = []Metric{P99, WatchP99, Took, LeaderChanges}
 
 var expectedOfWork = []Metric{OpsPerSecond, CPUPerOp}
 
@@ -155,6 +168,34 @@ func TestDeployedRunsOnBothServers(t *testing.T) {
 	}
 }
 
+func TestLargeResumesOnAKeptDirectory(t *testing.T) {
+	peers.FullOnly(t)
+	plan := smokePlan(t, 1)
+	plan.Only, plan.Keep = regexp.MustCompile("large"), t.TempDir()
+	plan.Phases = []string{"traffic", "list", "replace", "backup"}
+	first := runEveryWorkload(t, plan).line("large-fill")
+	plan.Phases = []string{"restart", "crash", "restore", "compaction"}
+	second := runEveryWorkload(t, plan).line("large-fill")
+	if first.Etcd.ran() || first.Kvorum.Median[Took] != second.Kvorum.Median[Took] {
+		t.Errorf("the first run has the fill %v, and the second %v", first, second)
+	}
+	plan.Sizes.LargeBytes *= 2
+	report, err := plan.Execute(context.Background())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := report.FirstFailure(); err == nil || !strings.Contains(err.Error(), "was filled with --large-gb 0.005") {
+		t.Errorf("another size resumed with %v", err)
+	}
+}
+
+func TestLargeRunsOnBothServers(t *testing.T) {
+	peers.FullOnly(t)
+	plan := smokePlan(t, 1)
+	plan.Only, plan.Servers = regexp.MustCompile("large"), []string{"etcd", "kvorum"}
+	runEveryWorkload(t, plan)
+}
+
 // The baselines run the same code with the default settings, so the test runs only one of them.
 func TestCoresWorkloadsMeasureTheBusiestThread(t *testing.T) {
 	plan := smokePlan(t, 1)
@@ -192,7 +233,7 @@ func runEveryWorkload(t *testing.T, plan Plan) *Report {
 		if special, ok := expected[line.Name]; ok {
 			metrics = special
 		}
-		if !workload.own {
+		if !workload.own && (!workload.kvorumByDefault || slices.Contains(plan.Servers, "etcd")) {
 			checkRuns(t, line.Name+" on etcd", line.Etcd, metrics)
 		}
 		checkRuns(t, line.Name+" on kvorum", line.Kvorum, metrics)
@@ -215,6 +256,7 @@ func checkRuns(t *testing.T, what string, runs Runs, metrics []Metric) {
 	}
 	for _, metric := range []Metric{
 		P50, Slowest, PeakMemory, PeakAnonymous, Took, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99, Anonymous, Sent,
+		Logical, Disk, DiskShare, Backup,
 	} {
 		if value, ok := runs.Median[metric]; ok && value <= 0 {
 			t.Errorf("%s: %s is %v", what, metric, value)

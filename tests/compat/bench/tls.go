@@ -182,7 +182,7 @@ func (p Plan) sessions() []Session {
 	if p.Auth {
 		return callSessions(p.Members)
 	}
-	phased := []Session{deployedSession(p.Sizes)}
+	phased := []Session{deployedSession(p.Sizes), largeSession(p.Sizes)}
 	if p.TLS {
 		return append(callSessions(p.Members), phased...)
 	}
@@ -215,7 +215,7 @@ func (r *Report) goals() []Goal {
 	if r.TLS || r.Auth {
 		all = callGoals
 	}
-	all = slices.Concat(all, deployedGoals)
+	all = slices.Concat(all, deployedGoals, largeGoals())
 	if r.AgainstKvorum {
 		return withRegressionGoals(all)
 	}

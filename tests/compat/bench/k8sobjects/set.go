@@ -53,9 +53,6 @@ func (s *Set) Value(object int, version int64) []byte {
 	return value
 }
 
-// Bytes returns the size of an object's key and value, which is equal in all versions.
-func (s *Set) Bytes(object int) int { return len(s.key(object)) + len(s.templateOf(object).encoded) }
-
 func (s *Set) templateOf(object int) *template { return s.templates[object*len(s.templates)/s.count] }
 
 // draw is the source from which the fields of one version of one object are generated.

@@ -3,6 +3,7 @@ package k8sobjects
 import (
 	"bytes"
 	"encoding/json"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -42,7 +43,7 @@ func TestPodsDecodeAndDifferAsRealPodsDo(t *testing.T) {
 			}
 			seen[unique] = true
 		}
-		if updated.UID != pod.UID || updated.Spec.String() != pod.Spec.String() || updated.Status.PodIP != pod.Status.PodIP {
+		if updated.UID != pod.UID || !reflect.DeepEqual(updated.Spec, pod.Spec) || updated.Status.PodIP != pod.Status.PodIP {
 			t.Fatalf("an update changed the identity of %s", key)
 		}
 		spec, status := pod.ManagedFields[0].FieldsV1.Raw, pod.ManagedFields[1].FieldsV1.Raw
@@ -51,7 +52,10 @@ func TestPodsDecodeAndDifferAsRealPodsDo(t *testing.T) {
 			!strings.Contains(string(status), `"k:{\"ip\":\"`+pod.Status.PodIP) {
 			t.Fatalf("%s has the managed fields %s and %s", key, spec, status)
 		}
-		total += pods.Bytes(i)
+		size := len(pods.Value(i, 0))
+		if total += size; size < 8500 || size >= 15_500 {
+			t.Fatalf("%s has %d bytes", key, size)
+		}
 	}
 	if average := total / count; average < PodBytes*95/100 || average > PodBytes*105/100 {
 		t.Errorf("a pod has %d bytes on average", average)
