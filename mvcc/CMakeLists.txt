@@ -16,6 +16,7 @@ kvorum_library(kvorum_mvcc_usage_report
 
 kvorum_library(kvorum_mvcc
   SOURCES
+    backend/checkpoint_dir.cc
     backend/closable_env.cc
     backend/counters.cc
     backend/env_file_system.cc
@@ -31,6 +32,7 @@ kvorum_library(kvorum_mvcc
     backend/reserving_file_system.cc
     backend/rocksdb_backend.cc
     backend/rocksdb_batch.cc
+    backend/rocksdb_checkpoint.cc
     backend/rocksdb_options.cc
     backend/row_summaries.cc
     backend/schema.cc

@@ -124,8 +124,11 @@ kvorum_library(kvorum_server
     memory_limit.cc
     metrics.cc
     snapshot/check_received_database.cc
+    snapshot/checkpoint_inbox.cc
+    snapshot/checkpoint_source.cc
     snapshot/database_snapshot.cc
     snapshot/member_database.cc
+    snapshot/snapshot_dispatcher.cc
     snapshot/snapshot_pacer.cc
     stages/apply_stage.cc
     stages/delayed_calls.cc

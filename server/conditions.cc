@@ -20,6 +20,8 @@ const char* ConditionName(ConditionType type) {
       return "disk_failing";
     case ConditionType::kPeerUnreachable:
       return "peer_unreachable";
+    case ConditionType::kSnapshotFailing:
+      return "snapshot_failing";
   }
   return "";
 }

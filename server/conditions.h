@@ -38,12 +38,16 @@ enum class ConditionType {
   kDiskFailing,
   // This member has no working connection to a peer. The subject is the peer's ID in hex.
   kPeerUnreachable,
+  // This leader repeatedly fails to send a snapshot. The subject is the recipient's ID in hex.
+  kSnapshotFailing,
 };
 
 inline constexpr ConditionType kConditionTypes[] = {
-    ConditionType::kDirectoryLost, ConditionType::kDirectoryChanged, ConditionType::kDiskStalled,
-    ConditionType::kStateDiverged, ConditionType::kDuplicateMember,  ConditionType::kAuditFailing,
-    ConditionType::kDiskFailing,   ConditionType::kPeerUnreachable};
+    ConditionType::kDirectoryLost,   ConditionType::kDirectoryChanged,
+    ConditionType::kDiskStalled,     ConditionType::kStateDiverged,
+    ConditionType::kDuplicateMember, ConditionType::kAuditFailing,
+    ConditionType::kDiskFailing,     ConditionType::kPeerUnreachable,
+    ConditionType::kSnapshotFailing};
 
 // The conditions that fail /readyz and /health. A failed probe takes the member out of service, so
 // these are only the faults that another member's clients do not share.

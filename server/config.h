@@ -95,6 +95,9 @@ struct Config {
   std::vector<std::string> counted_prefixes;
   uint64_t snapshot_count = 10000;
   uint64_t snapshot_catchup_entries = 5000;
+  // The total rate of outgoing snapshots in bytes per second; 0 is unlimited.
+  uint64_t snapshot_send_rate = 0;
+  std::string snapshot_send_format = "auto";  // With "bbolt", the member sends no checkpoints.
   LogBounds log_bounds;
   StoreBounds store_bounds;
   size_t max_snapshots = 5;  // Number of files kept; 0 keeps all.

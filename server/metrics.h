@@ -32,6 +32,9 @@ inline metrics::Histogram& wal_write_seconds = metrics::Default().AddHistogram(
 inline metrics::Gauge& wal_write_bytes = metrics::Default().AddGauge(
     "etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.");
 
+inline metrics::Histogram& database_save_seconds = metrics::Default().AddHistogram(
+    "etcd_snap_db_save_total_duration_seconds",
+    "The total latency distributions of v3 snapshot save", metrics::ExponentialBounds(.1, 2, 10));
 inline metrics::Histogram& snapshot_seconds = metrics::Default().AddHistogram(
     "etcd_disk_backend_snapshot_duration_seconds", "The latency distribution of backend snapshots.",
     metrics::ExponentialBounds(.01, 2, 17));

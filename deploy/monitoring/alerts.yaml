@@ -281,6 +281,13 @@ groups:
         annotations:
           summary: "Two processes in {{ $labels.job }} use one member ID"
           description: "Run kvorumctl status. See docs/health.md."
+      - alert: kvorumSnapshotFailing
+        expr: kvorum_health_condition{condition="snapshot_failing"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot send a snapshot to a member that needs one"
+          description: "Run kvorumctl status to find the member. See docs/catch-up.md."
       - alert: kvorumAuditFailing
         expr: kvorum_health_condition{condition="audit_failing"} == 1
         for: 1m

@@ -85,6 +85,15 @@ constexpr ConditionRule kConditionRules[] = {
      .remedy = "Stop the clone, and never start a copy of a member's data directory while it can "
                "reach the cluster.",
      .page = "docs/move-member.md#two-processes-with-one-id"},
+    {.type = "snapshot_failing",
+     .code = "snapshot-failing",
+     .severity = Severity::kWarning,
+     .before = "The leader cannot send a snapshot to ",
+     .after = ", which therefore cannot catch up and provides no redundancy.",
+     .anonymous = nullptr,
+     .remedy = "Check that member's free disk space and its link to the leader. The server logs of "
+               "both give the error. The leader retries by itself.",
+     .page = "docs/catch-up.md#failures"},
     {.type = "audit_failing",
      .code = "audit-failing",
      .severity = Severity::kWarning,

@@ -19,6 +19,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/files/env.h"
@@ -99,6 +100,28 @@ enum class PurgeResult {
 // error stops the scan.
 using HistoryVisitor = std::function<Status(const RowSummary& summary, std::string_view value)>;
 
+// The files that make up a backend after one commit, which another member can open as its own
+// (checkpoint_dir.h). They are the state that a crash could have left, so they include
+// Bucket::kLocal and compacted rows that are not purged yet. A checkpoint pins their disk space,
+// and must not outlive its backend. Not thread-safe.
+class Checkpoint {
+ public:
+  struct FileSize {
+    std::string name;
+    uint64_t bytes = 0;
+  };
+
+  virtual ~Checkpoint() = default;
+  // Returns a random number that identifies the open backend. File names are reused after a crash.
+  virtual uint64_t origin() const = 0;
+  virtual const std::vector<FileSize>& files() const = 0;
+  // Returns up to `max_bytes` of files()[file], without verifying any checksum. REQUIRES: `offset`
+  // is less than the file's size.
+  virtual StatusOr<std::string> Read(size_t file, uint64_t offset, size_t max_bytes) = 0;
+  // Visits the rows of the buckets `cluster`, `members`, `members_removed` and `meta`.
+  virtual Status VisitMembership(const std::function<Status(const Iterator&)>& visit) = 0;
+};
+
 class Backend {
  public:
   virtual ~Backend() = default;
@@ -138,6 +161,10 @@ class Backend {
   virtual Status RequestFlush() = 0;
   // Flushes the memtables and waits. All earlier commits are durable on return.
   virtual Status Flush() = 0;
+  // Flushes, and returns a checkpoint that has all earlier commits. Later commits continue.
+  virtual StatusOr<std::unique_ptr<Checkpoint>> NewCheckpoint() {
+    return absl::UnimplementedError("this backend has no checkpoints");
+  }
   // Returns the free disk space minus the size of the memtables. A negative result means that a
   // flush may not fit.
   virtual StatusOr<int64_t> BytesLeft() = 0;
@@ -164,6 +191,8 @@ struct BackendOptions {
   bool create = false;
   // Opens the files without locking or modifying anything. Commits and flushes fail.
   bool read_only = false;
+  // If false, RocksDB starts no compactions by itself.
+  bool background_compactions = true;
   int64_t memtable_bytes = 16 << 20;
   int64_t block_cache_bytes = 32 << 20;
 };

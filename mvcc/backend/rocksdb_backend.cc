@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/log/log.h"
+#include "base/random.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/backend_factory.h"
 #include "mvcc/backend/closable_env.h"
@@ -19,6 +20,7 @@
 #include "mvcc/backend/purge_filter.h"
 #include "mvcc/backend/read_tx.h"
 #include "mvcc/backend/rocksdb_batch.h"
+#include "mvcc/backend/rocksdb_checkpoint.h"
 #include "mvcc/backend/rocksdb_options.h"
 #include "mvcc/backend/small_files.h"
 #include "mvcc/backend/status_convert.h"
@@ -46,7 +48,9 @@ class RocksDbBackend : public Backend {
                  std::unique_ptr<rocksdb::DB> db, std::shared_ptr<FlushNotifier> notifier,
                  std::shared_ptr<NoSpaceRecovery> full_disk,
                  std::shared_ptr<PurgeFilterFactory> filter)
-      : env_(std::move(env)),
+      : files_(*options.env),
+        directory_(options.directory),
+        env_(std::move(env)),
         notifier_(std::move(notifier)),
         full_disk_(std::move(full_disk)),
         filter_(std::move(filter)),
@@ -93,6 +97,10 @@ class RocksDbBackend : public Backend {
   }
   Status RequestFlush() override;
   Status Flush() override;
+  StatusOr<std::unique_ptr<Checkpoint>> NewCheckpoint() override {
+    RETURN_IF_ERROR(Flush());
+    return NewRocksDbCheckpoint(*db_, files_, directory_, origin_);
+  }
   StatusOr<int64_t> BytesLeft() override { return full_disk_->BytesLeft(*db_); }
   void SetFlushListener(std::function<void()> listener) override {
     notifier_->SetListener(std::move(listener));
@@ -116,6 +124,9 @@ class RocksDbBackend : public Backend {
     return full_disk_->stopped() ? full_disk_->Resume(*db_) : absl::OkStatus();
   }
 
+  Env& files_;
+  const std::string directory_;
+  const uint64_t origin_ = NewSystemRandom()->Next();
   const std::unique_ptr<ClosableEnv> env_;
   const std::shared_ptr<FlushNotifier> notifier_;
   const std::shared_ptr<NoSpaceRecovery> full_disk_;

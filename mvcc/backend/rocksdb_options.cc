@@ -88,6 +88,7 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   // start from a hint per bucket and first key byte. There is only one writer thread.
   o.allow_concurrent_memtable_write = false;
   o.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(2));
+  o.disable_auto_compactions = !options.background_compactions;
   o.level0_file_num_compaction_trigger = 8;
   o.level0_slowdown_writes_trigger = 40;
   o.level0_stop_writes_trigger = 64;

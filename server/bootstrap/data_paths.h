@@ -4,11 +4,14 @@
 //   <data>/member/wal/        WAL segments, unless --wal-dir is set
 //   <data>/member/snap/       .snap files and bbolt files received from the leader
 //   <data>/member/STORE       the name of the current backend directory, member/store-<n>/
+//   <data>/member/checkpoint*/  checkpoints received from the leader
 // Follows etcd server/storage/datadir/datadir.go.
 
 #include <string>
+#include <string_view>
 
 #include "base/files/env.h"
+#include "base/types.h"
 #include "server/config.h"
 
 namespace kvorum::server {
@@ -29,6 +32,13 @@ struct DataPaths {
   }
   // The bbolt file, either left by etcd or written by kvorum for etcd (etcd_files.h).
   std::string etcd_database() const { return JoinPath(snap, "db"); }
+  // A checkpoint that is being received, and a complete one (server/snapshot/checkpoint_inbox.h).
+  // They are on the backend's file system, so that it can take over their files.
+  static constexpr std::string_view kCheckpointPrefix = "checkpoint-";
+  std::string partial_checkpoint() const { return JoinPath(member, "checkpoint.tmp"); }
+  std::string received_checkpoint(Index index) const {
+    return JoinPath(member, std::string(kCheckpointPrefix) + std::to_string(index.value()));
+  }
 };
 
 // Returns true if both paths are on the same file system, or if that cannot be determined.

@@ -8,7 +8,6 @@
 #include "server/bootstrap/received_snapshot.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/returned_directory.h"
-#include "wal/snap/snap_db.h"
 
 namespace kvorum::server {
 namespace {
@@ -80,12 +79,11 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(
       .env = &env, .member_dir = paths.member, .identity = identity};
   // The WAL refers to no other received snapshot. Removing them frees space for opening the
   // backend.
-  RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(env, paths.snap,
-                                           [&start](Index index) { return index != start.index; }));
+  RETURN_IF_ERROR(
+      RemoveReceivedSnapshots(env, paths, [&start](Index index) { return index != start.index; }));
   // If the WAL begins with a snapshot from the leader, its backend may not have been built yet.
-  ASSIGN_OR_RETURN(const bool has_snap_db,
-                   env.CheckExists(JoinPath(paths.snap, wal::snap::SnapDbName(start.index))));
-  const bool received = has_snap_db && start.index > Index(0);
+  ASSIGN_OR_RETURN(const auto snapshot, FindReceivedSnapshot(env, paths, start.index));
+  const bool received = snapshot && start.index > Index(0);
   RETURN_IF_ERROR(FinishMovingAside(env, paths));
   ASSIGN_OR_RETURN(const bool exists, HasStore(env, paths));
   if (exists) {
@@ -104,7 +102,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(
       // (server/jobs/downgrade_files.h).
       ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
       if (!own) RETURN_IF_ERROR(RemoveEtcdDatabase(env, paths));
-      RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(env, paths.snap, [](Index) { return true; }));
+      RETURN_IF_ERROR(RemoveReceivedSnapshots(env, paths, [](Index) { return true; }));
       return backend;
     }
   }

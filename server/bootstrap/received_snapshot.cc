@@ -1,12 +1,15 @@
 #include "server/bootstrap/received_snapshot.h"
 
+#include <charconv>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "mvcc/backend/checkpoint_dir.h"
 #include "mvcc/boltfile/import.h"
+#include "server/bootstrap/open_store.h"
 #include "server/bootstrap/snapshot_members.h"
 #include "wal/snap/snap_db.h"
 #include "wal/snap/snapshotter.h"
@@ -28,10 +31,80 @@ Status ApplySnapFile(Env& env, const DataPaths& paths, mvcc::boltfile::ImportedS
   return absl::OkStatus();
 }
 
+// The backend gets links to the checkpoint's files, because a rename would leave neither a
+// checkpoint nor a current backend after a crash before STORE is replaced.
+StatusOr<std::unique_ptr<mvcc::Backend>> InstallCheckpoint(Env& env, const DataPaths& paths,
+                                                           const mvcc::StoreIdentity& identity,
+                                                           Index index) {
+  const std::string checkpoint = paths.received_checkpoint(index);
+  const uint64_t number = index.value();
+  RETURN_IF_ERROR(mvcc::RemoveStoreDir(env, paths.member, number));
+  Status built = mvcc::CloneCheckpoint(env, checkpoint, mvcc::StoreDirPath(paths.member, number));
+  if (built.ok()) built = mvcc::PublishStoreDir(env, paths.member, number);
+  StatusOr<std::unique_ptr<mvcc::Backend>> backend =
+      built.ok()
+          ? mvcc::OpenStoreDir({.env = &env, .member_dir = paths.member, .identity = identity})
+          : built;
+  if (absl::IsResourceExhausted(backend.status())) {
+    (void)mvcc::RemoveStoreDir(env, paths.member, number);
+  }
+  RETURN_IF_ERROR(backend.status());
+  LOG_INFO("built the RocksDB backend from a received snapshot", {"path", checkpoint},
+           {"index", number});
+  RETURN_IF_ERROR(
+      RemoveReceivedSnapshots(env, paths, [index](Index other) { return other == index; }));
+  return backend;
+}
+
 }  // namespace
+
+StatusOr<std::optional<ReceivedSnapshot>> FindReceivedSnapshot(Env& env, const DataPaths& paths,
+                                                               Index index) {
+  const ReceivedSnapshot candidates[] = {
+      {.path = JoinPath(paths.snap, wal::snap::SnapDbName(index))},
+      {.path = paths.received_checkpoint(index), .is_checkpoint = true}};
+  for (const ReceivedSnapshot& candidate : candidates) {
+    ASSIGN_OR_RETURN(const bool exists, env.CheckExists(candidate.path));
+    if (exists) return std::optional(candidate);
+  }
+  return std::nullopt;
+}
+
+StatusOr<Index> VerifyReceivedSnapshot(Env& env, const ReceivedSnapshot& snapshot,
+                                       const mvcc::StoreIdentity& identity) {
+  if (!snapshot.is_checkpoint) {
+    ASSIGN_OR_RETURN(const mvcc::CommitPosition position,
+                     mvcc::boltfile::CheckDatabase(env, snapshot.path));
+    return position.index;
+  }
+  ASSIGN_OR_RETURN(const std::unique_ptr<mvcc::Backend> backend,
+                   mvcc::InspectCheckpoint(env, snapshot.path, identity));
+  ASSIGN_OR_RETURN(const raft::EntryId applied, AppliedTo(*backend));
+  return applied.index;
+}
+
+Status RemoveReceivedSnapshots(Env& env, const DataPaths& paths,
+                               const std::function<bool(Index)>& unneeded) {
+  RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(env, paths.snap, unneeded));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(paths.member));
+  for (const std::string& name : names) {
+    if (!name.starts_with(DataPaths::kCheckpointPrefix)) continue;
+    uint64_t index = 0;
+    std::from_chars(name.data() + DataPaths::kCheckpointPrefix.size(), name.data() + name.size(),
+                    index);
+    const std::string path = JoinPath(paths.member, name);
+    if (path != paths.received_checkpoint(Index(index)) || !unneeded(Index(index))) continue;
+    if (const Status removed = env.RemoveAll(path); !removed.ok()) {
+      LOG_WARN("failed to remove a received snapshot database", {"path", path}, {"error", removed});
+    }
+  }
+  return absl::OkStatus();
+}
 
 StatusOr<std::unique_ptr<mvcc::Backend>> InstallReceivedDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity, Index index) {
+  ASSIGN_OR_RETURN(const auto received, FindReceivedSnapshot(env, paths, index));
+  if (received && received->is_checkpoint) return InstallCheckpoint(env, paths, identity, index);
   ASSIGN_OR_RETURN(std::string path, wal::snap::FindSnapDb(env, paths.snap, index));
   mvcc::boltfile::ImportOptions options;
   options.database = std::move(path);

@@ -16,6 +16,7 @@
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/open_store.h"
+#include "server/bootstrap/received_snapshot.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/returned_directory.h"
 #include "server/bootstrap/stale_copy.h"
@@ -119,12 +120,13 @@ class DirectoryVerifier {
       : env_(env),
         paths_(paths),
         log_(log),
-        received_database_(JoinPath(paths.snap, wal::snap::SnapDbName(log.start.index))) {}
+        received_{.path = JoinPath(paths.snap, wal::snap::SnapDbName(log.start.index))} {}
 
   // Makes the same choice among the backend, a received database and snap/db as OpenMemberStore.
   // Returns the backend's applied entry if the start will use the backend.
   StatusOr<std::optional<raft::EntryId>> Run() {
-    ASSIGN_OR_RETURN(const bool received, env_.CheckExists(received_database_));
+    ASSIGN_OR_RETURN(const auto received, FindReceivedSnapshot(env_, paths_, log_.start.index));
+    received_ = received.value_or(received_);
     has_received_ = received && log_.start.index > Index(0);
     ASSIGN_OR_RETURN(has_etcd_database_, env_.CheckExists(paths_.etcd_database()));
     const StatusOr<std::string> dir = mvcc::CurrentStoreDir(env_, paths_.member);
@@ -246,7 +248,7 @@ class DirectoryVerifier {
         entries.ok() ? kAnotherBackendDirectory : std::string(entries.status().message());
     // A follower that was installing a snapshot needs the received database to close the gap.
     const Status refusal = Inconsistent(
-        StrCat(received_database_, " does not exist, and ", backend, " has applied entry ",
+        StrCat(received_.path, " does not exist, and ", backend, " has applied entry ",
                applied.index.value(), ", but the WAL in ", paths_.wal, " begins only after entry ",
                log_.start.index.value(), ": the backend is damaged or is an older copy, and the ",
                "entries in between cannot be replayed, because ", reason),
@@ -260,14 +262,13 @@ class DirectoryVerifier {
     if (has_received_ || has_etcd_database_) return absl::OkStatus();
     for (const wal::WalSnapshot& record : log_.snapshots) {
       if (record.index <= applied || record.index >= log_.start.index) continue;
-      std::string path = JoinPath(paths_.snap, wal::snap::SnapDbName(record.index));
-      ASSIGN_OR_RETURN(const bool exists, env_.CheckExists(path));
-      if (!exists) continue;
+      ASSIGN_OR_RETURN(const auto received, FindReceivedSnapshot(env_, paths_, record.index));
+      if (!received) continue;
       StatusOr<wal::RetainedEntries> entries =
           wal::FindRetainedEntries(env_, paths_.wal, log_.snapshots, record.index, record.term);
       if (absl::IsNotFound(entries.status())) continue;
       ASSIGN_OR_RETURN(missing_, std::move(entries));
-      received_database_ = std::move(path);
+      received_ = *received;
       has_received_ = true;
     }
     return absl::OkStatus();
@@ -286,12 +287,13 @@ class DirectoryVerifier {
 
   // The old backend is removed before the new one is built, so its replacement is verified first.
   Status VerifyReceivedDatabase() {
-    const StatusOr<mvcc::CommitPosition> position =
-        mvcc::boltfile::CheckDatabase(env_, received_database_);
-    RETURN_IF_ERROR(position.status(), "cannot read " + received_database_);
+    const wal::Metadata& owner = log_.replay.metadata;
+    const StatusOr<Index> index =
+        VerifyReceivedSnapshot(env_, received_, {.cluster = owner.cluster, .member = owner.node});
+    RETURN_IF_ERROR(index.status(), "cannot read " + received_.path);
     const Index expected = missing_ ? missing_->after.index : log_.start.index;
-    if (position->index == expected) return absl::OkStatus();
-    return Inconsistent(StrCat(received_database_, " has applied entry ", position->index.value(),
+    if (*index == expected) return absl::OkStatus();
+    return Inconsistent(StrCat(received_.path, " has applied entry ", index->value(),
                                ", but its name says ", expected.value()),
                         paths_);
   }
@@ -308,7 +310,7 @@ class DirectoryVerifier {
       if (flushed <= log_.last_index()) continue;
       return MarkOlderCopy(Inconsistent(
           StrCat(DescribeWalEnd(log_), " and lacks entry ", flushed.value(),
-                 ", which the RocksDB backend ", dir, " has applied, so ", received_database_,
+                 ", which the RocksDB backend ", dir, " has applied, so ", received_.path,
                  " cannot replace that backend: the WAL is damaged or is an older copy"),
           paths_));
     }
@@ -337,9 +339,8 @@ class DirectoryVerifier {
     if (log_.start.index == Index(0)) return absl::OkStatus();
     return Inconsistent(
         StrCat("database of the backend is missing: none of ", JoinPath(paths_.member, "STORE"),
-               ", ", paths_.etcd_database(), " and ", received_database_,
-               " exists, and the WAL in ", paths_.wal, " begins only after entry ",
-               log_.start.index.value(),
+               ", ", paths_.etcd_database(), " and ", received_.path, " exists, and the WAL in ",
+               paths_.wal, " begins only after entry ", log_.start.index.value(),
                ". If only STORE is lost, recreate it with the name of the store-<n> directory"),
         paths_);
   }
@@ -347,7 +348,7 @@ class DirectoryVerifier {
   Env& env_;
   const DataPaths& paths_;
   const wal::Inspection& log_;
-  std::string received_database_;
+  ReceivedSnapshot received_;     // If none exists, it names the bbolt file for messages.
   std::string readable_backend_;  // Empty unless the backend that STORE names could be opened.
   bool has_received_ = false;
   bool has_etcd_database_ = false;

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/log/log.h"
-#include "base/metrics/metrics.h"
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/file_checksum.h"
@@ -15,6 +14,7 @@
 #include "server/auth/forwarded_credential.h"
 #include "server/caller.h"
 #include "server/exit_on_corruption.h"
+#include "server/metrics.h"
 #include "server/snapshot/check_received_database.h"
 #include "server/version.h"
 #include "server/wait/internal_call.h"
@@ -22,10 +22,6 @@
 
 namespace kvorum::server {
 namespace {
-
-metrics::Histogram& database_save_seconds = metrics::Default().AddHistogram(
-    "etcd_snap_db_save_total_duration_seconds",
-    "The total latency distributions of v3 snapshot save", metrics::ExponentialBounds(.1, 2, 10));
 
 class SnapDbWriter final : public peer::SnapshotReceiver {
  public:
@@ -118,6 +114,32 @@ class ForeignTimeToLive final : public LeaseTimeToLiveWaiter, private Resumer {
 
 }  // namespace
 
+PeerService::PeerService(const Deps& deps)
+    : deps_(deps),
+      remotes_(deps.remotes),
+      snapshots_({
+          .clock = deps.clock,
+          .store = deps.store,
+          .peers = deps.peers,
+          .conditions = deps.conditions,
+          .delayed = deps.delayed,
+          .bbolt_only = deps.config->snapshot_send_format == "bbolt",
+          .run_read =
+              [this](std::function<void()> work) {
+                return deps_.server->RunOnReadPool(std::move(work));
+              },
+          .term = [this] { return deps_.raft->term(); },
+          .leads = [this] { return deps_.raft->is_leader(); },
+          .is_removed = [this](MemberId id) { return deps_.membership->IsRemoved(id); },
+          .report = [this](MemberId to, bool ok) { deps_.raft->OnSnapshotSent(to, ok); },
+      }),
+      checkpoints_({.env = deps.env,
+                    .paths = deps.paths,
+                    .identity = deps.identity,
+                    .reserve_bytes = deps.config->log_bounds.segment_bytes,
+                    .term = [this] { return deps_.raft->term(); },
+                    .committed = [this] { return deps_.raft->committed(); }}) {}
+
 void PeerService::Start() {
   if (deps_.peers == nullptr) return;
   deps_.peers->Start(this);
@@ -135,6 +157,8 @@ void PeerService::AddPeer(const MemberInfo& member) {
 
 void PeerService::Stop() {
   if (deps_.peers != nullptr) deps_.peers->Stop();
+  // The next start cannot resume a transfer, and may be of a release that would not remove it.
+  checkpoints_.Abandon();
 }
 
 // ---- Outbound -----------------------------------------------------------------------------------
@@ -144,44 +168,12 @@ void PeerService::Send(std::vector<raft::Message> messages) {
   plain.reserve(messages.size());
   for (raft::Message& message : messages) {
     if (message.type == raft::MessageType::kSnap) {
-      SendSnapshot(std::move(message));
+      snapshots_.Send(message);
     } else if (!deps_.membership->IsRemoved(message.to)) {
       plain.push_back(std::move(message));
     }
   }
   if (deps_.peers != nullptr) deps_.peers->Send(std::move(plain));
-}
-
-// Sends the current state, which may be newer than the snapshot that Raft names in `message`.
-void PeerService::SendSnapshot(raft::Message message) {
-  const MemberId to = message.to;
-  pacer_.OnBegun(to);
-  const RunRead run = [this](std::function<void()> work) {
-    return deps_.server->RunOnReadPool(std::move(work));
-  };
-  auto take = [this, run, message = std::move(message)] {
-    // A member can be elected while it still builds its own backend from a snapshot.
-    const std::shared_ptr<mvcc::Store> store = deps_.store->GetReadable();
-    if (store == nullptr) {
-      return SendDatabase(message, absl::UnavailableError("the backend is being rebuilt"));
-    }
-    TakeDatabaseSnapshot(store, run, [this, message](StatusOr<DatabaseSnapshot> taken) {
-      SendDatabase(message, std::move(taken));
-    });
-  };
-  const bool wanted = deps_.peers != nullptr && !deps_.membership->IsRemoved(to);
-  if (!wanted || !run(std::move(take))) OnSnapshotSent(to, false);
-}
-
-void PeerService::SendDatabase(raft::Message message, StatusOr<DatabaseSnapshot> taken) {
-  if (!taken.ok()) {
-    ExitIfStoreDamaged(taken.status());
-    LOG_ERROR("failed to create a snapshot for a peer", {"to", HexId(message.to)},
-              {"error", taken.status()});
-    return OnSnapshotSent(message.to, false);
-  }
-  message.snapshot = std::move(taken->snapshot);
-  deps_.peers->SendSnapshot(std::move(message), std::move(taken->source));
 }
 
 void PeerService::OnConfChange(const raftpb::ConfChange& change) {
@@ -291,7 +283,7 @@ void PeerService::OnUnreachable(MemberId id) {
 // is harmless: members that still receive heartbeats grant no pre-vote, and the leader's next
 // message makes this member follow it again.
 void PeerService::OnProcessEnded(MemberId id) {
-  pacer_.OnProcessEnded(id);
+  snapshots_.OnProcessEnded(id);
   deps_.transfers->GiveUp(id);
   if (!deps_.config->pre_vote) return;  // A real vote would disrupt a healthy cluster.
   const int ticks = static_cast<int>(deps_.config->election_ticks()) - 2;
@@ -302,12 +294,6 @@ void PeerService::OnProcessEnded(MemberId id) {
     node.ForgetLeader();
     for (int i = 0; i < ticks; ++i) node.Tick();
   });
-}
-
-void PeerService::OnSnapshotSent(MemberId to, bool ok) {
-  if (!ok) return pacer_.OnFailed(to);
-  pacer_.OnTaken(to);
-  deps_.raft->OnSnapshotSent(to, true);
 }
 
 void PeerService::OnRemovedFromCluster() { NoteRemoval(); }
@@ -332,9 +318,11 @@ StatusOr<std::unique_ptr<peer::SnapshotReceiver>> PeerService::BeginSnapshot(
   if (message.snapshot == nullptr)
     return absl::InvalidArgumentError("the message contains no snapshot");
   const Index index = message.snapshot->metadata.index;
+  // A partial checkpoint would occupy the disk space that this file needs.
+  if (message.term >= deps_.raft->term()) checkpoints_.Abandon();
   // Reserves one WAL segment, which may be needed before the snapshot frees any disk space.
   ASSIGN_OR_RETURN(auto file,
-                   wal::snap::SnapDbReceiver::Create(*deps_.env, deps_.snap_dir, index,
+                   wal::snap::SnapDbReceiver::Create(*deps_.env, deps_.paths.snap, index,
                                                      deps_.config->log_bounds.segment_bytes));
   return std::make_unique<SnapDbWriter>(*deps_.env, index, std::move(file));
 }

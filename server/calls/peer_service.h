@@ -30,8 +30,8 @@
 #include "server/peer/handler.h"
 #include "server/peer/peers.h"
 #include "server/server.h"
-#include "server/snapshot/database_snapshot.h"
-#include "server/snapshot/snapshot_pacer.h"
+#include "server/snapshot/checkpoint_inbox.h"
+#include "server/snapshot/snapshot_dispatcher.h"
 #include "server/stages/delayed_calls.h"
 #include "server/stages/leader_transfers.h"
 #include "server/stages/raft_loop.h"
@@ -48,7 +48,8 @@ class PeerService final : public peer::Handler {
     const Config* config = nullptr;
     Env* env = nullptr;
     const Clock* clock = nullptr;
-    std::string snap_dir;
+    DataPaths paths;
+    mvcc::StoreIdentity identity;
     ReplicatedState* state = nullptr;
     Membership* membership = nullptr;
     const StoreSlot* store = nullptr;
@@ -65,11 +66,11 @@ class PeerService final : public peer::Handler {
     // Called once when this member is permanently removed. The member exits a second later.
     std::function<void()> on_removed;
   };
-  explicit PeerService(const Deps& deps)
-      : deps_(deps),
-        remotes_(deps.remotes),
-        pacer_(*deps.clock, *deps.delayed,
-               [raft = deps.raft](MemberId to) { raft->OnSnapshotSent(to, false); }) {}
+  explicit PeerService(const Deps& deps);
+
+  // The caller must run these two jobs.
+  Job& snapshot_dispatcher() { return snapshots_; }
+  Job& checkpoint_inbox() { return checkpoints_; }
 
   // Adds to Deps::remotes. REQUIRES: Start has not been called.
   void AddRemotes(const std::vector<MemberInfo>& remotes) {
@@ -94,12 +95,15 @@ class PeerService final : public peer::Handler {
   void OnDirectoryAccepted(MemberId id) override { deps_.directories->OnAcceptedBy(id); }
   void OnUnreachable(MemberId id) override;
   void OnProcessEnded(MemberId id) override;
-  void OnSnapshotSent(MemberId to, bool ok) override;
+  void OnSnapshotSent(MemberId to, bool ok) override { snapshots_.OnSnapshotSent(to, ok); }
   void OnRemovedFromCluster() override;
   void OnDuplicateMember(MemberId id, const std::string& detail) override;
   void OnDuplicateMemberGone(MemberId id) override;
   StatusOr<std::unique_ptr<peer::SnapshotReceiver>> BeginSnapshot(
       const raft::Message& message) override;
+  StatusOr<peer::CheckpointReception> BeginCheckpoint(const peer::CheckpointOffer& offer) override {
+    return checkpoints_.Begin(offer);
+  }
   std::vector<MemberInfo> Members() override;
   peer::Versions GetVersions() override;
   peer::SpaceReport GetSpace() override;
@@ -124,8 +128,6 @@ class PeerService final : public peer::Handler {
   // Normalizes a forwarded proposal. Returns false if etcd would still apply it differently.
   bool NormalizeForwarded(MemberId from, LogEntry* entry) const;
   void NormalizeMemberChange(LogEntry* entry) const;
-  void SendSnapshot(raft::Message message);
-  void SendDatabase(raft::Message message, StatusOr<DatabaseSnapshot> taken);
   void AddPeer(const MemberInfo& member) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   TimePoint Deadline() const { return deps_.clock->Now() + deps_.config->request_timeout(); }
@@ -137,7 +139,8 @@ class PeerService final : public peer::Handler {
   absl::Mutex mutex_;
   std::set<MemberId> known_ ABSL_GUARDED_BY(mutex_);  // The peers added to the transport.
 
-  SnapshotPacer pacer_;
+  SnapshotDispatcher snapshots_;
+  CheckpointInbox checkpoints_;
 };
 
 }  // namespace kvorum::server

@@ -8,6 +8,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "mvcc/backend/store_rollback.h"
+#include "server/bootstrap/received_snapshot.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
 #include "server/jobs/auto_compactor.h"
@@ -54,6 +55,7 @@ void EtcdServer::AddJobs() {
   timers_.Add(delayed_);
   timers_.Add(lease_scheduler_);
   timers_.Add(transfers_);
+  timers_.Add(peers_.snapshot_dispatcher());
   // While the raft loop is active, it expires the reads itself.
   timers_.Add([this](TimePoint now) {
     if (!raft_.active(now)) read_index_.Expire(now);
@@ -67,6 +69,7 @@ void EtcdServer::AddJobs() {
   maintenance_.Add(downgrade_files_);
   maintenance_.Add([this](TimePoint now) { return PurgeFiles(now); });
   maintenance_.Add(exchange_);
+  maintenance_.Add(peers_.checkpoint_inbox());
   maintenance_.Add(directory_ids_);
   maintenance_.Add([this](TimePoint now) { return space_guard_.Step(now); });
   maintenance_.Add([this](TimePoint now) {
@@ -182,8 +185,8 @@ TimePoint EtcdServer::PurgeFiles(TimePoint now) {
   // Removes received snapshot files that Raft did not use, once the flushed store covers them.
   const StatusOr<Index> flushed = state_->store()->backend().FlushedIndex();
   if (flushed.ok()) {
-    const Status removed = wal::snap::RemoveSnapDbs(
-        env, paths.snap, [&flushed](Index index) { return index <= *flushed; });
+    const Status removed =
+        RemoveReceivedSnapshots(env, paths, [&flushed](Index index) { return index <= *flushed; });
     if (!removed.ok()) LOG_WARN("failed to purge files", {"error", removed});
   }
   // Only the operator deletes these, after a check of the disk.

@@ -20,8 +20,8 @@ TimePoint StoreExchange::Step(TimePoint now) {
 
 Status StoreExchange::Install(Index index) {
   // This snapshot supersedes all earlier ones, which only occupy disk space.
-  RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(*deps_.env, deps_.paths.snap,
-                                           [index](Index other) { return other < index; }));
+  RETURN_IF_ERROR(RemoveReceivedSnapshots(*deps_.env, deps_.paths,
+                                          [index](Index other) { return other < index; }));
   if (deps_.state->store().GetReadable() == nullptr) return BuildAlone(index);
   if (directory_.empty()) {
     ASSIGN_OR_RETURN(directory_, mvcc::CurrentStoreDir(*deps_.env, deps_.paths.member));
@@ -36,6 +36,8 @@ Status StoreExchange::Install(Index index) {
 }
 
 StatusOr<bool> StoreExchange::HasSpaceForSecondStore(Index index) const {
+  ASSIGN_OR_RETURN(const auto received, FindReceivedSnapshot(*deps_.env, deps_.paths, index));
+  if (received && received->is_checkpoint) return true;  // The new store shares its files.
   const std::string database = JoinPath(deps_.paths.snap, wal::snap::SnapDbName(index));
   ASSIGN_OR_RETURN(const FileInfo info, deps_.env->Stat(database));
   ASSIGN_OR_RETURN(const uint64_t free, deps_.env->FreeBytes(deps_.paths.member));

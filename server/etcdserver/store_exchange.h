@@ -1,7 +1,7 @@
 #pragma once
 // StoreExchange replaces the current store with one built from a snapshot that the leader sent. The
-// WAL already records the snapshot, so the received bbolt file is authoritative: after a crash at
-// any point, the next start builds the store from it (server/bootstrap/open_store.h).
+// WAL already records the snapshot, so the received bbolt file or checkpoint is authoritative:
+// after a crash at any point, the next start builds the store from it (bootstrap/open_store.h).
 //
 // If there is enough disk space, the new store is built beside the old one. The old store serves
 // reads until the switch, and reads in progress finish on it. Otherwise the old store is removed

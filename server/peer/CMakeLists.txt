@@ -2,10 +2,13 @@
 kvorum_library(kvorum_server_peer
   SOURCES
     responses.cc
+    checkpoint_codec.cc
+    checkpoint_upload.cc
     codec.cc
     digest_report.cc
     duplicate_guard.cc
     duplicate_reports.cc
+    http_upload.cc
     identity.cc
     message_queue.cc
     metrics.cc

@@ -5,9 +5,9 @@
 // Threads: the methods are called concurrently on the transport's I/O threads, from
 // Transport::Start until Transport::Stop returns. OnUnreachable and OnSnapshotSent may also be
 // called from within Send and SendSnapshot, on the caller's thread. Nothing here may block, except
-// BeginSnapshot and the methods of SnapshotReceiver and SnapshotSource, which run on dedicated
-// threads. A Completion must be called exactly once. It may be called on any thread, before the
-// method that received it returns, or after Stop.
+// BeginSnapshot, BeginCheckpoint and the methods of their receivers and sources, which run on
+// dedicated threads. A Completion must be called exactly once. It may be called on any thread,
+// before the method that received it returns, or after Stop.
 
 #include <cstdint>
 #include <functional>
@@ -22,6 +22,7 @@
 #include "raft/types.h"
 #include "server/errors.h"
 #include "server/member.h"
+#include "server/peer/checkpoint.h"
 #include "server/peer/digest_report.h"
 #include "server/peer/directory_id.h"
 
@@ -48,14 +49,19 @@ class SnapshotSource {
   virtual StatusOr<std::string> Read(size_t max_bytes) = 0;
 };
 
-// Stores an incoming snapshot. The data is discarded unless Commit returned OK before destruction.
-// The methods are called by one thread at a time and may block.
+// Stores an incoming snapshot. A bbolt file is discarded unless Commit returned OK before
+// destruction. The methods are called by one thread at a time and may block.
 class SnapshotReceiver {
  public:
   virtual ~SnapshotReceiver() = default;
   virtual Status Write(std::string_view bytes) = 0;
   // Makes the snapshot durable. Only then is its kSnap message passed to Handler::Receive.
   virtual Status Commit() = 0;
+};
+
+struct CheckpointReception {
+  std::vector<uint64_t> offsets;  // How many bytes of each offered file are already stored.
+  std::unique_ptr<SnapshotReceiver> receiver;  // It accepts the remaining bytes of all, in order.
 };
 
 // The response to GET /version. `cluster` and `storage` are empty until they are decided.
@@ -131,6 +137,12 @@ class Handler {
   // AlreadyExists, is returned to the sender.
   virtual StatusOr<std::unique_ptr<SnapshotReceiver>> BeginSnapshot(
       const raft::Message& message) = 0;
+  // Like BeginSnapshot, for a checkpoint. It ignores the offsets in `offer`. The data that a
+  // receiver has stored is kept for a later offer. CheckpointErrorStatus (checkpoint_codec.h)
+  // determines how the sender reacts to an error of this method or of the receiver.
+  virtual StatusOr<CheckpointReception> BeginCheckpoint(const CheckpointOffer& /*offer*/) {
+    return absl::UnimplementedError("this member accepts only bbolt files");
+  }
 
   // Requests from other members. ---------------------------------------------------------------
 

@@ -64,6 +64,13 @@ class Peers {
   virtual void Send(std::vector<raft::Message> messages) = 0;
   virtual void SendSnapshot(raft::Message message,
                             std::unique_ptr<peer::SnapshotSource> source) = 0;
+  // Sends a snapshot as a checkpoint, if the recipient accepts that format. The outcome goes to
+  // `done` instead of the handler. `done` runs on any thread, possibly before this method returns,
+  // and not after Stop.
+  virtual void SendCheckpoint(MemberId /*to*/, std::unique_ptr<peer::CheckpointSource> /*source*/,
+                              const peer::CheckpointDone& done) {
+    done({.kind = peer::CheckpointResult::Kind::kUnsupported});
+  }
   // Returns the time since which the peer has been continuously reachable, or nullopt if it is not.
   virtual std::optional<TimePoint> ActiveSince(MemberId id) const = 0;
 

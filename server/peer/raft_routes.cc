@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/log/log.h"
+#include "server/peer/checkpoint_codec.h"
 #include "server/peer/codec.h"
 #include "server/peer/metrics.h"
 #include "server/peer/routes.h"
@@ -39,7 +40,13 @@ bool Routes::HandleRaft(const Exchange& exchange) {
   if (path == "/raft") {
     Pipeline(exchange);
   } else if (path == "/raft/snapshot") {
-    Snapshot(exchange);
+    Snapshot(exchange, SnapshotRequest::kBboltFile);
+  } else if (path == kCheckpointFormatsPath) {
+    CheckpointFormats(exchange);
+  } else if (path == kCheckpointOfferPath) {
+    Snapshot(exchange, SnapshotRequest::kCheckpointOffer);
+  } else if (path == kCheckpointFilesPath) {
+    Snapshot(exchange, SnapshotRequest::kCheckpointFiles);
   } else if (path == "/raft/probing") {
     Probing(exchange);
   } else if (path.starts_with(kStreamPrefix)) {
@@ -113,7 +120,11 @@ void Routes::OnPipelineBody(const Exchange& exchange, StatusOr<std::string> body
   Reply(exchange, http::AndClose(http::TextReply(500, "error processing raft message")));
 }
 
-void Routes::Snapshot(const Exchange& exchange) {
+void Routes::CheckpointFormats(const Exchange& exchange) {
+  if (AllowMethod(exchange, "GET")) Reply(exchange, http::TextReply(200, kCheckpointFormat));
+}
+
+void Routes::Snapshot(const Exchange& exchange, SnapshotRequest kind) {
   if (!AllowMethod(exchange, "POST")) {
     CountUnknownSnapshotFailure();
     return;
@@ -124,7 +135,7 @@ void Routes::Snapshot(const Exchange& exchange) {
     return;
   }
   RememberSender(exchange->request());
-  AdmitSender(exchange, [this, exchange] { snapshots_.Handle(exchange); });
+  AdmitSender(exchange, [this, exchange, kind] { snapshots_.Handle(exchange, kind); });
 }
 
 void Routes::Stream(const Exchange& exchange) {

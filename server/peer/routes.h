@@ -54,7 +54,8 @@ class Routes {
   bool HandleRaft(const Exchange& exchange);
   void Pipeline(const Exchange& exchange);
   void OnPipelineBody(const Exchange& exchange, StatusOr<std::string> body);
-  void Snapshot(const Exchange& exchange);
+  void Snapshot(const Exchange& exchange, SnapshotRequest kind);
+  void CheckpointFormats(const Exchange& exchange);
   void Stream(const Exchange& exchange);
   void AcceptStream(const Exchange& exchange, MemberId from, StreamKind kind);
   void RefuseStream(const Exchange& exchange, int status, std::string_view text) const;

@@ -15,6 +15,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "base/threads/worker_pool.h"
+#include "server/peer/checkpoint_codec.h"
 #include "server/peer/codec.h"
 #include "server/peer/metrics.h"
 
@@ -47,7 +48,7 @@ struct SnapshotReceivers::Shared {
       workers.push_back(std::move(started));
       idle.push_back(workers.back().get());
     }
-    if (idle.empty()) return absl::ResourceExhaustedError("too many snapshots at the same time");
+    if (idle.empty()) return absl::UnavailableError("too many snapshots at the same time");
     WorkerPool* const worker = idle.back();
     idle.pop_back();
     return worker;
@@ -70,8 +71,9 @@ struct SnapshotReceivers::Shared {
 // object until that task finishes, so the fields need no lock.
 class SnapshotReceivers::Reception : public std::enable_shared_from_this<Reception> {
  public:
-  Reception(std::shared_ptr<Shared> shared, std::shared_ptr<http::Exchange> exchange)
-      : shared_(std::move(shared)), exchange_(std::move(exchange)) {
+  Reception(std::shared_ptr<Shared> shared, std::shared_ptr<http::Exchange> exchange,
+            SnapshotRequest kind)
+      : shared_(std::move(shared)), exchange_(std::move(exchange)), kind_(kind) {
     ++shared_->requests;
   }
   // The worker deletes an uncommitted snapshot file, because that can be slow.
@@ -85,7 +87,7 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
 
   void Start() {
     if (shared_->requests > kMaxSnapshotRequests) {
-      SaveFailed(absl::ResourceExhaustedError("too many requests"));
+      SaveFailed(absl::UnavailableError("too many requests"));
     } else {
       ReadEnvelope();
     }
@@ -135,14 +137,22 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
     }
   }
 
+  Status DecodeEnvelope(std::string_view bytes) {
+    if (kind_ == SnapshotRequest::kBboltFile) {
+      ASSIGN_OR_RETURN(message_, DecodeMessage(bytes));
+    } else {
+      ASSIGN_OR_RETURN(offer_, DecodeOffer(bytes));
+      message_ = offer_.message;
+    }
+    return absl::OkStatus();
+  }
+
   void OnEnvelope(size_t length) {
-    StatusOr<raft::Message> message =
-        DecodeMessage(std::string_view(buffer_).substr(kLengthBytes, length));
-    if (!message.ok()) {
-      BadEnvelope(message.status());
+    const Status decoded = DecodeEnvelope(std::string_view(buffer_).substr(kLengthBytes, length));
+    if (!decoded.ok()) {
+      BadEnvelope(decoded);
       return;
     }
-    message_ = std::move(*message);
     message_bytes_ = length;
     buffer_.erase(0, kLengthBytes + length);
     if (message_.type != raft::MessageType::kSnap || message_.snapshot == nullptr) {
@@ -157,28 +167,40 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
 
   void Begin() {
     from_ = HexId(message_.from);
-    LOG_INFO("receiving database snapshot", {"local-member-id", LocalId()},
-             {"remote-snapshot-sender-id", from_}, {"incoming-snapshot-index", index()},
-             {"incoming-snapshot-message-size-bytes", message_bytes_},
-             {"incoming-snapshot-message-size", HumanBytes(message_bytes_)});
+    if (kind_ != SnapshotRequest::kCheckpointOffer) {
+      LOG_INFO("receiving database snapshot", {"local-member-id", LocalId()},
+               {"remote-snapshot-sender-id", from_}, {"incoming-snapshot-index", index()},
+               {"incoming-snapshot-message-size-bytes", message_bytes_},
+               {"incoming-snapshot-message-size", HumanBytes(message_bytes_)});
+    }
     const StatusOr<WorkerPool*> worker = shared_->Borrow();
     if (!worker.ok()) {
-      SaveFailed(worker.status());
+      SaveFailed(absl::UnavailableError(worker.status().message()));
       return;
     }
     worker_ = *worker;
     meter_ = std::make_unique<SnapshotMeter>(
         kReceive, shared_->is_peer(message_.from) ? from_ : kUnknownSender);
-    Block(
-        [this] {
-          auto receiver = context().handler->BeginSnapshot(message_);
-          if (receiver.ok()) {
-            receiver_ = std::move(*receiver);
-          } else {
-            status_ = receiver.status();
-          }
-        },
-        [this] { Store(std::exchange(buffer_, {})); });
+    Block([this] { status_ = OpenReceiver(); },
+          [this] {
+            if (status_.ok() && kind_ == SnapshotRequest::kCheckpointOffer) {
+              Reply({.headers = shared_->headers, .body = EncodeOffsets(offsets_)});
+            } else {
+              Store(std::exchange(buffer_, {}));
+            }
+          });
+  }
+
+  Status OpenReceiver() {
+    if (kind_ == SnapshotRequest::kBboltFile) {
+      ASSIGN_OR_RETURN(receiver_, context().handler->BeginSnapshot(message_));
+      return absl::OkStatus();
+    }
+    ASSIGN_OR_RETURN(CheckpointReception reception, context().handler->BeginCheckpoint(offer_));
+    receiver_ = std::move(reception.receiver);
+    offsets_ = std::move(reception.offsets);
+    if (kind_ == SnapshotRequest::kCheckpointOffer) return absl::OkStatus();
+    return CheckOffsets(offer_, offsets_);
   }
 
   void Store(std::string bytes) {
@@ -206,7 +228,11 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
   // Collects up to kStoreBytes first, because waking the worker costs more than copying a chunk.
   void Gather() {
     Read([this](const Status& status) {
-      if (!status.ok()) {
+      if (!status.ok() && kind_ == SnapshotRequest::kCheckpointFiles) {
+        // The next request continues after these bytes.
+        Block([this] { receiver_->Write(buffer_).IgnoreError(); },
+              [this, status] { SaveFailed(status); });
+      } else if (!status.ok()) {
         SaveFailed(status);
       } else if (ended_ || buffer_.size() >= kStoreBytes) {
         Store(std::exchange(buffer_, {}));
@@ -250,7 +276,8 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
     LOG_WARN("failed to save incoming database snapshot", {"local-member-id", LocalId()},
              {"remote-snapshot-sender-id", from_}, {"incoming-snapshot-index", index()},
              {"error", status});
-    Refuse(500, StrCat("failed to save KV snapshot (", status.message(), ")"));
+    Refuse(kind_ == SnapshotRequest::kBboltFile ? 500 : CheckpointErrorStatus(status),
+           StrCat("failed to save KV snapshot (", status.message(), ")"));
   }
   void Refuse(int status, std::string_view text) {
     if (meter_ != nullptr) {
@@ -270,9 +297,12 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
 
   const std::shared_ptr<Shared> shared_;
   const std::shared_ptr<http::Exchange> exchange_;
+  const SnapshotRequest kind_;
   const TimePoint begin_ = SystemClock().Now();
   std::string buffer_;  // Bytes read but not yet consumed.
   raft::Message message_;
+  CheckpointOffer offer_;
+  std::vector<uint64_t> offsets_;  // How many bytes of each offered file are stored.
   size_t message_bytes_ = 0;
   std::string from_ = "0";
   uint64_t database_bytes_ = 0;
@@ -289,8 +319,8 @@ SnapshotReceivers::SnapshotReceivers(const PeerContext* context,
 
 SnapshotReceivers::~SnapshotReceivers() { Stop(); }
 
-void SnapshotReceivers::Handle(std::shared_ptr<http::Exchange> exchange) {
-  std::make_shared<Reception>(shared_, std::move(exchange))->Start();
+void SnapshotReceivers::Handle(std::shared_ptr<http::Exchange> exchange, SnapshotRequest kind) {
+  std::make_shared<Reception>(shared_, std::move(exchange), kind)->Start();
 }
 
 void SnapshotReceivers::Stop() {

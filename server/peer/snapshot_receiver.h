@@ -2,7 +2,8 @@
 // The receiving side of POST /raft/snapshot. The body is an 8-byte big-endian length, a
 // raftpb.Message of type MsgSnap, and then the bbolt file. A worker thread writes the file in
 // chunks, and the next chunk is read only after the previous one is written. The message is passed
-// to Raft once the file is durable.
+// to Raft once the file is durable. The two requests of a checkpoint (checkpoint_format.md) are
+// received in the same way, with an offer in place of the message.
 //
 // Threads: the accept loop, except that Stop runs on another thread. Follows etcd rafthttp/http.go
 // (snapshotHandler).
@@ -21,6 +22,8 @@ inline constexpr size_t kMaxSnapshotMessageBytes = 64 << 20;
 // past the leading message.
 inline constexpr size_t kMaxSnapshotRequests = 8;
 
+enum class SnapshotRequest { kBboltFile, kCheckpointOffer, kCheckpointFiles };
+
 class SnapshotReceivers {
  public:
   // `is_peer` selects the senders whose ID is used as a metric label.
@@ -28,7 +31,7 @@ class SnapshotReceivers {
   ~SnapshotReceivers();
 
   // Receives one snapshot. The caller must have validated the request headers.
-  void Handle(std::shared_ptr<http::Exchange> exchange);
+  void Handle(std::shared_ptr<http::Exchange> exchange, SnapshotRequest kind);
   // Joins the worker threads. Call after the accept loop has stopped.
   void Stop();
 

@@ -3,187 +3,140 @@
 #include <string>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/go/human_bytes.h"
 #include "base/log/log.h"
+#include "base/metrics/metrics.h"
 #include "base/strings.h"
 #include "base/threads/start_thread.h"
-#include "net/http/client_connection.h"
+#include "server/peer/checkpoint_upload.h"
 #include "server/peer/codec.h"
 
 namespace kvorum::server::peer {
 namespace {
 
-constexpr size_t kReadBytes = 256 << 10;
-// The receiver may be blocked on its disk for a while. etcd has no timeout here.
-constexpr Duration kWriteTimeout = std::chrono::minutes(1);
-// Time allowed for the receiver to sync the snapshot and pass the message to Raft.
-constexpr Duration kResponseTimeout = std::chrono::minutes(5);
+constexpr char kBboltSnapshotPath[] = "/raft/snapshot";
 
-// One upload, which runs on its own event loop.
-class Upload : public std::enable_shared_from_this<Upload> {
- public:
-  Upload(const PeerContext* context, http::IoLoop* loop, SnapshotSenders::Job* job, Url url)
-      : context_(context),
-        loop_(loop),
-        job_(*job),
-        url_(std::move(url)),
-        connection_(http::ClientConnection::New(loop, context->dial)) {}
+metrics::Counter& SnapshotsSentAs(const char* format) {
+  return metrics::Default().AddCounter("kvorum_snapshots_sent_total",
+                                       "The number of snapshots that other members have accepted.",
+                                       {{"format", format}});
+}
+metrics::Counter& bbolt_snapshots_sent = SnapshotsSentAs("bbolt");
+metrics::Counter& checkpoints_sent = SnapshotsSentAs("checkpoint");
 
-  void Start(uint64_t announced_bytes) {
-    left_bytes_ = announced_bytes;
-    connection_->Connect(url_, context_->timing.dial_timeout, Then([this] { SendEnvelope(); }));
-  }
-  const Status& result() const { return result_; }
-
- private:
-  http::ClientConnection::Done Then(std::function<void()> next) {
-    return [self = shared_from_this(), next = std::move(next)](const Status& status) {
-      status.ok() ? next() : self->End(status);
-    };
-  }
-  // Like Then, but reads the response after a failed write, because it may explain the failure.
-  http::ClientConnection::Done ThenOrReadResponse(std::function<void()> next) {
-    return [self = shared_from_this(), next = std::move(next)](const Status& status) {
-      if (status.ok()) {
-        next();
-      } else {
-        self->write_error_ = status;
-        self->ReadResponse();
-      }
-    };
-  }
-
-  void SendEnvelope() {
-    http::Headers headers = context_->identity.request_headers();
-    headers.emplace_back("Content-Type", "application/octet-stream");
-    std::string envelope;
-    AppendBigEndian64(&envelope, MessageSize(job_.message));
-    AppendMessage(&envelope, job_.message);
-    std::string bytes = http::RequestHead("POST", "/raft/snapshot", http::HostHeader(url_), headers,
-                                          {.chunked = true}) +
-                        http::Chunk(envelope);
-    connection_->Send(std::make_shared<const std::string>(std::move(bytes)), kWriteTimeout,
-                      ThenOrReadResponse([this] { SendChunk(); }));
-  }
-
-  void SendChunk() {
-    StatusOr<std::string> chunk = job_.source->Read(kReadBytes);
-    if (!chunk.ok()) {
-      End(chunk.status());
-    } else if (chunk->size() > left_bytes_ || (chunk->empty() && left_bytes_ > 0)) {
-      End(absl::DataLossError("the size of the database differs from the announced size"));
-    } else if (chunk->empty()) {
-      connection_->Send(std::make_shared<const std::string>(http::kLastChunk), kWriteTimeout,
-                        ThenOrReadResponse([this] { ReadResponse(); }));
-    } else {
-      left_bytes_ -= chunk->size();
-      connection_->Send(std::make_shared<const std::string>(http::Chunk(*chunk)), kWriteTimeout,
-                        ThenOrReadResponse([this] { SendChunk(); }));
+Status PostBboltFile(const PeerContext& context, HttpUpload& channel, const raft::Message& message,
+                     SnapshotSource& source, uint64_t left_bytes) {
+  const auto next_chunk = [&](size_t max_bytes) -> StatusOr<std::string> {
+    ASSIGN_OR_RETURN(std::string chunk, source.Read(max_bytes));
+    if (chunk.size() > left_bytes || (chunk.empty() && left_bytes > 0)) {
+      return absl::DataLossError("the size of the database differs from the announced size");
     }
-  }
-
-  void ReadResponse() {
-    connection_->ReadHead(kResponseTimeout, [self = shared_from_this()](const Status& status) {
-      if (!status.ok()) {
-        self->End(self->write_error_.ok() ? status : self->write_error_);
-        return;
-      }
-      self->reply_.status = self->connection_->status();
-      self->reply_.headers = self->connection_->headers();
-      self->ReadBody();
-    });
-  }
-
-  void ReadBody() {
-    connection_->ReadSome(context_->timing.io_timeout, [self = shared_from_this()](
-                                                           const StatusOr<std::string>& chunk) {
-      if (chunk.ok() && !chunk->empty() && self->reply_.body.size() < kMaxReplyBytes) {
-        self->reply_.body += *chunk;
-        self->ReadBody();
-        return;
-      }
-      self->End(CheckPostReply(*self->context_, self->job_.message.to,
-                               self->url_.text + "/raft/snapshot", self->reply_));
-    });
-  }
-
-  void End(const Status& status) {
-    result_ = status;
-    connection_->Close();
-    loop_->Finish();
-  }
-
-  const PeerContext* const context_;
-  http::IoLoop* const loop_;
-  SnapshotSenders::Job& job_;
-  const Url url_;
-  const std::shared_ptr<http::ClientConnection> connection_;
-  uint64_t left_bytes_ = 0;
-  Status write_error_;
-  http::Reply reply_;
-  Status result_ = absl::CancelledError("stopped");
-};
-
-Status UploadOver(http::IoLoop* loop, const PeerContext* context, SnapshotSenders::Job* job,
-                  const Url& url, uint64_t size_bytes) {
-  const auto upload = std::make_shared<Upload>(context, loop, job, url);
-  loop->Post([upload, size_bytes] { upload->Start(size_bytes); });
-  loop->Run();
-  return upload->result();
+    left_bytes -= chunk.size();
+    return chunk;
+  };
+  std::string envelope;
+  AppendMessage(&envelope, message);
+  ASSIGN_OR_RETURN(const http::Reply reply, channel.Post(kBboltSnapshotPath, envelope, next_chunk));
+  return CheckPostReply(context, message.to, channel.url().text + kBboltSnapshotPath, reply);
 }
 
-// Runs one job to completion and reports its outcome.
-void Run(const PeerContext* context, http::IoLoop* loop, SnapshotSenders::Job job) {
+void NoteFailedUpload(const PeerContext& context, const SnapshotSenders::Recipient& to,
+                      const Url& url, const Status& error) {
+  to.picker->Unreachable(url);
+  to.status->Deactivate("post", "sendMsgSnap", ToStd(error.message()));
+  to.status->metrics().SendFailed();
+  context.handler->OnUnreachable(to.id);
+}
+
+void SendBboltFile(const PeerContext& context, const SnapshotSenders::Recipient& to,
+                   HttpUpload& channel, const raft::Message& message, SnapshotSource& source) {
   const TimePoint begin = SystemClock().Now();
-  const MemberId to = job.message.to;
-  const uint64_t index = job.message.snapshot->metadata.index.value();
-  SnapshotMeter meter(SnapshotMeter::Direction::kSend, HexId(to));
-  const Url url = job.picker->Pick();
-  const StatusOr<uint64_t> size = job.source->Open();
+  const uint64_t index = message.snapshot->metadata.index.value();
+  const std::string id = HexId(to.id);
+  SnapshotMeter meter(SnapshotMeter::Direction::kSend, id);
+  const StatusOr<uint64_t> size = source.Open();
   const uint64_t bytes = size.value_or(0);
-  LOG_INFO("sending database snapshot", {"snapshot-index", index}, {"remote-peer-id", HexId(to)},
+  LOG_INFO("sending database snapshot", {"snapshot-index", index}, {"remote-peer-id", id},
            {"bytes", bytes}, {"size", HumanBytes(bytes)});
-  const Status status = size.ok() ? UploadOver(loop, context, &job, url, bytes) : size.status();
+  const Status status =
+      size.ok() ? PostBboltFile(context, channel, message, source, bytes) : size.status();
   if (status.ok()) {
-    job.status->Activate();
-    context->handler->OnSnapshotSent(to, true);
-    LOG_INFO("sent database snapshot", {"snapshot-index", index}, {"remote-peer-id", HexId(to)},
+    to.status->Activate();
+    context.handler->OnSnapshotSent(to.id, true);
+    LOG_INFO("sent database snapshot", {"snapshot-index", index}, {"remote-peer-id", id},
              {"bytes", bytes}, {"size", HumanBytes(bytes)});
-    job.status->metrics().sent_bytes().Add(bytes);
+    to.status->metrics().sent_bytes().Add(bytes);
+    bbolt_snapshots_sent.Add();
     meter.Succeeded(SystemClock().Now() - begin);
     return;
   }
-  LOG_WARN("failed to send database snapshot", {"snapshot-index", index},
-           {"remote-peer-id", HexId(to)}, {"bytes", bytes}, {"size", HumanBytes(bytes)},
-           {"error", status});
-  job.picker->Unreachable(url);
-  job.status->Deactivate("post", "sendMsgSnap", ToStd(status.message()));
-  job.status->metrics().SendFailed();
+  LOG_WARN("failed to send database snapshot", {"snapshot-index", index}, {"remote-peer-id", id},
+           {"bytes", bytes}, {"size", HumanBytes(bytes)}, {"error", status});
   meter.Failed();
-  context->handler->OnUnreachable(to);
-  context->handler->OnSnapshotSent(to, false);
+  NoteFailedUpload(context, to, channel.url(), status);
+  context.handler->OnSnapshotSent(to.id, false);
+}
+
+CheckpointResult SendCheckpointFiles(const PeerContext& context,
+                                     const SnapshotSenders::Recipient& to, HttpUpload& channel,
+                                     CheckpointSource& source) {
+  using Kind = CheckpointResult::Kind;
+  const TimePoint begin = SystemClock().Now();
+  const StatusOr<bool> accepts = AcceptsCheckpoints(channel);
+  if (accepts.ok() && !*accepts) return {.kind = Kind::kUnsupported};
+  const std::string id = HexId(to.id);
+  SnapshotMeter meter(SnapshotMeter::Direction::kSend, id);
+  CheckpointResult result = accepts.ok() ? UploadCheckpoint(channel, source)
+                                         : CheckpointResult{.error = accepts.status()};
+  to.status->metrics().sent_bytes().Add(result.sent_bytes);
+  if (result.kind == Kind::kSent) {
+    to.status->Activate();
+    LOG_INFO("sent database snapshot", {"remote-peer-id", id}, {"bytes", result.sent_bytes},
+             {"size", HumanBytes(result.sent_bytes)}, {"format", "checkpoint"});
+    checkpoints_sent.Add();
+    meter.Succeeded(SystemClock().Now() - begin);
+    return result;
+  }
+  LOG_WARN("failed to send database snapshot", {"remote-peer-id", id},
+           {"bytes", result.total_bytes}, {"size", HumanBytes(result.total_bytes)},
+           {"format", "checkpoint"}, {"error", result.error});
+  meter.Failed();
+  // The other outcomes show that the link works.
+  if (result.kind == Kind::kFailed) NoteFailedUpload(context, to, channel.url(), result.error);
+  return result;
 }
 
 }  // namespace
 
 SnapshotSenders::~SnapshotSenders() { Stop(); }
 
-bool SnapshotSenders::Start(Job job) {
+bool SnapshotSenders::StartBbolt(const Recipient& to, raft::Message message,
+                                 std::unique_ptr<SnapshotSource> source) {
+  return Start(
+      to, [this, to, message = std::move(message), shared = std::shared_ptr(std::move(source))](
+              HttpUpload& channel) { SendBboltFile(*context_, to, channel, message, *shared); });
+}
+
+bool SnapshotSenders::StartCheckpoint(const Recipient& to, std::unique_ptr<CheckpointSource> source,
+                                      CheckpointDone done) {
+  return Start(to, [this, to, done = std::move(done),
+                    shared = std::shared_ptr(std::move(source))](HttpUpload& channel) mutable {
+    const CheckpointResult result = SendCheckpointFiles(*context_, to, channel, *shared);
+    shared.reset();
+    done(result);
+  });
+}
+
+bool SnapshotSenders::Start(const Recipient& to, std::function<void(HttpUpload&)> upload) {
   absl::MutexLock lock(&mutex_);
   JoinFinished();
   if (stopped_ || tasks_.size() >= kMaxOutgoingSnapshots) return false;
-  StatusOr<std::shared_ptr<http::IoLoop>> loop = http::IoLoop::New();
-  if (!loop.ok()) {
-    LOG_WARN("cannot send a database snapshot", {"remote-peer-id", HexId(job.message.to)},
-             {"error", loop.status()});
-    return false;
-  }
   Task& task = tasks_.emplace_back();
-  task.to = job.message.to;
-  task.loop = *std::move(loop);
-  auto thread = StartThread("peer-snap-send", [this, &task, job = std::move(job)]() mutable {
-    Run(context_, task.loop.get(), std::move(job));
+  task.to = to.id;
+  task.channel = std::make_unique<HttpUpload>(context_, &rate_, to.id, to.picker);
+  auto thread = StartThread("peer-snap-send", [&task, upload = std::move(upload)]() mutable {
+    upload(*task.channel);
+    upload = nullptr;  // Releasing the source may delete files, which a join must not wait for.
     task.done = true;
   });
   if (!thread.ok()) {
@@ -199,7 +152,7 @@ bool SnapshotSenders::Start(Job job) {
 void SnapshotSenders::Cancel(MemberId peer) {
   absl::MutexLock lock(&mutex_);
   for (Task& task : tasks_) {
-    if (task.to == peer) task.loop->Finish();
+    if (task.to == peer) task.channel->Cancel();
   }
 }
 
@@ -210,7 +163,7 @@ void SnapshotSenders::Stop() {
     stopped_ = true;
     tasks.swap(tasks_);
   }
-  for (Task& task : tasks) task.loop->Finish();
+  for (Task& task : tasks) task.channel->Cancel();
   for (Task& task : tasks) task.thread.join();
 }
 

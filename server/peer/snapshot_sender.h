@@ -1,7 +1,8 @@
 #pragma once
-// SnapshotSenders uploads snapshots to other members. Each upload has its own thread, on which its
-// source may block, and at most kMaxOutgoingSnapshots run at a time. The outcome of each upload,
-// even a cancelled one, is reported to the handler once, unless the transport stops.
+// SnapshotSenders uploads snapshots to other members, as a bbolt file or as a checkpoint. Each
+// upload has its own thread, on which its source may block, and at most kMaxOutgoingSnapshots run
+// at a time. The outcome of each upload, even a cancelled one, is reported once, unless the
+// transport stops.
 //
 // Thread-safe. Follows etcd rafthttp/snapshot_sender.go.
 
@@ -9,49 +10,61 @@
 #include <absl/synchronization/mutex.h>
 
 #include <atomic>
+#include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
 #include <thread>
 
-#include "net/http/io_loop.h"
 #include "raft/types.h"
+#include "server/peer/checkpoint.h"
 #include "server/peer/handler.h"
+#include "server/peer/http_upload.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/peer_status.h"
+#include "server/peer/send_rate.h"
 #include "server/peer/url_picker.h"
 
 namespace kvorum::server::peer {
 
 class SnapshotSenders {
  public:
-  explicit SnapshotSenders(const PeerContext* context) : context_(context) {}
+  // `bytes_per_second` limits all uploads together; 0 is unlimited.
+  SnapshotSenders(const PeerContext* context, uint64_t bytes_per_second)
+      : context_(context), rate_(bytes_per_second) {}
   ~SnapshotSenders();  // Calls Stop().
 
-  struct Job {
-    raft::Message message;
-    std::unique_ptr<SnapshotSource> source;
+  struct Recipient {
+    MemberId id;
     std::shared_ptr<UrlPicker> picker;
     std::shared_ptr<PeerStatus> status;
   };
-  // Starts an upload. Returns false, without notifying the handler, if too many are running, no
-  // file descriptor or thread is available, or Stop was called.
-  bool Start(Job job);
+  // These start an upload. They return false, and report nothing, if too many are running, no
+  // thread is available, or Stop was called.
+  //
+  // The outcome goes to Handler::OnSnapshotSent.
+  bool StartBbolt(const Recipient& to, raft::Message message,
+                  std::unique_ptr<SnapshotSource> source);
+  // The outcome goes to `done`, after `source` has been destroyed.
+  bool StartCheckpoint(const Recipient& to, std::unique_ptr<CheckpointSource> source,
+                       CheckpointDone done);
   // Cancels the uploads to `peer` without waiting for them.
   void Cancel(MemberId peer);
-  // Cancels all uploads and joins their threads, which waits for any SnapshotSource::Read in
-  // progress.
+  // Cancels all uploads and joins their threads, which waits for any call of a source in progress.
   void Stop();
 
  private:
   struct Task {
     MemberId to;
-    std::shared_ptr<http::IoLoop> loop;
+    std::unique_ptr<HttpUpload> channel;
     std::atomic<bool> done = false;
     std::thread thread;
   };
+  bool Start(const Recipient& to, std::function<void(HttpUpload&)> upload);
   void JoinFinished() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const PeerContext* const context_;
+  SendRate rate_;
   absl::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::list<Task> tasks_ ABSL_GUARDED_BY(mutex_);

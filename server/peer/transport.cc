@@ -82,6 +82,7 @@ StatusOr<std::unique_ptr<Transport>> Transport::Listen(
       std::chrono::seconds(1) + std::chrono::milliseconds(config.election_timeout_ms);
   options.timing.io_timeout = config.raft_timeout;
   options.timing.query_timeout = config.request_timeout();
+  options.snapshot_send_rate = config.snapshot_send_rate;
   return std::make_unique<Transport>(options, std::move(port));
 }
 
@@ -322,11 +323,21 @@ void Transport::SendSnapshot(raft::Message message, std::unique_ptr<SnapshotSour
   CHECK(message.type == raft::MessageType::kSnap && message.snapshot != nullptr);
   const MemberId to = message.to;
   const std::shared_ptr<Peer> peer = Find(to);
-  const bool started = peer != nullptr && senders_.Start({.message = std::move(message),
-                                                          .source = std::move(source),
-                                                          .picker = peer->picker(),
-                                                          .status = peer->status()});
+  const bool started =
+      peer != nullptr &&
+      senders_.StartBbolt({.id = to, .picker = peer->picker(), .status = peer->status()},
+                          std::move(message), std::move(source));
   if (!started && running()) context_.handler->OnSnapshotSent(to, false);
+}
+
+void Transport::SendCheckpoint(MemberId to, std::unique_ptr<CheckpointSource> source,
+                               const CheckpointDone& done) {
+  const std::shared_ptr<Peer> peer = Find(to);
+  const bool started =
+      peer != nullptr &&
+      senders_.StartCheckpoint({.id = to, .picker = peer->picker(), .status = peer->status()},
+                               std::move(source), done);
+  if (!started && running()) done({.error = absl::UnavailableError("the upload did not start")});
 }
 
 std::optional<TimePoint> Transport::ActiveSince(MemberId id) const {

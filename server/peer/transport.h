@@ -84,6 +84,8 @@ class Transport final : public Peers, private PeerRegistry {
     // TLS context for https and unixs URLs. If null, such URLs can be neither served nor dialed.
     std::shared_ptr<tls::Context> tls;
     Timing timing;
+    // The total rate of outgoing snapshots in bytes per second; 0 is unlimited.
+    uint64_t snapshot_send_rate = 0;
   };
 
   // Loads the TLS files and binds --listen-peer-urls. Fails as Port::Bind does.
@@ -133,6 +135,8 @@ class Transport final : public Peers, private PeerRegistry {
   void Send(std::vector<raft::Message> messages) override;
   // Fails immediately if the recipient is not a peer or kMaxOutgoingSnapshots are in progress.
   void SendSnapshot(raft::Message message, std::unique_ptr<SnapshotSource> source) override;
+  void SendCheckpoint(MemberId to, std::unique_ptr<CheckpointSource> source,
+                      const CheckpointDone& done) override;
   std::optional<TimePoint> ActiveSince(MemberId id) const override;
 
   void QueryServerVersion(const Urls& urls,
@@ -172,7 +176,7 @@ class Transport final : public Peers, private PeerRegistry {
   std::map<std::string, http::Server::Handle> mounts_;  // By path prefix.
   std::unique_ptr<http::Server> server_;
   std::unique_ptr<http::Acceptor> acceptor_;
-  SnapshotSenders senders_{&context_};
+  SnapshotSenders senders_{&context_, options_.snapshot_send_rate};
   PeerClient client_;
   // The pools are separate, so that unresponsive peers delay no TLS handshake.
   WorkerPool query_threads_;  // Runs the monitors' blocking requests.

@@ -2,11 +2,14 @@
 
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "base/strings.h"
 #include "mvcc/backend/backend.h"
+#include "mvcc/backend/corruption.h"
 #include "mvcc/boltfile/import.h"
 #include "mvcc/boltfile/reader.h"
+#include "mvcc/store/store.h"
 #include "proto/auth.pb.h"
 #include "proto/rpc.pb.h"
 #include "raft/types.h"
@@ -65,6 +68,25 @@ bool IsDecodableRecord(const mvcc::Iterator& record) {
   }
 }
 
+Status CheckBucketRecords(mvcc::Iterator& record, Membership* members) {
+  for (; record.Valid(); record.Next()) {
+    RETURN_IF_ERROR(members->LoadRow(record));
+    if (!IsDecodableRecord(record)) {
+      return absl::DataLossError(
+          StrCat("bucket ", BucketName(record.bucket()), " has a damaged record"));
+    }
+  }
+  return record.status();
+}
+
+Status CheckReceivedPosition(const mvcc::CommitPosition& position, Index index) {
+  if (position.index != index) {
+    return absl::DataLossError(StrCat("the received database is at index ", position.index.value(),
+                                      ", but its Raft snapshot is at index ", index.value()));
+  }
+  return position.conf_state ? ParseConfStateJson(*position.conf_state).status() : absl::OkStatus();
+}
+
 Status CheckStateRecords(Env& env, const std::string& path) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(path, OpenMode::kRead));
   ASSIGN_OR_RETURN(const auto reader, mvcc::boltfile::Reader::Open(*file));
@@ -73,13 +95,7 @@ Status CheckStateRecords(Env& env, const std::string& path) {
     const mvcc::boltfile::BucketInfo* const info = reader.FindBucket(BucketName(bucket));
     if (info == nullptr || bucket == mvcc::Bucket::kKey) continue;
     BoltBucketIterator record(reader, *info, bucket);
-    for (; record.Valid(); record.Next()) {
-      RETURN_IF_ERROR(members.LoadRow(record));
-      if (!IsDecodableRecord(record)) {
-        return absl::DataLossError(StrCat("bucket ", info->name, " has a damaged record"));
-      }
-    }
-    RETURN_IF_ERROR(record.status());
+    RETURN_IF_ERROR(CheckBucketRecords(record, &members));
   }
   return absl::OkStatus();
 }
@@ -88,13 +104,24 @@ Status CheckStateRecords(Env& env, const std::string& path) {
 
 Status CheckReceivedDatabase(Env& env, const std::string& path, Index index) {
   ASSIGN_OR_RETURN(const mvcc::CommitPosition position, mvcc::boltfile::CheckDatabase(env, path));
-  if (position.index != index) {
-    return absl::DataLossError(StrCat("the received database is at index ", position.index.value(),
-                                      ", but its Raft snapshot is at index ", index.value()));
-  }
-  if (position.conf_state) RETURN_IF_ERROR(ParseConfStateJson(*position.conf_state).status(), path);
+  RETURN_IF_ERROR(CheckReceivedPosition(position, index));
   RETURN_IF_ERROR(CheckStateRecords(env, path), path);
   return absl::OkStatus();
+}
+
+Status CheckReceivedBackend(std::unique_ptr<mvcc::Backend> backend,
+                            const raft::SnapshotMetadata& snapshot) {
+  const mvcc::ScopedCorruptionHandlerBypass bypass;
+  Membership members(raft::kNone);
+  for (const mvcc::Bucket bucket : mvcc::kEtcdBuckets) {
+    if (bucket == mvcc::Bucket::kKey) continue;
+    RETURN_IF_ERROR(CheckBucketRecords(*backend->NewIterator(bucket), &members));
+  }
+  ASSIGN_OR_RETURN(const std::unique_ptr<mvcc::Store> store,
+                   mvcc::Store::Open(std::move(backend), {.value_cache_bytes = 0}));
+  RETURN_IF_ERROR(CheckReceivedPosition(store->opened_at(), snapshot.index));
+  if (store->opened_at().term == snapshot.term) return absl::OkStatus();
+  return absl::DataLossError("the received database and its Raft snapshot have different terms");
 }
 
 }  // namespace kvorum::server

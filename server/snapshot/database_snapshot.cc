@@ -51,15 +51,7 @@ class Taking : public std::enable_shared_from_this<Taking> {
 
  private:
   StatusOr<DatabaseSnapshot> Finish() {
-    const mvcc::CommitPosition& position = database_->position();
-    if (!position.conf_state) {
-      return absl::FailedPreconditionError("the backend has no cluster configuration (ConfState)");
-    }
-    auto snapshot = std::make_shared<raft::Snapshot>();
-    ASSIGN_OR_RETURN(snapshot->metadata.conf_state, ParseConfStateJson(*position.conf_state));
-    snapshot->metadata.index = position.index;
-    snapshot->metadata.term = position.term;
-    snapshot->data = SharedBytes(V2StoreJson(members_));
+    ASSIGN_OR_RETURN(raft::SnapshotPtr snapshot, DescribeSnapshot(database_->position(), members_));
     return DatabaseSnapshot{
         .snapshot = std::move(snapshot),
         .source = std::make_unique<ExportSource>(std::move(store_), std::move(database_))};
@@ -75,6 +67,19 @@ class Taking : public std::enable_shared_from_this<Taking> {
 };
 
 }  // namespace
+
+StatusOr<raft::SnapshotPtr> DescribeSnapshot(const mvcc::CommitPosition& position,
+                                             const Membership& members) {
+  if (!position.conf_state) {
+    return absl::FailedPreconditionError("the backend has no cluster configuration (ConfState)");
+  }
+  auto snapshot = std::make_shared<raft::Snapshot>();
+  ASSIGN_OR_RETURN(snapshot->metadata.conf_state, ParseConfStateJson(*position.conf_state));
+  snapshot->metadata.index = position.index;
+  snapshot->metadata.term = position.term;
+  snapshot->data = SharedBytes(V2StoreJson(members));
+  return raft::SnapshotPtr(std::move(snapshot));
+}
 
 void TakeDatabaseSnapshot(const std::shared_ptr<mvcc::Store>& store, RunRead run,
                           std::function<void(StatusOr<DatabaseSnapshot>)> done) {

@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "mvcc/store/store.h"
 #include "raft/types.h"
+#include "server/membership/membership.h"
 #include "server/peer/handler.h"
 
 namespace kvorum::server {
@@ -17,6 +18,11 @@ struct DatabaseSnapshot {
   raft::SnapshotPtr snapshot;  // Index, term and configuration of the records.
   std::unique_ptr<peer::SnapshotSource> source;
 };
+
+// Returns the Raft snapshot for the commit at `position`, whose member records are `members`.
+// Returns FailedPrecondition if that commit has no cluster configuration.
+StatusOr<raft::SnapshotPtr> DescribeSnapshot(const mvcc::CommitPosition& position,
+                                             const Membership& members);
 
 // Queues work on a thread where reads may block. Returns false if the work was rejected.
 using RunRead = std::function<bool(std::function<void()>)>;

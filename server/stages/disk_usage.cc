@@ -22,6 +22,7 @@ DiskUsage::Deps DiskUsage::Used() const {
   Deps used{{"wal", BytesBelow(paths_.wal)}, {"snap", BytesBelow(paths_.snap)}, {"store", 0}};
   for (const std::string& name : env_.List(paths_.member).value_or(std::vector<std::string>())) {
     if (name.starts_with("store-")) used["store"] += BytesBelow(JoinPath(paths_.member, name));
+    if (name.starts_with("checkpoint")) used["snap"] += BytesBelow(JoinPath(paths_.member, name));
   }
   return used;
 }

@@ -44,6 +44,7 @@ tests:
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="disk_failing"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="state_diverged"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="duplicate_member"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="snapshot_failing"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="audit_failing"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="b", condition="state_diverged"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="b", condition="audit_failing"}', values: 0x4 1x9}
@@ -64,6 +65,7 @@ tests:
           - {labels: '{alertname="kvorumDiskFailing", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumStateDiverged"}', value: 1}
           - {labels: '{alertname="kvorumDuplicateMember"}', value: 1}
+          - {labels: '{alertname="kvorumSnapshotFailing", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumAuditFailing", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumAuditFailing", instance="b"}', value: 1}
           - {labels: '{alertname="kvorumAuditBlockingWrites", instance="b"}', value: 1}

@@ -27,8 +27,6 @@ const int kSenderKills = Rounds(10);  // In addition to kKills.
 constexpr int kSenderKillEvery = 6;
 const int kMaxRounds = 3 * (kKills + kSenderKills);
 constexpr int kMinOfAKind = 3;
-// Temporary files that receive a snapshot.
-constexpr char kTransfers[] = "*/member/snap/tmp[0-9]*";
 // A few megabytes, so that the transfer has several chunks.
 constexpr uint64_t kKeys = 1000;
 constexpr size_t kValueBytes = 4096;
@@ -38,7 +36,8 @@ constexpr uint64_t kTxnKeys = 100;
 constexpr int kMissedTxns = 160;
 constexpr int kWriters = 8;
 
-class SnapshotCrashTest : public ::testing::Test {
+// The parameter is --snapshot-send-format.
+class SnapshotCrashTest : public ::testing::TestWithParam<std::string> {
  protected:
   SnapshotCrashTest() {
     cluster_.Start();
@@ -194,7 +193,7 @@ class SnapshotCrashTest : public ::testing::Test {
   static std::string KindOf(const std::string& halted) {
     const auto has = [&](const char* text) { return halted.find(text) != std::string::npos; };
     if (has("/snap/tmp.") || has("/wal/") || halted.ends_with(".snap")) return "record";
-    if (has("/snap/tmp") || has(".snap.db")) return "receive";
+    if (has("/snap/tmp") || has(".snap.db") || has("/checkpoint.tmp")) return "receive";
     if (has("/snap")) return "record";
     return "install";
   }
@@ -206,12 +205,16 @@ class SnapshotCrashTest : public ::testing::Test {
 
   ScratchDir dir_;
   std::mt19937_64 random_ = SeededRandom();
-  HaltingDisk transfer_disk_{dir_.path() + "/halt", kTransfers};
-  HaltingDisk record_disk_{dir_.path() + "/halt", "*/member/snap/*.snap*", kTransfers};
-  HaltingDisk whole_disk_{dir_.path() + "/halt", "*/member/*", kTransfers};
+  // The temporary files that receive a snapshot.
+  const std::string transfers_ =
+      GetParam() == "bbolt" ? "*/member/snap/tmp[0-9]*" : "*/member/checkpoint.tmp/*";
+  HaltingDisk transfer_disk_{dir_.path() + "/halt", transfers_};
+  HaltingDisk record_disk_{dir_.path() + "/halt", "*/member/snap/*.snap*", transfers_};
+  HaltingDisk whole_disk_{dir_.path() + "/halt", "*/member/*", transfers_};
   std::optional<size_t> armed_;
   Cluster cluster_{{.dir = dir_.path(),
-                    .extra_args = {"--snapshot-count=20", "--snapshot-catchup-entries=5"},
+                    .extra_args = {"--snapshot-count=20", "--snapshot-catchup-entries=5",
+                                   "--snapshot-send-format=" + GetParam()},
                     .env = [this](size_t i) {
                       return i == armed_ ? whole_disk_.env() : std::vector<std::string>();
                     }}};
@@ -222,7 +225,7 @@ class SnapshotCrashTest : public ::testing::Test {
   int sender_kills_ = 0;
 };
 
-TEST_F(SnapshotCrashTest, SurvivesKillsOfReceiversAndSenders) {
+TEST_P(SnapshotCrashTest, SurvivesKillsOfReceiversAndSenders) {
   int round = 0;
   while ((TotalKills() < kKills || sender_kills_ < kSenderKills) && round < kMaxRounds &&
          !HasFailure()) {
@@ -236,6 +239,8 @@ TEST_F(SnapshotCrashTest, SurvivesKillsOfReceiversAndSenders) {
   if (!RunsAllSteps()) return;
   for (const char* kind : {"receive", "record", "install"}) EXPECT_GE(kills_[kind], kMinOfAKind);
 }
+
+INSTANTIATE_TEST_SUITE_P(Formats, SnapshotCrashTest, ::testing::Values("auto", "bbolt"));
 
 }  // namespace
 }  // namespace kvorum::e2e::snapshot_crash

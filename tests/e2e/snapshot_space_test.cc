@@ -1,6 +1,6 @@
-// A follower that receives a snapshot has disk space for two copies of the database, but not three.
-// It is killed repeatedly and must still converge with the other members. A follower without space
-// even for the snapshot file must stay up, and receive the snapshot again once space is free.
+// A follower that receives a bbolt file has disk space for two copies of the database, but not
+// three. It is killed repeatedly and must still converge with the other members. A follower without
+// space even for the snapshot file must stay up, and receive the snapshot again once space is free.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -71,7 +71,8 @@ class SnapshotSpaceTest : public ::testing::Test {
   SmallDisk disk_{dir_.path() + "/m0", 1000 * kMegabyte};
   HaltingDisk halting_{dir_.path() + "/halt", "*/member/*", "*/member/snap/tmp[0-9]*", 60};
   Cluster cluster_{{.dir = dir_.path(),
-                    .extra_args = {"--snapshot-count=20", "--snapshot-catchup-entries=5"},
+                    .extra_args = {"--snapshot-count=20", "--snapshot-catchup-entries=5",
+                                   "--snapshot-send-format=bbolt"},
                     .env = [this](size_t i) {
                       return i == kSmall ? halting_.env() : std::vector<std::string>();
                     }}};

@@ -13,6 +13,7 @@ kvorum_test(watch_test PROGRAM mvcc_tests
   DEPS kvorum_mvcc kvorum_testing)
 kvorum_test(mvcc_test PROGRAM mvcc_tests
   SOURCES
+    backend/checkpoint_test.cc
     backend/closable_env_test.cc
     backend/corruption_test.cc
     backend/history_scan_test.cc

@@ -14,6 +14,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     auth/auth_store_test.cc
     auth/key_ranges_test.cc
     auth/permission_tree_test.cc
+    snapshot/snapshot_dispatcher_test.cc
     snapshot/snapshot_pacer_test.cc
     corruption/compact_hash_checker_test.cc
     corruption/divergence_checker_test.cc
@@ -50,6 +51,7 @@ kvorum_test(server_test PROGRAM server_tests
     bootstrap/bootstrap_test.cc
     bootstrap/has_member_test.cc
     bootstrap/verify_directory_test.cc
+    snapshot/checkpoint_inbox_test.cc
     snapshot/database_snapshot_test.cc
     calls/lease_calls_test.cc
     calls/member_calls_test.cc
@@ -66,6 +68,8 @@ kvorum_test(server_jobs_test PROGRAM server_tests
     jobs/downgrade_files_test.cc
     jobs/downgrade_monitor_test.cc
   DEPS kvorum_server kvorum_testing)
+target_compile_definitions(server_tests PRIVATE
+  KVORUM_SNAPSHOT_FIXTURES="${CMAKE_CURRENT_SOURCE_DIR}/snapshot")
 kvorum_test_program(server_fault_tests)
 kvorum_test(older_etcd_test PROGRAM server_fault_tests
   SOURCES

@@ -256,6 +256,8 @@ void Disk::Delay(const std::string& path, Duration healthy) {
 // ---- The backend and Env ----
 
 StatusOr<std::unique_ptr<mvcc::Backend>> Disk::NewBackend(const mvcc::BackendOptions& options) {
+  // A received checkpoint is not the member's state yet, so the checkers must not see it.
+  if (options.directory.find("/checkpoint") != std::string::npos) return OpenMemoryBackend(options);
   return OpenMemoryBackend(options, hooks_);
 }
 

@@ -157,8 +157,8 @@ void FaultInjector::CrashAtDiskOperation(Node& victim) {
 // Some files change only in a bootstrap, a repair or a snapshot installation. One victim would
 // seldom get there, so every node is armed.
 void FaultInjector::CrashInRareProcedure(Node&) {
-  const std::string pattern =
-      draw_.OneOf<const char*>({"mkdir", "rmdir", ".snap.db", "STORE", ".broken"});
+  const std::string pattern = draw_.OneOf<const char*>(
+      {"mkdir", "rmdir", ".snap.db", "STORE", ".broken", "checkpoint-", "link to"});
   for (Node* const node : cluster_.ActiveNodes()) {
     node->disk().RunAt(draw_.Between(1, 4), pattern, [this, node, ending = DrawEnding()] {
       if (!running_) return;

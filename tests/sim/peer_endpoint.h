@@ -46,6 +46,8 @@ class Network::PeerEndpoint final : public server::Peers, public join::JoinPort 
 
   void SendSnapshot(raft::Message message,
                     std::unique_ptr<server::peer::SnapshotSource> source) override;
+  void SendCheckpoint(MemberId to, std::unique_ptr<server::peer::CheckpointSource> source,
+                      const server::peer::CheckpointDone& done) override;
   StatusOr<Cluster> QueryMembers(const Urls& urls, Duration timeout, Silence silence) override;
   StatusOr<server::peer::Versions> QueryVersions(const Urls& urls, Duration timeout) override;
   Response<server::peer::HashKvResult> QueryHashKv(const Urls& urls, Revision revision,
@@ -67,6 +69,7 @@ class Network::PeerEndpoint final : public server::Peers, public join::JoinPort 
   // Handles a request in a task of the endpoint that receives it.
   template <typename T>
   using Serve = std::function<void(PeerEndpoint& receiver, Completion<T> respond)>;
+  class CheckpointChannel;
   struct SentMessage {
     size_t to = 0;
     std::string bytes;
@@ -103,6 +106,11 @@ class Network::PeerEndpoint final : public server::Peers, public join::JoinPort 
   void TransferSnapshot(const raft::Message& message, server::peer::SnapshotSource& source);
   bool ReceiveSnapshot(const std::string& message, const std::vector<std::string>& chunks,
                        const PeerEndpoint& sender);
+  // Waits for the next chunk of a snapshot. Returns false if the connection has broken.
+  bool ChunkArrives(const PeerEndpoint& sender);
+  // Serves one of the two POST requests of a checkpoint, and returns the response's body.
+  StatusOr<std::string> ReceiveCheckpoint(std::string_view path, const std::string& envelope,
+                                          std::string_view files, const PeerEndpoint& sender);
 
   Network& network_;
   const size_t node_;

@@ -1,6 +1,8 @@
 // The requests and snapshot transfers of Network::PeerEndpoint.
 
 #include "base/threads/notification.h"
+#include "server/peer/checkpoint_codec.h"
+#include "server/peer/checkpoint_upload.h"
 #include "server/peer/codec.h"
 #include "tests/sim/coverage.h"
 #include "tests/sim/peer_endpoint.h"
@@ -12,6 +14,7 @@ constexpr Duration kPeerRequestTimeout = std::chrono::seconds(7);
 constexpr size_t kSnapshotChunkBytes = 16 << 10;
 
 CoveragePoint snapshot_interrupted("snapshot transfer interrupted");
+CoveragePoint checkpoint_received("checkpoint received");
 CoveragePoint renewal_forwarded("lease renewal forwarded to the leader");
 
 }  // namespace
@@ -220,17 +223,128 @@ bool Network::PeerEndpoint::ReceiveSnapshot(const std::string& message,
   const auto file = handler_->BeginSnapshot(server::peer::DecodeMessage(message).value());
   if (!file.ok()) return false;
   for (const std::string& chunk : chunks) {
-    network_.scheduler_.Sleep(network_.DrawLatency());
-    // A transfer takes many packets, so a lossy link breaks it more often than it drops a message.
-    const bool reset =
-        network_.LossOf(sender.node_, node_).drop_one_in != 0 && network_.draw_.OneIn(4);
-    if (reset || !listening() || !sender.process_.alive() || network_.IsCut(sender.node_, node_)) {
-      snapshot_interrupted.Hit();
-      return false;
-    }
-    if (!(*file)->Write(chunk).ok()) return false;
+    if (!ChunkArrives(sender) || !(*file)->Write(chunk).ok()) return false;
   }
   return (*file)->Commit().ok() && Deliver(message, sender.node_);
+}
+
+bool Network::PeerEndpoint::ChunkArrives(const PeerEndpoint& sender) {
+  network_.scheduler_.Sleep(network_.DrawLatency());
+  // A transfer takes many packets, so a lossy link breaks it more often than it drops a message.
+  const bool reset =
+      network_.LossOf(sender.node_, node_).drop_one_in != 0 && network_.draw_.OneIn(4);
+  if (reset || !listening() || !sender.process_.alive() || network_.IsCut(sender.node_, node_)) {
+    snapshot_interrupted.Hit();
+    return false;
+  }
+  return true;
+}
+
+// Carries the requests of the production code in checkpoint_upload.h.
+class Network::PeerEndpoint::CheckpointChannel final : public server::peer::UploadChannel {
+ public:
+  CheckpointChannel(PeerEndpoint* sender, MemberId to) : sender_(*sender), to_(to) {}
+
+  // Half of the recipients respond as etcd does, so that both formats are simulated.
+  StatusOr<http::Reply> Get(std::string_view /*path*/) override {
+    const bool accepts = sender_.network_.draw_.OneIn(2);
+    return Exchange([accepts](PeerEndpoint&) {
+      return http::Reply{.status = accepts ? http::kOk : http::kNotFound,
+                         .body = std::string(server::peer::kCheckpointFormat)};
+    });
+  }
+
+  StatusOr<http::Reply> Post(std::string_view path, const std::string& envelope,
+                             const Body& rest) override {
+    Network& network = sender_.network_;
+    if (!std::exchange(posted_, true)) {
+      sender_.tap_.on_sent(server::peer::DecodeOffer(envelope)->message);
+    }
+    std::string files;
+    for (;;) {
+      if (!sender_.listening()) return absl::CancelledError("stopped");
+      ASSIGN_OR_RETURN(const std::string chunk, rest(kSnapshotChunkBytes));
+      if (chunk.empty()) break;
+      files += chunk;
+      network.scheduler_.Sleep(network.DrawLatency());  // The store changes meanwhile.
+    }
+    if (!files.empty() && network.draw_.OneIn(16)) files[network.draw_.Below(files.size())] ^= 1;
+    return Exchange([path, envelope, files, sender = &sender_](PeerEndpoint& receiver) {
+      const StatusOr<std::string> body = receiver.ReceiveCheckpoint(path, envelope, files, *sender);
+      if (!body.ok()) {
+        return http::Reply{.status = server::peer::CheckpointErrorStatus(body.status()),
+                           .body = std::string(body.status().message())};
+      }
+      const bool is_offer = path == server::peer::kCheckpointOfferPath;
+      return http::Reply{.status = is_offer ? http::kOk : http::kNoContent, .body = *body};
+    });
+  }
+
+  bool Pause(Duration duration) override {
+    sender_.network_.scheduler_.Sleep(duration);
+    return sender_.listening();
+  }
+
+ private:
+  StatusOr<http::Reply> Exchange(const std::function<http::Reply(PeerEndpoint&)>& serve) {
+    const std::optional<size_t> node = sender_.NodeOf(to_);
+    if (!node) return absl::NotFoundError("the member is not a peer");
+    const Response<http::Reply> response =
+        sender_.RequestAndWait<http::Reply>({PeerUrl(*node)}, kPeerRequestTimeout,
+                                            [serve](PeerEndpoint& receiver, const auto& respond) {
+                                              respond({.value = serve(receiver)});
+                                            });
+    if (!sender_.listening()) return absl::CancelledError("stopped");
+    if (response.error != server::Error::kOk) return absl::UnavailableError("no response");
+    return response.value;
+  }
+
+  PeerEndpoint& sender_;
+  const MemberId to_;
+  bool posted_ = false;
+};
+
+void Network::PeerEndpoint::SendCheckpoint(MemberId to,
+                                           std::unique_ptr<server::peer::CheckpointSource> source,
+                                           const server::peer::CheckpointDone& done) {
+  using server::peer::CheckpointResult;
+  process_.Post("peer-snap-send",
+                [this, to, done, shared = std::shared_ptr(std::move(source))]() mutable {
+                  CheckpointChannel channel(this, to);
+                  const StatusOr<bool> accepts = server::peer::AcceptsCheckpoints(channel);
+                  CheckpointResult result{.error = accepts.status()};
+                  if (accepts.ok() && *accepts)
+                    result = server::peer::UploadCheckpoint(channel, *shared);
+                  if (accepts.ok() && !*accepts) result.kind = CheckpointResult::Kind::kUnsupported;
+                  shared.reset();
+                  if (listening()) done(result);
+                });
+}
+
+StatusOr<std::string> Network::PeerEndpoint::ReceiveCheckpoint(std::string_view path,
+                                                               const std::string& envelope,
+                                                               std::string_view files,
+                                                               const PeerEndpoint& sender) {
+  const Status broken = absl::UnavailableError("the connection has broken");
+  if (handler_->IsRemoved(sender.self_)) return broken;
+  ASSIGN_OR_RETURN(const auto offer, server::peer::DecodeOffer(envelope));
+  ASSIGN_OR_RETURN(const auto reception, handler_->BeginCheckpoint(offer));
+  if (path == server::peer::kCheckpointOfferPath) {
+    return server::peer::EncodeOffsets(reception.offsets);
+  }
+  RETURN_IF_ERROR(server::peer::CheckOffsets(offer, reception.offsets));
+  // Even a small checkpoint has several chunks, so that it can break in the middle of a file.
+  const size_t chunk_bytes = files.size() / 4 + 1;
+  for (size_t offset = 0; offset < files.size(); offset += chunk_bytes) {
+    if (!ChunkArrives(sender) || network_.draw_.OneIn(16)) return broken;
+    RETURN_IF_ERROR(reception.receiver->Write(files.substr(offset, chunk_bytes)));
+  }
+  RETURN_IF_ERROR(reception.receiver->Commit());
+  checkpoint_received.Hit();
+  std::string message;
+  server::peer::AppendMessage(&message, offer.message);
+  if (!Deliver(message, sender.node_)) return broken;
+  return std::string();
 }
 
 }  // namespace kvorum::sim

@@ -65,6 +65,12 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
       {kMember, "snapshot-catchup-entries", &config.snapshot_catchup_entries,
        "Number of entries retained before a snapshot, so that slow followers can catch up.",
        {.was_experimental = true}},
+      {kMember, "snapshot-send-rate", Bytes(&config.snapshot_send_rate),
+       "kvorum only: bytes per second, such as 50MiB, of all snapshots that this member sends to "
+       "other members; 0 is unlimited."},
+      {kMember, "snapshot-send-format", Choice(&config.snapshot_send_format, "auto|bbolt"),
+       "kvorum only: format of the snapshots that this member sends; auto sends the backend's "
+       "files to members that accept them."},
       {kMember, "heartbeat-interval", Milliseconds(&settings.heartbeat_interval_ms),
        "Interval between heartbeats, in milliseconds."},
       {kMember, "election-timeout", Milliseconds(&settings.election_timeout_ms),

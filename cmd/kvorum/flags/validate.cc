@@ -20,6 +20,7 @@ namespace {
 
 constexpr uint64_t kMaxElectionTimeoutMs = 50000;
 constexpr int64_t kMinMemoryLimitBytes = 128 << 20;
+constexpr uint64_t kMinSnapshotSendRate = 64 << 10;
 
 Status ValidateUrls(const FlagValues& values) {
   const server::Config& config = values.config;
@@ -106,6 +107,18 @@ Status ValidateMemory(const FlagValues& values) {
       StrCat("--memory-limit-bytes[", limit, "] should be 0 or at least ", kMinMemoryLimitBytes));
 }
 
+// A smaller rate is probably meant in another unit, and no follower would catch up with it.
+Status ValidateSnapshots(const FlagValues& values) {
+  const std::string& format = values.config.snapshot_send_format;
+  if (format != "auto" && format != "bbolt") {
+    return Invalid("--snapshot-send-format should be auto or bbolt, not " + GoQuote(format));
+  }
+  const uint64_t rate = values.config.snapshot_send_rate;
+  if (rate == 0 || rate >= kMinSnapshotSendRate) return absl::OkStatus();
+  return Invalid(StrCat("--snapshot-send-rate[", rate, "] should be 0 or at least ",
+                        kMinSnapshotSendRate, " bytes per second"));
+}
+
 Status ValidateFeatures(const FlagValues& values) {
   const int64_t rate = values.tracing_sampling_rate;
   if (values.config.tracing.enabled && (rate < 0 || rate > 1000000)) {
@@ -175,6 +188,7 @@ Status Validate(const FlagValues& values) {
   }
   RETURN_IF_ERROR(ValidateCompaction(values));
   RETURN_IF_ERROR(ValidateMemory(values));
+  RETURN_IF_ERROR(ValidateSnapshots(values));
   RETURN_IF_ERROR(ParsePrefixQuotas(values.prefix_quota).status());
   RETURN_IF_ERROR(ValidateFeatures(values));
   RETURN_IF_ERROR(ValidateTls(values));

@@ -59,7 +59,8 @@ type accident struct {
 	run func(*trial)
 }
 
-var catalog = slices.Concat(revertAccidents, copyAccidents, directoryAccidents, diskAccidents, hostAccidents)
+var catalog = slices.Concat(revertAccidents, copyAccidents, directoryAccidents, diskAccidents, hostAccidents,
+	catchUpAccidents)
 
 // withNeeds returns s, changed as far as necessary to satisfy needs.
 func (s shape) withNeeds(needs shape) shape {

@@ -37,6 +37,7 @@ type recipe struct {
 }
 
 var frequentSnapshots = []string{"--snapshot-count=40", "--snapshot-catchup-entries=10"}
+var bboltSnapshots = append([]string{"--snapshot-send-format=bbolt"}, frequentSnapshots...)
 
 // Trials on several segments are rare because each start reads 64 MB per segment.
 var recipes = []recipe{
@@ -55,7 +56,7 @@ var recipes = []recipe{
 	{"killed follower", 4, nil, follower(false, killed), nil},
 	{"stopped follower", 2, nil, follower(false, stopped), nil},
 	{"killed follower that received a snapshot", 3, frequentSnapshots, follower(true, killed), []string{"snap"}},
-	{"follower that was installing a snapshot", 2, frequentSnapshots, interruptedInstall, []string{"snap.db"}},
+	{"follower that was installing a snapshot", 2, bboltSnapshots, interruptedInstall, []string{"snap.db"}},
 }
 
 func prepareBase(t *testing.T, r recipe) *base {

@@ -1,5 +1,6 @@
 kvorum_test(peer_test PROGRAM network_tests
   SOURCES
+    checkpoint_upload_test.cc
     cluster.cc
     codec_test.cc
     digest_report_test.cc

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/random.h"
 #include "mvcc/revision_set.h"
 #include "tests/sim/backend/row_files.h"
 
@@ -56,6 +57,36 @@ class MemoryIterator final : public mvcc::Iterator {
   const std::string upper_;
   const Bucket seek_bucket_;
   Rows::const_iterator row_;
+};
+
+// A checkpoint has one row file.
+class MemoryCheckpoint final : public mvcc::Checkpoint {
+ public:
+  MemoryCheckpoint(uint64_t origin, uint64_t number, std::shared_ptr<const Rows> rows)
+      : origin_(origin),
+        rows_(std::move(rows)),
+        bytes_(EncodeRows(*rows_)),
+        files_{{.name = RowFileName(number), .bytes = bytes_.size()}} {}
+
+  uint64_t origin() const override { return origin_; }
+  const std::vector<FileSize>& files() const override { return files_; }
+  StatusOr<std::string> Read(size_t /*file*/, uint64_t offset, size_t max_bytes) override {
+    return bytes_.substr(offset, max_bytes);
+  }
+  Status VisitMembership(const std::function<Status(const mvcc::Iterator&)>& visit) override {
+    for (const Bucket bucket :
+         {Bucket::kCluster, Bucket::kMembers, Bucket::kMembersRemoved, Bucket::kMeta}) {
+      MemoryIterator row(rows_, BackendKey(bucket, ""), EndOfBucket(bucket), bucket);
+      for (; row.Valid(); row.Next()) RETURN_IF_ERROR(visit(row));
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  const uint64_t origin_;
+  const std::shared_ptr<const Rows> rows_;
+  const std::string bytes_;
+  const std::vector<FileSize> files_;
 };
 
 // The state that background flushes share with the backend, which they may outlive.
@@ -158,6 +189,11 @@ class MemoryBackend final : public mvcc::Backend {
     RETURN_IF_ERROR(Resume());
     return tables_->Flush();
   }
+  StatusOr<std::unique_ptr<mvcc::Checkpoint>> NewCheckpoint() override {
+    RETURN_IF_ERROR(Flush());
+    if (!origin_) origin_ = NewSystemRandom()->Next();
+    return std::make_unique<MemoryCheckpoint>(*origin_, tables_->flushed_number, tables_->flushed);
+  }
   StatusOr<int64_t> BytesLeft() override {
     ASSIGN_OR_RETURN(const uint64_t free, tables_->env->FreeBytes(tables_->directory));
     return static_cast<int64_t>(free) - unflushed_bytes();
@@ -225,6 +261,7 @@ class MemoryBackend final : public mvcc::Backend {
   const std::unique_ptr<File> lock_;
   const std::shared_ptr<Tables> tables_ = std::make_shared<Tables>();
   PendingBatch batch_{this};
+  std::optional<uint64_t> origin_;
   std::shared_ptr<const mvcc::RevisionSet> purgeable_;
 };
 

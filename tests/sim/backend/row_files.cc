@@ -16,8 +16,6 @@ namespace {
 
 constexpr size_t kChecksumBytes = 8;
 
-std::string RowFileName(uint64_t number) { return StrCat(number, ".sst"); }
-
 StatusOr<std::vector<uint64_t>> ListRowFiles(Env& env, const std::string& directory) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(directory));
   std::vector<uint64_t> numbers;
@@ -42,16 +40,6 @@ std::optional<std::string> ReadField(std::string_view* in) {
   return field;
 }
 
-std::string EncodeRows(const Rows& rows) {
-  std::string bytes;
-  for (const auto& [key, value] : rows) {
-    AppendField(&bytes, key);
-    AppendField(&bytes, value.view());
-  }
-  AppendBigEndian64(&bytes, Crc32c(0, bytes));
-  return bytes;
-}
-
 std::optional<Rows> DecodeRows(std::string_view bytes) {
   if (bytes.size() < kChecksumBytes) return std::nullopt;
   std::string_view body = bytes.substr(0, bytes.size() - kChecksumBytes);
@@ -67,6 +55,18 @@ std::optional<Rows> DecodeRows(std::string_view bytes) {
 }
 
 }  // namespace
+
+std::string RowFileName(uint64_t number) { return StrCat(number, ".sst"); }
+
+std::string EncodeRows(const Rows& rows) {
+  std::string bytes;
+  for (const auto& [key, value] : rows) {
+    AppendField(&bytes, key);
+    AppendField(&bytes, value.view());
+  }
+  AppendBigEndian64(&bytes, Crc32c(0, bytes));
+  return bytes;
+}
 
 StatusOr<RowFile> ReadRowFile(Env& env, const std::string& directory) {
   ASSIGN_OR_RETURN(const std::vector<uint64_t> numbers, ListRowFiles(env, directory));

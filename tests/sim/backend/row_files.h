@@ -23,6 +23,10 @@ struct RowFile {
   Rows rows;
 };
 
+// These return the name and the contents of a file.
+std::string RowFileName(uint64_t number);
+std::string EncodeRows(const Rows& rows);
+
 // Reads the current file. Returns NotFound if there is none, and DataLoss if it is corrupt.
 StatusOr<RowFile> ReadRowFile(Env& env, const std::string& directory);
 // Writes a file durably and atomically. Calls with different numbers may overlap.

@@ -433,6 +433,13 @@ TEST(FlagsTest, MemoryLimitLowersTheRaftLogBounds) {
   }
 }
 
+TEST(FlagsTest, SnapshotSendRateHasAMinimum) {
+  EXPECT_EQ(Accept({}).snapshot_send_rate, 0u);
+  EXPECT_EQ(Accept({"--snapshot-send-rate=64KiB"}).snapshot_send_rate, 65536u);
+  EXPECT_EQ(Refusal({"--snapshot-send-rate=100"}),
+            "--snapshot-send-rate[100] should be 0 or at least 65536 bytes per second");
+}
+
 TEST(FlagsTest, ProfilingIsOptIn) {
   EXPECT_TRUE(Start({"--enable-pprof"}).profiles);
   EXPECT_FALSE(Start({}).profiles);

@@ -107,8 +107,15 @@ func (p *Proxy) forget(conns ...net.Conn) {
 
 func (p *Proxy) closeAll() {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.closed = true
+	p.mu.Unlock()
+	p.Cut()
+}
+
+// Cut closes the current connections. The proxy still accepts new ones.
+func (p *Proxy) Cut() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for c := range p.open {
 		c.Close()
 	}
