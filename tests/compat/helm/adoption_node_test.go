@@ -77,13 +77,13 @@ kubectl create secret generic %[1]s --from-file=cert.pem --from-file=key.pem --f
 func (a *adoption) tryStep(heading string, index int, edits ...string) error {
 	names := strings.NewReplacer(append(edits, "release=apisix name=apisix-etcd", "release=old name=old-etcd",
 		"chart=./apisix-2.11.0.tgz", "chart="+a.oldChart)...)
-	variables := adoptionBlocks(a.t, "Save the data and the Secrets")[0]
+	variables := peers.CodeBlocks(a.t, adoptionPage, "Save the data and the Secrets")[0]
 	if _, err := os.Stat(filepath.Join(a.dir, "statefulset.yaml")); err == nil {
 		// In the user's shell, the variables outlive the StatefulSet.
 		variables = strings.Replace(variables, `kubectl get statefulset "$name"`,
 			"kubectl create --dry-run=client -f statefulset.yaml", 1) + "chart=" + a.oldChart + "\n"
 	}
-	return a.tryBlock(names.Replace(variables + adoptionBlocks(a.t, heading)[index]))
+	return a.tryBlock(names.Replace(variables + peers.CodeBlocks(a.t, adoptionPage, heading)[index]))
 }
 
 func (a *adoption) follow(heading string, indexes ...int) {

@@ -17,10 +17,7 @@ var (
 	etcdChart    = filepath.Join(parentChart, "charts", "etcd")
 )
 
-func adoptionBlocks(t testing.TB, heading string) []string {
-	t.Helper()
-	return shellBlocksOf(t, "helm-bitnami.md", heading)
-}
+const adoptionPage = "helm-bitnami.md"
 
 func TestAdoptionKeepsNamesAndLabels(t *testing.T) {
 	t.Parallel()
@@ -124,7 +121,8 @@ func installOld(t *testing.T, n namespace, values string) oldRelease {
 	n.must(pod.text()+claim.text(), "kubectl", "create", "--filename=-")
 
 	dir := t.TempDir()
-	cmd := exec.Command("bash", "-c", "release=old name=old-etcd replicas=1\n"+adoptionBlocks(t, "Write the values")[0])
+	writeValues := peers.CodeBlocks(t, adoptionPage, "Write the values")[0]
+	cmd := exec.Command("bash", "-c", "release=old name=old-etcd replicas=1\n"+writeValues)
 	cmd.Dir = dir
 	_, err := output(cmd)
 	check(t, err)
@@ -211,9 +209,10 @@ func testDetachingASubchartDeletesNothing(t *testing.T, n namespace) {
 	const prelude = `kubectl() { "$KUBECTL" -n "$0" "$@"; }; helm() { "$HELM" -n "$0" "$@"; }; `
 	names := strings.NewReplacer("release=apisix name=apisix-etcd", "release=old name=old-etcd",
 		"./apisix-2.11.0.tgz", parentChart)
-	variables := adoptionBlocks(t, "Save the data and the Secrets")[0] + "\npods=\n" // No pod runs here.
+	variables := peers.CodeBlocks(t, adoptionPage, "Save the data and the Secrets")[0] + "\npods=\n" // No pod runs here.
 	for _, block := range []string{
-		adoptionBlocks(t, "Protect the members")[0], adoptionBlocks(t, "Detach the old release")[1],
+		peers.CodeBlocks(t, adoptionPage, "Protect the members")[0],
+		peers.CodeBlocks(t, adoptionPage, "Detach the old release")[1],
 	} {
 		cmd := exec.Command("bash", "-c", prelude+names.Replace(variables+block), n.name)
 		cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + t.TempDir(), "KUBECONFIG=" + n.kubeconfig,

@@ -158,7 +158,7 @@ kubectl() { [ "$1" = rollout ] || "$KUBECTL" "$@" --namespace "$NAMESPACE"; }
 }
 
 func testRollbackAcrossAReissue(t *testing.T, n namespace) {
-	blocks := shellBlocks(t, "Reissue a certificate")
+	blocks := peers.CodeBlocks(t, "helm.md", "Reissue a certificate")
 	reissue, rollBack := blocks[0], blocks[1]
 	check(t, n.upgrade(noHooks, "--set=auth.peer.secureTransport=false,auth.rbac.create=true"))
 	first := n.secrets()

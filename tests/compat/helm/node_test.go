@@ -276,7 +276,7 @@ func TestOnNodeLifeCycle(t *testing.T) {
 // follow runs the first shell block under a heading of docs/helm.md.
 func (r *nodeRelease) follow(heading string) {
 	r.t.Helper()
-	r.runBlock(shellBlocks(r.t, heading)[0])
+	r.runBlock(peers.CodeBlocks(r.t, "helm.md", heading)[0])
 }
 
 func (r *nodeRelease) runBlock(block string) {
@@ -330,7 +330,7 @@ func TestOnNodeRecovery(t *testing.T) {
 	r.kubectl("delete", "pvc/data-kvorum-0", "pvc/data-kvorum-1", "pod/kvorum-0", "pod/kvorum-1")
 	r.waitForLog("kvorum-0", "quorum_lost")
 	expectError(t, r.upgrade(replicas(1), impatient), "The scale-down is refused")
-	steps := shellBlocks(t, "Recover from quorum loss")
+	steps := peers.CodeBlocks(t, "helm.md", "Recover from quorum loss")
 	r.runBlock(steps[0])
 	for _, pod := range []string{"kvorum-0", "kvorum-1", "kvorum-2"} {
 		r.waitForLog(pod, "diagnosticMode is enabled")

@@ -4,34 +4,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
 	"kvorum/tests/compat/peers"
 )
-
-// shellBlocks returns the shell blocks under a heading of docs/helm.md.
-func shellBlocks(t testing.TB, heading string) []string {
-	t.Helper()
-	return shellBlocksOf(t, "helm.md", heading)
-}
-
-// shellBlocksOf is shellBlocks for any page in docs/.
-func shellBlocksOf(t testing.TB, name, heading string) (blocks []string) {
-	t.Helper()
-	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", name))
-	check(t, err)
-	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
-		blocks = append(blocks, match[1])
-	}
-	if len(blocks) == 0 {
-		t.Fatalf("docs/%s has no commands under %q", name, heading)
-	}
-	return blocks
-}
 
 // runBlock runs a shell block of the docs, in which kubectl lists three pods and runs commands in them.
 func (r *localRelease) runBlock(block string) (string, error) {
@@ -56,7 +33,7 @@ func TestQuorumLossRecoveryKeepsEveryCopy(t *testing.T) {
 	r.pods[0].kill()
 	check(t, os.RemoveAll(r.volume(0)))
 
-	steps := shellBlocks(t, "Recover from quorum loss")
+	steps := peers.CodeBlocks(t, "helm.md", "Recover from quorum loss")
 	_, err := r.runBlock(steps[2])
 	expectError(t, err, "exit status") // The servers have not been stopped.
 	r.live = r.render(3, "--set=diagnosticMode.enabled=true")

@@ -3,7 +3,6 @@
 package kubeadm
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -31,34 +30,30 @@ type manual struct {
 
 func readManual(t testing.TB) (m manual) {
 	t.Helper()
-	readBlocks(t, "kubeadm.md", "Prepare the nodes", &m.importImage, &m.imageSettings, &m.variables)
-	readBlocks(t, "kubeadm.md", "Start a new cluster", &m.initialize)
-	readBlocks(t, "kubeadm.md", "Convert an existing cluster", &m.editConfig, &m.applyConfig)
-	readBlocks(t, "kubeadm.md", "Enable the backup, the audit log and automatic maintenance",
+	assignBlocks(t, "kubeadm.md", "Prepare the nodes", &m.importImage, &m.imageSettings, &m.variables)
+	assignBlocks(t, "kubeadm.md", "Start a new cluster", &m.initialize)
+	assignBlocks(t, "kubeadm.md", "Convert an existing cluster", &m.editConfig, &m.applyConfig)
+	assignBlocks(t, "kubeadm.md", "Enable the backup, the audit log and automatic maintenance",
 		&m.createKey, &m.installPatch, &m.features, &m.applyPatch)
-	readBlocks(t, "kubeadm.md", "Replace a failed node", &m.removeNode)
-	readBlocks(t, "kubeadm.md", "Roll back to etcd",
+	assignBlocks(t, "kubeadm.md", "Replace a failed node", &m.removeNode)
+	assignBlocks(t, "kubeadm.md", "Roll back to etcd",
 		&m.showStorage, &m.downgrade, &m.selectEtcd, &m.writeManifest)
-	readBlocks(t, "restore.md", "Choose the point to restore", &m.listBackup, new(string))
-	readBlocks(t, "restore.md", "Create the snapshot", &m.createSnapshot)
-	readBlocks(t, "restore.md", "On kubeadm nodes",
+	assignBlocks(t, "restore.md", "Choose the point to restore", &m.listBackup, new(string))
+	assignBlocks(t, "restore.md", "Create the snapshot", &m.createSnapshot)
+	assignBlocks(t, "restore.md", "On kubeadm nodes",
 		&m.stopAPIServer, &m.stopMember, &m.restore, &m.startMember, &m.startAPIServer)
 	return m
 }
 
-// readBlocks stores the code blocks under a heading. It fails if their number differs.
-func readBlocks(t testing.TB, page, heading string, blocks ...*string) {
+// assignBlocks assigns the code blocks under a heading to variables. It fails if their number differs.
+func assignBlocks(t testing.TB, page, heading string, blocks ...*string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", page))
-	check(t, err)
-	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n##")
-	found := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(section, -1)
+	found := peers.CodeBlocks(t, page, heading)
 	if len(found) != len(blocks) {
 		t.Fatalf("%s has %d blocks under %q, want %d", page, len(found), heading, len(blocks))
 	}
 	for i, block := range blocks {
-		*block = found[i][1]
+		*block = found[i]
 	}
 }
 

@@ -140,3 +140,42 @@ start_runtime() { # <directory of get-tools> <archive>
   ctr -n k8s.io images import pause.tar >/dev/null
   ctr -n k8s.io images import "$image" >/dev/null
 }
+
+# Starts kube-proxy and CoreDNS for the cluster in $KUBECONFIG. It must run in the state directory.
+start_service_network() { # <additional line of the Corefile, or "">
+  daemon kube-proxy --kubeconfig="$KUBECONFIG" --conntrack-max-per-core=0 --oom-score-adj=0 \
+    --masquerade-all
+  cat >Corefile <<END
+cluster.local in-addr.arpa {
+  bind $address
+  kubernetes cluster.local in-addr.arpa {
+    kubeconfig $KUBECONFIG node
+    pods insecure
+  }
+  $1
+}
+END
+  daemon coredns
+}
+
+# Starts a kubelet for the cluster in $KUBECONFIG, and waits until pods can be created. It must run
+# in the state directory, on a host that is named "node".
+start_kubelet() { # <additional line of the KubeletConfiguration>...
+  cat >kubelet.yaml <<END
+apiVersion: kubelet.config.k8s.io/v1beta1
+kind: KubeletConfiguration
+authentication: {anonymous: {enabled: true}, webhook: {enabled: false}}
+authorization: {mode: AlwaysAllow}
+clusterDNS: [$address]
+clusterDomain: cluster.local
+failSwapOn: false
+oomScoreAdj: 0
+evictionHard: {memory.available: 100Mi}
+imageGCHighThresholdPercent: 100
+volumePluginDir: $state/volume-plugins
+END
+  printf '%s\n' "$@" >>kubelet.yaml
+  daemon kubelet --config=kubelet.yaml --kubeconfig="$KUBECONFIG" --node-ip="$address"
+  eventually kubectl wait --for=condition=Ready node/node
+  eventually kubectl get serviceaccount default
+}

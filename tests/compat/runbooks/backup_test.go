@@ -17,7 +17,7 @@ func TestRestoreFromTheTimersArchive(t *testing.T) {
 	shared := m.Run(0, `echo -n "$PWD/backups"`)
 	m.Run(1, "BACKUP_DIR="+shared+" kvorum-backup; etcdctl put lost 1")
 	archive := m.Run(0, "echo -n "+shared+"/kvorum-*.tar.gz")
-	steps := blocks(t, "restore.md", "On existing hosts")
+	steps := peers.CodeBlocks(t, "restore.md", "On existing hosts")
 	for n := 1; n <= 3; n++ {
 		m.MustPaste(n, steps[0])
 	}
@@ -74,7 +74,7 @@ func TestDisasterRecovery(t *testing.T) {
 		eventually(`kvorumutl backup list "$url" | grep ' to ` + revision + `,'`)
 	}
 
-	enable := blocks(t, "backup.md", "Enable the continuous backup")
+	enable := peers.CodeBlocks(t, "backup.md", "Enable the continuous backup")
 	m.MustPaste(0, "cat >credentials <<END\n"+enable[0]+"END\n"+enable[1])
 	if _, ok := m.Paste(0, enable[1]); ok {
 		t.Fatal("repeating the step has replaced the key")
@@ -90,15 +90,15 @@ func TestDisasterRecovery(t *testing.T) {
 	before := m.Run(1, `echo -n "$(date -u +%FT%T.%NZ)"; etcdctl del /app/config >/dev/null`)
 	awaitRevision("4")
 	undo := strings.NewReplacer("--output", "--key-file keys --output", "--prefix", "--yes --prefix").Replace(
-		blocks(t, "restore-keys.md", "From the continuous backup")[0])
+		peers.CodeBlocks(t, "restore-keys.md", "From the continuous backup")[0])
 	m.MustPaste(1, set(set(undo, "url", url), "time", before))
 	awaitRevision("5")
 
 	m.Each(kill + "systemctl stop kvorum; rm -r /var/lib/kvorum /etc/kvorum ./*; : >/etc/default/kvorum")
-	list := set(blocks(t, "restore.md", "Choose the point to restore")[0], "url", url)
+	list := set(peers.CodeBlocks(t, "restore.md", "Choose the point to restore")[0], "url", url)
 	timeline := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(m.MustPaste(0, list))
-	m.MustPaste(0, list+set(blocks(t, "restore.md", "Create the snapshot")[0], "timeline", timeline))
-	steps := blocks(t, "restore.md", "On new hosts")
+	m.MustPaste(0, list+set(peers.CodeBlocks(t, "restore.md", "Create the snapshot")[0], "timeline", timeline))
+	steps := peers.CodeBlocks(t, "restore.md", "On new hosts")
 	if _, ok := m.Paste(1, steps[1]); ok {
 		t.Fatal("a member has started without the restored data")
 	}

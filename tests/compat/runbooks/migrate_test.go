@@ -2,8 +2,6 @@ package runbooks
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,33 +9,6 @@ import (
 	"kvorum/tests/compat/peers"
 	"kvorum/tests/compat/runbooks/machines"
 )
-
-// blocks are the commands of a page below a heading, up to the next one.
-func blocks(t testing.TB, page, heading string) []string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", page))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var all []string
-	inside, below := false, false
-	for line := range strings.Lines(string(text)) {
-		switch {
-		case strings.HasPrefix(line, "```"):
-			if inside = !inside; inside && below {
-				all = append(all, "")
-			}
-		case inside && below:
-			all[len(all)-1] += line
-		case !inside && strings.HasPrefix(line, "#"):
-			below = strings.TrimLeft(line, "# ") == heading+"\n"
-		}
-	}
-	if len(all) == 0 {
-		t.Fatalf("%s has no commands below %q", page, heading)
-	}
-	return all
-}
 
 var firstLine = regexp.MustCompile(`name=m\d address=10\.0\.0\.\d`)
 
@@ -83,7 +54,7 @@ func startMigrationFrom(t testing.TB, etcd string) *migration {
 	t.Helper()
 	m := &migration{machines.New(t, 3), t}
 	m.Install("etcd", etcd)
-	prepare := blocks(t, "migrate.md", "Prepare each host")
+	prepare := peers.CodeBlocks(t, "migrate.md", "Prepare each host")
 	for n := range 3 {
 		number := string(rune('1' + n))
 		m.Run(n+1, "n="+number+etcdSettings)
@@ -96,7 +67,7 @@ func startMigrationFrom(t testing.TB, etcd string) *migration {
 }
 
 // inPlace has kvorum start on etcd's directory.
-func (m *migration) inPlace() { m.Each(blocks(m.t, "migrate.md", "Prepare each host")[1]) }
+func (m *migration) inPlace() { m.Each(peers.CodeBlocks(m.t, "migrate.md", "Prepare each host")[1]) }
 
 var hashes = regexp.MustCompile(`(?m)^http\S+, (\d+), \d+$`)
 
@@ -123,7 +94,7 @@ func TestMigrateInPlaceByHand(t *testing.T) {
 	t.Parallel()
 	m := startMigration(t)
 	m.inPlace()
-	steps := blocks(t, "migrate.md", "In place")
+	steps := peers.CodeBlocks(t, "migrate.md", "In place")
 	for n := range 3 {
 		m.Run(n+1, steps[0])
 		m.expectEqual(m.Run(0, steps[1]))
@@ -135,7 +106,7 @@ func TestMigrateByReplacementByHand(t *testing.T) {
 	t.Parallel()
 	peers.FullOnly(t)
 	m := startMigration(t)
-	steps := blocks(t, "migrate.md", "By replacement")
+	steps := peers.CodeBlocks(t, "migrate.md", "By replacement")
 	for _, n := range []string{"3", "2", "1"} {
 		other := "1"
 		if n == "1" {
@@ -145,7 +116,7 @@ func TestMigrateByReplacementByHand(t *testing.T) {
 			"10.0.0.3:2380", "10.0.0."+n+":2380")
 		m.Run(0, here.Replace(steps[0]))
 		m.Run(int(n[0]-'0'), steps[1])
-		m.expectEqual(m.Run(0, blocks(t, "migrate.md", "In place")[1]))
+		m.expectEqual(m.Run(0, peers.CodeBlocks(t, "migrate.md", "In place")[1]))
 	}
 	m.expectRuns("kvorum")
 }
@@ -153,10 +124,10 @@ func TestMigrateByReplacementByHand(t *testing.T) {
 func TestMigrateBySnapshot(t *testing.T) {
 	t.Parallel()
 	m := startMigration(t)
-	steps := blocks(t, "migrate.md", "From a snapshot")
+	steps := peers.CodeBlocks(t, "migrate.md", "From a snapshot")
 	m.Run(0, steps[0])
 	m.Each("systemctl disable --now etcd; cp " + m.Run(0, "echo -n $PWD/backup.db") + " .")
-	restore := blocks(t, "restore.md", "On existing hosts")
+	restore := peers.CodeBlocks(t, "restore.md", "On existing hosts")
 	for n := range 3 {
 		m.Run(n+1, on(n+1, restore[1]))
 	}

@@ -14,10 +14,10 @@ func TestMigrateFromEtcd34AndBack(t *testing.T) {
 	m := startMigrationFrom(t, peers.Former(t, "3.4"))
 	m.inPlace()
 	members := m.Run(0, endpoints+"etcdctl member list")
-	m.Each(blocks(t, "preflight.md", "Check a member")[0])
+	m.Each(peers.CodeBlocks(t, "preflight.md", "Check a member")[0])
 	m.refused(script(t), "Route: in place, with all members stopped", `Follow "From etcd 3.4"`, "Nothing was changed.")
 
-	steps := blocks(t, "migrate.md", "From etcd 3.4")
+	steps := peers.CodeBlocks(t, "migrate.md", "From etcd 3.4")
 	m.Run(1, steps[0])
 	if said, err := m.Try(1, steps[1]); err == nil || strings.Count(said, "is running etcd 3.4.") != 2 {
 		t.Errorf("want an obstacle for each running member: %v\n%s", err, said)
@@ -26,13 +26,13 @@ func TestMigrateFromEtcd34AndBack(t *testing.T) {
 		m.Each(step)
 	}
 	m.Each(healthy)
-	m.expectEqual(m.Run(0, blocks(t, "migrate.md", "In place")[1]))
+	m.expectEqual(m.Run(0, peers.CodeBlocks(t, "migrate.md", "In place")[1]))
 	m.expectRuns("kvorum")
 	if after := m.Run(0, endpoints+"etcdctl member list"); after != members {
 		t.Errorf("the members were\n%sand are\n%s", members, after)
 	}
 
-	for _, step := range blocks(t, "migrate.md", "Back to etcd 3.4") {
+	for _, step := range peers.CodeBlocks(t, "migrate.md", "Back to etcd 3.4") {
 		m.Each(step)
 	}
 	m.Each(healthy)

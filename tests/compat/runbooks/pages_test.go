@@ -21,7 +21,7 @@ func again(command string) string {
 func startThree(t testing.TB, count int) *machines.Machines {
 	t.Helper()
 	m := machines.New(t, count)
-	start := blocks(t, "cluster.md", "Bootstrap three members")[0]
+	start := peers.CodeBlocks(t, "cluster.md", "Bootstrap three members")[0]
 	for n := 1; n <= 3; n++ {
 		m.Run(n, on(n, start))
 	}
@@ -49,15 +49,15 @@ func expectMembers(t testing.TB, m *machines.Machines, machine int, names ...str
 func TestClusterGrowsAndShrinks(t *testing.T) {
 	t.Parallel()
 	m := startThree(t, 4)
-	status := blocks(t, "cluster.md", "Bootstrap three members")[1]
+	status := peers.CodeBlocks(t, "cluster.md", "Bootstrap three members")[1]
 	if table := m.Run(2, status); strings.Count(table, ":2379 │") != 3 {
 		t.Errorf("not three members:\n%s", table)
 	}
-	add := blocks(t, "cluster.md", "Add a member")
+	add := peers.CodeBlocks(t, "cluster.md", "Add a member")
 	m.Run(1, again(add[0]))
 	m.Run(4, add[1])
 	expectMembers(t, m, 4, "m1", "m2", "m3", "m4")
-	m.Run(1, again(blocks(t, "cluster.md", "Remove a member")[0]))
+	m.Run(1, again(peers.CodeBlocks(t, "cluster.md", "Remove a member")[0]))
 	m.Run(4, `while kill -0 "$(cat /var/lib/kvorum.pid)" 2>/dev/null; do sleep 0.1; done`)
 	expectMembers(t, m, 1, "m1", "m2", "m3")
 }
@@ -70,7 +70,7 @@ func TestMemberThatBeganWithLocalhostGrows(t *testing.T) {
 	if said, err := m.Try(1, add); err == nil || !strings.Contains(said, "loopback") {
 		t.Errorf("another machine was let in: %v\n%s", err, said)
 	}
-	m.Run(1, blocks(t, "cluster.md", "Start a single member that can grow")[1])
+	m.Run(1, peers.CodeBlocks(t, "cluster.md", "Start a single member that can grow")[1])
 	said := m.Run(1, again(add))
 	settings := regexp.MustCompile(`(?m)^ETCD_.*$`).FindAllString(said, -1)
 	m.Run(2, "cat >>/etc/default/kvorum <<'END'\n"+strings.Join(settings, "\n")+`
@@ -90,17 +90,17 @@ func TestMembersFindEachOther(t *testing.T) {
 	t.Parallel()
 	m := machines.New(t, 4)
 	alone := strings.NewReplacer("m1", "m4", "10.0.0.1", "10.0.0.4")
-	m.Run(4, alone.Replace(blocks(t, "cluster.md", "Start a single member that can grow")[0]))
-	m.Run(4, "systemctl stop kvorum\n("+strings.TrimSpace(alone.Replace(blocks(t, "cluster.md", "Without systemd")[0]))+
+	m.Run(4, alone.Replace(peers.CodeBlocks(t, "cluster.md", "Start a single member that can grow")[0]))
+	m.Run(4, "systemctl stop kvorum\n("+strings.TrimSpace(alone.Replace(peers.CodeBlocks(t, "cluster.md", "Without systemd")[0]))+
 		") >/dev/null 2>&1 </dev/null &\n"+healthy)
 
 	service := strings.NewReplacer("10.0.0.9", "10.0.0.4")
-	find := blocks(t, "cluster.md", "Discovery")
+	find := peers.CodeBlocks(t, "cluster.md", "Discovery")
 	token := strings.TrimSpace(m.Run(4, service.Replace(find[1])+"echo $token"))
 	token = token[strings.LastIndex(token, "\n")+1:]
 	settings := strings.Replace(service.Replace(find[2]), "=...", "="+token, 1)
 	given := regexp.MustCompile(`(?m)^ETCD_INITIAL_CLUSTER.*\n`)
-	start := given.ReplaceAllString(blocks(t, "cluster.md", "Bootstrap three members")[0], "")
+	start := given.ReplaceAllString(peers.CodeBlocks(t, "cluster.md", "Bootstrap three members")[0], "")
 	for n := 1; n <= 3; n++ {
 		m.Run(n, strings.Replace(on(n, start), "\nEND\n", "\n"+settings+"END\n", 1))
 	}
@@ -111,7 +111,7 @@ func TestMembersFindEachOther(t *testing.T) {
 func TestMoveAMember(t *testing.T) {
 	t.Parallel()
 	m := startThree(t, 3)
-	steps := blocks(t, "move-member.md", "Move a member to another address")
+	steps := peers.CodeBlocks(t, "move-member.md", "Move a member to another address")
 	m.Run(1, again(steps[0]))
 	m.Run(3, "ip addr del 10.0.0.3/24 dev eth0; ip addr add 10.0.0.7/24 dev eth0\n"+steps[1])
 	expectMembers(t, m, 3, "m1", "m2", "m3")
@@ -126,14 +126,14 @@ func TestReplaceADeadMemberThenLoseMost(t *testing.T) {
 	t.Parallel()
 	m := startThree(t, 3)
 	m.Run(3, kill)
-	steps := blocks(t, "replace-member.md", "The cluster still has a quorum")
+	steps := peers.CodeBlocks(t, "replace-member.md", "The cluster still has a quorum")
 	m.Run(1, steps[0])
 	m.Run(3, steps[1])
 	expectMembers(t, m, 3, "m1", "m2", "m3")
 
 	m.Run(1, kill)
 	m.Run(2, kill)
-	steps = blocks(t, "replace-member.md", "Recover from quorum loss")
+	steps = peers.CodeBlocks(t, "replace-member.md", "Recover from quorum loss")
 	if report := m.Run(3, steps[0]); !strings.Contains(report, "Last entry: term ") {
 		t.Errorf("the report lacks the last entry:\n%s", report)
 	}
@@ -146,16 +146,16 @@ func TestReplaceADeadMemberThenLoseMost(t *testing.T) {
 func TestTLSAndLogInByCertificate(t *testing.T) {
 	t.Parallel()
 	m := machines.New(t, 3)
-	for _, commands := range blocks(t, "tls.md", "Create the certificates") {
+	for _, commands := range peers.CodeBlocks(t, "tls.md", "Create the certificates") {
 		m.Run(0, commands)
 	}
-	bring := blocks(t, "tls.md", "Distribute the certificates")[0]
-	start := blocks(t, "tls.md", "Start the members")[0]
+	bring := peers.CodeBlocks(t, "tls.md", "Distribute the certificates")[0]
+	start := peers.CodeBlocks(t, "tls.md", "Start the members")[0]
 	for n, name := range []string{"1", "2", "3"} {
 		m.Run(0, strings.NewReplacer("10.0.0.1", "10.0.0."+name, "/m1/", "/m"+name+"/").Replace(bring))
 		m.Run(n+1, on(n+1, start))
 	}
-	connect := blocks(t, "tls.md", "Connect as a client")[0]
+	connect := peers.CodeBlocks(t, "tls.md", "Connect as a client")[0]
 	environment := regexp.MustCompile(`(?m)^export .*\n`).FindAllString(connect, -1)
 	asRoot := strings.Join(environment, "")
 	m.Run(0, asRoot+healthy)
@@ -163,10 +163,10 @@ func TestTLSAndLogInByCertificate(t *testing.T) {
 		t.Errorf("three members in good health: %s", said)
 	}
 
-	m.Run(0, asRoot+"etcdctl user add root:lost\n"+blocks(t, "authentication.md", "Log in by certificate")[0]+
+	m.Run(0, asRoot+"etcdctl user add root:lost\n"+peers.CodeBlocks(t, "authentication.md", "Log in by certificate")[0]+
 		"etcdctl auth enable")
 	m.Run(1, "echo ETCD_CLIENT_CERT_AUTH=true >>/etc/default/kvorum; systemctl restart kvorum")
-	reset := blocks(t, "authentication.md", "Reset a lost root password")[0]
+	reset := peers.CodeBlocks(t, "authentication.md", "Reset a lost root password")[0]
 	m.Run(0, strings.Replace(reset, "passwd root", "passwd root --interactive=false <<<found", 1))
 	m.Run(0, asRoot+"export ETCDCTL_ENDPOINTS=https://10.0.0.2:2379\netcdctl --user root:found user list")
 	backup := strings.ReplaceAll(asRoot, "clients/root", "clients/backup")
@@ -178,30 +178,30 @@ func TestSettings(t *testing.T) {
 	t.Parallel()
 	m := machines.New(t, 1)
 	m.Run(1, "systemctl enable --now kvorum; etcdctl put kept 1")
-	for _, commands := range blocks(t, "configuration.md", "A dedicated WAL disk") {
+	for _, commands := range peers.CodeBlocks(t, "configuration.md", "A dedicated WAL disk") {
 		m.Run(1, commands)
 	}
 	m.Run(1, "ls /srv/wal/log/*.wal; etcdctl get kept | grep 1")
 
-	m.Run(1, blocks(t, "configuration.md", "Logs")[0])
+	m.Run(1, peers.CodeBlocks(t, "configuration.md", "Logs")[0])
 	m.Run(1, "grep 'ready to serve' /var/lib/kvorum/log/etcd.log; sed -i /_LOG_/d /etc/default/kvorum")
-	m.Run(1, blocks(t, "tracing.md", "Tracing")[0])
+	m.Run(1, peers.CodeBlocks(t, "tracing.md", "Tracing")[0])
 	// Of what they print, `head` shows the first lines.
-	if said := m.Run(1, "set +o pipefail\n"+blocks(t, "metrics.md", "Metrics")[0]); strings.Count(said, "\n") != 10 {
+	if said := m.Run(1, "set +o pipefail\n"+peers.CodeBlocks(t, "metrics.md", "Metrics")[0]); strings.Count(said, "\n") != 10 {
 		t.Errorf("not ten lines of metrics:\n%s", said)
 	}
-	if said := m.Run(1, blocks(t, "space.md", "Disk space")[0]); !strings.Contains(said, "kvorum_disk_free_bytes{") {
+	if said := m.Run(1, peers.CodeBlocks(t, "space.md", "Disk space")[0]); !strings.Contains(said, "kvorum_disk_free_bytes{") {
 		t.Errorf("the disk: %s", said)
 	}
 	m.Run(1, "etcdctl put kept 1")
-	for _, commands := range blocks(t, "slow-writes.md", "Check average latencies") {
+	for _, commands := range peers.CodeBlocks(t, "slow-writes.md", "Check average latencies") {
 		if said := m.Run(1, commands); strings.Count(said, " ms  ") < 3 {
 			t.Errorf("averages of at least three steps:\n%s", said)
 		}
 	}
-	m.Run(1, blocks(t, "slow-writes.md", "Benchmark the disk")[0])
+	m.Run(1, peers.CodeBlocks(t, "slow-writes.md", "Benchmark the disk")[0])
 
-	m.Run(1, blocks(t, "authentication.md", "Tokens")[0])
+	m.Run(1, peers.CodeBlocks(t, "authentication.md", "Tokens")[0])
 	m.Run(1, "etcdctl user add root:PASSWORD; etcdctl auth enable; etcdctl --user root:PASSWORD get kept | grep 1")
 }
 
@@ -212,7 +212,7 @@ func TestDowngradeByHand(t *testing.T) {
 	t.Parallel()
 	m := startThree(t, 3)
 	m.Install("etcd", peers.Former(t, "3.6"))
-	steps := blocks(t, "downgrade.md", "Downgrade to etcd 3.6")
+	steps := peers.CodeBlocks(t, "downgrade.md", "Downgrade to etcd 3.6")
 	m.Run(1, steps[0])
 	storage := strings.TrimSpace(steps[1]) + ` | awk -F '│' '$5 ~ / 3[.]6[.]0 /' | wc -l`
 	m.Run(1, "until [ \"$("+storage+")\" = 3 ]; do sleep 0.2; done")

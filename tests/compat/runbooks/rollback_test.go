@@ -17,7 +17,7 @@ func startRollback(t testing.TB) *migration {
 
 func rollingRollback(t testing.TB) string {
 	t.Helper()
-	return strings.TrimSpace(blocks(t, "migrate.md", "Roll back by replacement")[0])
+	return strings.TrimSpace(peers.CodeBlocks(t, "migrate.md", "Roll back by replacement")[0])
 }
 
 // Each member returns to etcd by a different method.
@@ -33,11 +33,11 @@ func TestBackToEtcdByEachMethod(t *testing.T) {
 	m.Run(0, plan+" --stop 'systemctl stop kvorum' --start 'systemctl start kvorum'")
 	m.refused(plan+" --stop 'docker rm -f kvorum' --start 'docker run --name kvorum images/etcd'", "add --replace")
 
-	m.MustPaste(1, blocks(t, "migrate.md", "Roll back in place")[0])
+	m.MustPaste(1, peers.CodeBlocks(t, "migrate.md", "Roll back in place")[0])
 	m.Run(2, kill)
-	m.MustPaste(2, blocks(t, "migrate.md", "Roll back by export")[0])
+	m.MustPaste(2, peers.CodeBlocks(t, "migrate.md", "Roll back by export")[0])
 	m.MustPaste(0, rolling+" m3")
-	m.expectEqual(m.MustPaste(0, blocks(t, "migrate.md", "In place")[1]))
+	m.expectEqual(m.MustPaste(0, peers.CodeBlocks(t, "migrate.md", "In place")[1]))
 	m.expectRuns("etcd")
 	// A migration to kvorum does not require curl.
 	if out := m.Run(0, "curl() { return 127; }; export -f curl\n"+plan); !strings.Contains(out, "warning: ") {

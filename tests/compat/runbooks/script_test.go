@@ -11,7 +11,7 @@ import (
 // script is the line of the page that calls kvorum-migrate, which only looks.
 func script(t testing.TB) string {
 	t.Helper()
-	return strings.TrimSpace(blocks(t, "migrate.md", "Rolling migration")[0])
+	return strings.TrimSpace(peers.CodeBlocks(t, "migrate.md", "Rolling migration")[0])
 }
 
 // forReal has it do the work, with further options.
