@@ -258,7 +258,9 @@ containerSecurityContext:
 # The startup probe allows an hour, in which a new member waits for its turn and copies the data.
 startupProbe: {periodSeconds: 5, timeoutSeconds: 15, failureThreshold: 720}
 livenessProbe: {periodSeconds: 10, timeoutSeconds: 15, failureThreshold: 8}
-readinessProbe: {periodSeconds: 5, timeoutSeconds: 10, failureThreshold: 3}
+# The delay lets DNS caches forget a replaced pod's old address before further pods stop. A shorter one can
+# cost the quorum during a rollout. A single member that will not be scaled up can use 0.
+readinessProbe: {initialDelaySeconds: 20, periodSeconds: 5, timeoutSeconds: 10, failureThreshold: 3}
 
 # The Jobs that run before and after an upgrade or a rollback.
 hooks:

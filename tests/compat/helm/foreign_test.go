@@ -193,6 +193,7 @@ extraEnvVars: [{name: ETCD_ROOT_PASSWORD, value: a}, {name: ETCD_INITIAL_CLUSTER
 	expectEqual(t, "class", storageClass(set), nil)
 	expectEqual(t, "image", set.container().at("image").text(), "mirror.test/kvorum:latest")
 	expectEqual(t, "account", set.pod().at("serviceAccountName").text(), "own")
+	expectEqual(t, "readiness delay", set.container().at("readinessProbe", "initialDelaySeconds").text(), "20")
 
 	// Each new value works without its siblings, and the templates' defaults equal those of values.yaml.
 	const added = "--set=backup.s3.roleArn=arn:a,backup.proxy.existingSecret=a,serviceAccountName=,serviceAccount.name=b"

@@ -136,6 +136,24 @@ func TestChartHasTheVersionOfTheProject(t *testing.T) {
 	}
 }
 
+// Without the delay, a rollout can be faster than the DNS caches and lose the quorum.
+func TestReadinessIsDelayedUnlessAValueOverridesIt(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		`{}`:                                        "20",
+		`auth: {peer: {secureTransport: false}}`:    "20",
+		variants["adopted"]:                         "20",
+		`readinessProbe: {periodSeconds: 1}`:        "20",
+		`readinessProbe: {initialDelaySeconds: 0}`:  "0",
+		`readinessProbe: {initialDelaySeconds: 45}`: "45",
+		// The reused values of a released chart lack the key too.
+		`readinessProbe: {initialDelaySeconds: null}`: "20",
+	} {
+		set := render(t, values, certManager, "--set=fullnameOverride=kvorum")["StatefulSet/kvorum"]
+		expectEqual(t, values, set.container().at("readinessProbe", "initialDelaySeconds").text(), want)
+	}
+}
+
 func TestBadValuesAreRejected(t *testing.T) {
 	t.Parallel()
 	for values, text := range map[string]string{

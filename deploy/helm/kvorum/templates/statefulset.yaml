@@ -69,6 +69,9 @@ spec:
             {{- omit .Values.livenessProbe "enabled" "successThreshold" | toYaml | nindent 12 }}
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
+            {{- if not (hasKey .Values.readinessProbe "initialDelaySeconds") }}
+            initialDelaySeconds: 20
+            {{- end }}
             {{- omit .Values.readinessProbe "enabled" "successThreshold" | toYaml | nindent 12 }}
           resources: {{- toYaml (default dict .Values.resources) | nindent 12 }}
           volumeMounts:
