@@ -76,7 +76,7 @@ kubectl create secret generic %[1]s --from-file=cert.pem --from-file=key.pem --f
 // old and new text.
 func (a *adoption) tryStep(heading string, index int, edits ...string) error {
 	names := strings.NewReplacer(append(edits, "release=apisix name=apisix-etcd", "release=old name=old-etcd",
-		"chart=./apisix-2.11.0.tgz", "chart="+a.oldChart)...)
+		"chart=./apisix-2.11.0.tgz", "chart="+a.oldChart, "=/usr/share/doc/kvorum/", "=")...)
 	variables := peers.CodeBlocks(a.t, adoptionPage, "Save the data and the Secrets")[0]
 	if _, err := os.Stat(filepath.Join(a.dir, "statefulset.yaml")); err == nil {
 		// In the user's shell, the variables outlive the StatefulSet.
