@@ -262,6 +262,10 @@ void ConnectionExchange::Send(Output output, std::function<void(Status)> done) {
 }
 
 void ConnectionExchange::SendOutput() {
+  // Separate buffers would become separate TLS records and packets, each of which wakes the reader.
+  if (connection_->stream_.session() != nullptr && !output_.tail.empty()) {
+    output_ = {.body = StrCat(output_.head, output_.body, output_.tail)};
+  }
   tls::Stream::BufferArray buffers = {asio::buffer(output_.head), asio::buffer(output_.body),
                                       asio::buffer(output_.tail)};
   if (connection_->stream_.TryWrite(&buffers)) {

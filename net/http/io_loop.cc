@@ -1,5 +1,6 @@
 #include "net/http/io_loop.h"
 
+#include <absl/cleanup/cleanup.h>
 #include <absl/synchronization/notification.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
@@ -37,6 +38,13 @@ asio::posix::stream_descriptor NewEventFd(asio::io_context* context) {
   }
   return descriptor;
 }
+
+// The loop that runs on this thread. Work that it posts to itself needs no wakeup.
+struct RunningLoop {
+  const IoLoop* loop = nullptr;
+  bool has_posted = false;
+};
+thread_local RunningLoop running_loop;
 
 std::shared_ptr<IoLoop> NewOrEnd() {
   StatusOr<std::shared_ptr<IoLoop>> loop = IoLoop::New();
@@ -97,8 +105,16 @@ StatusOr<std::shared_ptr<IoLoop>> IoLoop::New() {
 IoLoop::~IoLoop() = default;
 
 void IoLoop::Run() {
+  const absl::Cleanup restore = [outer = std::exchange(running_loop, {.loop = this})] {
+    running_loop = outer;
+  };
   while (true) {
-    context_->run();
+    while (context_->run_one() > 0) {
+      if (!std::exchange(running_loop.has_posted, false)) continue;
+      RunPosted();
+      // Work that keeps posting must not starve the sockets.
+      if (std::exchange(running_loop.has_posted, false)) Wake();
+    }
     context_->restart();
     // Something may have been posted between the last callback and now.
     if (RunPosted()) continue;
@@ -124,6 +140,10 @@ bool IoLoop::Post(std::function<void()> work) {
     absl::MutexLock lock(&mutex_);
     if (ended_) return false;
     posted_.push_back(std::move(work));
+    if (running_loop.loop == this) {
+      running_loop.has_posted = true;
+      return true;
+    }
     if (std::exchange(wakeup_pending_, true)) return true;
   }
   Wake();

@@ -136,6 +136,7 @@ class MessageStream {
         stream_, buffer_, *parser_,
         [this, timeout, done = std::move(done)](Error error, size_t) mutable {
           error = Finished(&read_deadline_, error);
+          if (!error && !is_request) error = ParseBuffered();
           if (error == boost::beast::http::error::need_buffer) error = {};
           const size_t n = input_.size() - std::min(parser_->get().body().size, input_.size());
           if (!error && n == 0 && !parser_->is_done()) {  // Only chunk framing was read.
@@ -175,6 +176,16 @@ class MessageStream {
 
  private:
   static constexpr size_t kReadAheadBytes = 4 << 10;
+
+  // Parses the rest of the input buffer. Beast completes a read after each chunk header and each
+  // chunk, which would cost two turns of the event loop for every message of a Raft stream.
+  Error ParseBuffered() {
+    Error error;
+    while (!error && buffer_.size() > 0 && !parser_->is_done()) {
+      buffer_.consume(parser_->put(buffer_.data(), error));
+    }
+    return error == boost::beast::http::error::need_more ? Error() : error;
+  }
 
   // Removes the first `bytes` bytes from `*buffers`. Returns false if nothing remains.
   static bool DropFirst(size_t bytes, Stream::BufferArray* buffers) {

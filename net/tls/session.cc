@@ -156,7 +156,10 @@ Progress SessionImpl::Write(const char* bytes, size_t size, size_t* n) {
   if (phase_ != Phase::kOpen) return Progress::kFailed;
   while (*n < size) {
     ERR_clear_error();
+    // SSL_write sends one record at a time, and a packet for each would wake the reader each time.
+    socket_.more_follows = size - *n > SSL3_RT_MAX_PLAIN_LENGTH;
     const int result = SSL_write(ssl_.get(), bytes + *n, Length(size - *n));
+    socket_.more_follows = false;
     if (result <= 0) {
       const Progress progress = Outcome(result);
       return *n == 0 ? progress : Progress::kDone;

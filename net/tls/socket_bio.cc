@@ -80,7 +80,8 @@ int Read(BIO* bio, char* bytes, size_t size, size_t* n) {
 int Write(BIO* bio, const char* bytes, size_t size, size_t* n) {
   auto* const state = static_cast<SocketState*>(BIO_get_data(bio));
   BIO_clear_retry_flags(bio);
-  const ssize_t sent = send(state->fd, bytes, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+  const int flags = MSG_DONTWAIT | MSG_NOSIGNAL | (state->more_follows ? MSG_MORE : 0);
+  const ssize_t sent = send(state->fd, bytes, size, flags);
   *n = sent > 0 ? static_cast<size_t>(sent) : 0;
   if (sent >= 0) return 1;
   if (IsRetry(errno)) {

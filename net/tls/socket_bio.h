@@ -47,7 +47,8 @@ class RecordMeter {
 struct SocketState {
   int fd = -1;
   RecordMeter received;
-  bool ended = false;  // True once the socket has returned EOF.
+  bool more_follows = false;  // If true, the kernel may delay a write to combine it with the next.
+  bool ended = false;         // True once the socket has returned EOF.
   // The first error in each direction, with Go's message.
   std::string read_error;
   std::string write_error;

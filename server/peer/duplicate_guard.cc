@@ -48,7 +48,7 @@ void DuplicateGuard::Stop() {
 
 bool DuplicateGuard::ReadsFromOther(const std::string& incarnation) const {
   return std::ranges::any_of(channels_.readers, [&incarnation](const auto& reader) {
-    const std::string source = reader->source();
+    const std::string& source = reader->source();
     return !source.empty() && source != incarnation;
   });
 }
@@ -85,9 +85,6 @@ void DuplicateGuard::Probe(const Duplicate* duplicate) {
   const auto on_reply = [self = shared_from_this()](const StatusOr<http::Reply>& reply) {
     std::string owner;
     if (reply.ok()) owner = self->context_->identity.IncarnationOf(self->peer_, reply->headers);
-    if (!owner.empty()) {
-      for (const auto& reader : self->channels_.readers) reader->RedialUnlessFrom(owner);
-    }
     self->context_->accept_loop->Post([self, owner] { self->OnProbed(owner); });
   };
   context_->dial_loop->Post(
@@ -98,6 +95,7 @@ void DuplicateGuard::OnProbed(const std::string& owner) {
   probing_ = false;
   probed_at_ = SystemClock().Now();
   if (!owner.empty()) {
+    for (const auto& reader : channels_.readers) reader->RedialUnlessFrom(owner);
     admitted_ = owner;
     std::erase_if(duplicates_, [&owner](const Duplicate& one) { return one.incarnation == owner; });
   }

@@ -38,9 +38,12 @@ Peer::Peer(const PeerContext* context, MemberId id, std::vector<Url> urls)
                                    .writers = {msgapp_writer_, message_writer_}})) {}
 
 void Peer::Start() {
-  context_->dial_loop->Post([this] {  // Stop's task runs after this one.
+  // Stop's tasks run after these.
+  context_->accept_loop->Post([this] {
     msgapp_reader_->Start();
     message_reader_->Start();
+  });
+  context_->dial_loop->Post([this] {
     for (const auto& prober : probers_) prober->Start(picker_->urls());
   });
 }
@@ -48,12 +51,12 @@ void Peer::Start() {
 void Peer::Stop() {
   LOG_INFO("stopping remote peer", {"remote-peer-id", HexId(id_)});
   context_->dial_loop->PostAndWait([this] {
-    msgapp_reader_->Stop();
-    message_reader_->Stop();
     pipeline_->Stop();
     for (const auto& prober : probers_) prober->Stop();
   });
   context_->accept_loop->PostAndWait([this] {
+    msgapp_reader_->Stop();
+    message_reader_->Stop();
     guard_->Stop();
     msgapp_writer_->Stop();
     message_writer_->Stop();

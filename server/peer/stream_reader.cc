@@ -5,6 +5,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "base/threads/wakeup_batch.h"
 #include "server/peer/codec.h"
 #include "server/peer/duplicate_reports.h"
 #include "server/peer/stream_writer.h"
@@ -28,7 +29,7 @@ StreamReader::StreamReader(const PeerContext* context, MemberId from, StreamKind
       kind_(kind),
       picker_(std::move(picker)),
       status_(std::move(status)),
-      redial_(context->dial_loop.get()) {}
+      redial_(context->accept_loop.get()) {}
 
 void StreamReader::Start() {
   LOG_INFO("started stream reader with remote peer", {"stream-reader-type", StreamName(kind_)},
@@ -44,20 +45,9 @@ void StreamReader::Stop() {
            {"local-member-id", HexId(context_->self())}, {"remote-peer-id", HexId(from_)});
 }
 
-std::string StreamReader::source() const {
-  absl::MutexLock lock(&mutex_);
-  return source_;
-}
-
-void StreamReader::SetSource(std::string incarnation) {
-  absl::MutexLock lock(&mutex_);
-  source_ = std::move(incarnation);
-}
-
 // Closing the connection fails the pending read, which redials.
 void StreamReader::RedialUnlessFrom(const std::string& incarnation) {
-  const std::string current = source();
-  if (!current.empty() && current != incarnation) connection_->Close();
+  if (!source_.empty() && source_ != incarnation) connection_->Close();
 }
 
 void StreamReader::Dial() {
@@ -65,7 +55,7 @@ void StreamReader::Dial() {
   url_ = picker_->Pick();
   LOG_DEBUG("dial stream reader", {"from", HexId(context_->self())}, {"to", HexId(from_)},
             {"address", url_.text + StreamPath(kind_, context_->self())});
-  connection_ = http::ClientConnection::New(context_->dial_loop.get(), context_->dial);
+  connection_ = http::ClientConnection::New(context_->accept_loop.get(), context_->dial);
   connection_->Connect(url_, context_->timing.dial_timeout,
                        [self = shared_from_this()](const Status& status) {
                          if (status.ok()) {
@@ -121,7 +111,7 @@ void StreamReader::OnHead(const Status& status) {
     return;
   }
   was_connected_ = true;
-  SetSource(context_->identity.IncarnationOf(from_, connection_->headers()));
+  source_ = context_->identity.IncarnationOf(from_, connection_->headers());
   status_->Activate();
   LOG_INFO("established TCP streaming connection with remote peer",
            {"stream-reader-type", StreamName(kind_)}, {"local-member-id", HexId(context_->self())},
@@ -191,7 +181,10 @@ void StreamReader::OnChunk(const StatusOr<std::string>& chunk) {
   // A request from before this stream can fail later, and nothing else would undo its verdict.
   status_->Activate();
   const Status status = decoder_->Feed(*chunk, &messages_);
-  for (raft::Message& message : messages_) Receive(std::move(message));
+  {
+    WakeupBatch inline_stages;  // The idle raft loop may handle the messages on this thread.
+    for (raft::Message& message : messages_) Receive(std::move(message));
+  }
   messages_.clear();
   if (status.ok()) {
     Read();
@@ -233,7 +226,7 @@ void StreamReader::DialFailed(std::string_view reason) {
 
 // A clean EOF means that the peer closed the stream deliberately, so it stays active.
 void StreamReader::Lost(const Status& status) {
-  SetSource("");
+  source_.clear();
   connection_->Close();
   LOG_WARN("lost TCP streaming connection with remote peer",
            {"stream-reader-type", StreamName(kind_)}, {"local-member-id", HexId(context_->self())},

@@ -5,10 +5,8 @@
 // A stream that is silent for the I/O timeout is closed; the writer sends three heartbeats in that
 // time. Messages from one connection reach the handler in order.
 //
-// Threads: the event loop for outgoing connections. Follows etcd rafthttp/stream.go.
-
-#include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
+// Threads: the accept loop, although the reader dials. That loop also writes the streams, so a
+// message and its response need no second thread. Follows etcd rafthttp/stream.go.
 
 #include <memory>
 #include <string>
@@ -35,8 +33,8 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   // No message reaches the handler after this.
   void Stop();
   // Returns the incarnation of the process that writes the stream, or an empty string if there is
-  // no stream or its writer sent none. Thread-safe.
-  std::string source() const;
+  // no stream or its writer sent none.
+  const std::string& source() const { return source_; }
   // Closes the stream and redials if a process other than `incarnation` writes it.
   void RedialUnlessFrom(const std::string& incarnation);
 
@@ -54,7 +52,6 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   void CountRefusal();
   void Lost(const Status& status);
   void Redial();
-  void SetSource(std::string incarnation);
 
   const PeerContext* const context_;
   const MemberId from_;
@@ -71,9 +68,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   TimePoint next_dial_;
   http::Timer redial_;
   bool stopped_ = false;
-
-  mutable absl::Mutex mutex_;
-  std::string source_ ABSL_GUARDED_BY(mutex_);
+  std::string source_;
 };
 
 }  // namespace kvorum::server::peer

@@ -37,8 +37,8 @@
 // connection on peer endpoint".
 //
 // Threads: all methods are thread-safe. There are two I/O threads, which also run the TLS
-// handshakes: "peer-accept" serves the port and writes streams, and "peer-dial" reads streams,
-// posts and probes. Each snapshot transfer has its own thread on both sides, and DNS lookups use
+// handshakes: "peer-accept" serves the port and carries all streams, and "peer-dial" posts and
+// probes. Each snapshot transfer has its own thread on both sides, and DNS lookups use
 // other threads. Follows etcd server/etcdserver/api/rafthttp, etcdhttp/peer.go, lease/leasehttp.
 
 #include <absl/base/thread_annotations.h>

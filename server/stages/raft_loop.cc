@@ -106,7 +106,7 @@ bool RaftLoop::Receive(raft::Message message) {
     received_bytes_.fetch_sub(cost, std::memory_order_relaxed);
     return false;
   }
-  inbox_.Push(Event(Received{.message = std::move(message), .cost = cost}), 0);
+  inbox_.Push(Event(Received{.message = std::move(message), .cost = cost}), 0, LazyWakeup());
   return true;
 }
 

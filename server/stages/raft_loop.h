@@ -14,7 +14,7 @@
 // output.
 //
 // Step runs on the stage's thread; the other public methods are thread-safe. While the stage is
-// idle, a thread that delivers a single proposal or a completed sync may run the step inline
+// idle, a thread that delivers a proposal, a peer message or a completed sync may run the step inline
 // (bounded_queue.h). Output can therefore be called on those threads too, but never concurrently.
 // Follows etcd server/etcdserver/raft.go.
 

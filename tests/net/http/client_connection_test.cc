@@ -131,6 +131,35 @@ TEST_F(ClientConnectionTest, ReadsABodyInLargeChunks) {
   io_.Stop();
 }
 
+TEST_F(ClientConnectionTest, ReturnsAllChunksThatHaveArrivedWithoutWaitingForMore) {
+  const auto url = http::ParseEndpointUrl("http://" + listener_.address());
+  const auto connection = http::ClientConnection::New(&io_.loop(), {});
+  std::promise<Status> has_head;
+  io_.loop().Post([&] {
+    connection->Connect(*url, kWaitTimeout, [&](const Status& /*status*/) {
+      connection->ReadHead(kWaitTimeout, [&](const Status& status) { has_head.set_value(status); });
+    });
+  });
+  const std::unique_ptr<server::peer::RawConnection> server = listener_.Accept();
+  server->Send("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n");
+  ASSERT_OK(has_head.get_future().get());
+  const auto read_after = [&](const std::string& bytes) {
+    server->Send(bytes);
+    std::promise<std::string> read;
+    io_.loop().Post([&] {
+      connection->ReadSome(kWaitTimeout, [&](const StatusOr<std::string>& chunk) {
+        read.set_value(chunk.value_or("failed"));
+      });
+    });
+    return read.get_future().get();
+  };
+  EXPECT_EQ(read_after("2\r\nab\r\n1\r\nc\r\n"), "abc");
+  EXPECT_EQ(read_after("1\r\nd\r\n3\r\ne"), "de");
+  EXPECT_EQ(read_after("fg\r"), "fg");
+  EXPECT_EQ(read_after("\nnot a size\r\n"), "failed");
+  io_.Stop();
+}
+
 TEST_F(ClientConnectionTest, AProxyIsUsedAsATunnel) {
   SetProxy("a:b@" + listener_.address());
   auto connected = ConnectTo("unresolvable:2380", kWaitTimeout);

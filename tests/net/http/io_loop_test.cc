@@ -4,6 +4,8 @@
 #include <sys/resource.h>
 
 #include <atomic>
+#include <functional>
+#include <future>
 #include <thread>
 #include <vector>
 
@@ -31,6 +33,23 @@ TEST(IoLoopTest, WorkOfEachThreadRunsInItsOrder) {
     ASSERT_EQ(of_one.size(), kPosts);
     for (int i = 0; i < kPosts; ++i) EXPECT_EQ(of_one[i], i);
   }
+}
+
+TEST(IoLoopTest, WorkThatKeepsPostingStarvesNoTimer) {
+  http::IoThread io("test");
+  http::Timer timer(&io.loop());
+  bool fired = false;
+  std::promise<void> done;
+  std::function<void()> repeat = [&] {
+    if (fired) return done.set_value();
+    io.loop().Post(repeat);
+  };
+  io.loop().Post([&] {
+    timer.After(std::chrono::milliseconds(1), [&] { fired = true; });
+    repeat();
+  });
+  EXPECT_EQ(done.get_future().wait_for(std::chrono::minutes(2)), std::future_status::ready);
+  io.Stop();
 }
 
 TEST(IoLoopTest, AcceptedWorkRunsEvenIfTheLoopStops) {
