@@ -1,5 +1,7 @@
 #include "raft/raw_node.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/serialize.h"
 #include "raft/raft_core.h"
@@ -220,6 +222,13 @@ BasicStatus RawNode::GetBasicStatus() const {
           .applied = core.log().applied(),
           .last_index = core.log().LastIndex(),
           .transferee = core.transferee()};
+}
+
+std::optional<Index> RawNode::ReplicatedToAll() const {
+  if (core_->role() != Role::kLeader) return std::nullopt;
+  Index lowest = core_->log().LastIndex();
+  for (const auto& [id, progress] : core_->progress()) lowest = std::min(lowest, progress.match());
+  return lowest;
 }
 
 NodeStatus RawNode::GetStatus() const {

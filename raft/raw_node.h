@@ -169,6 +169,8 @@ class RawNode {
   // Returns true if this member is a voter or learner in the current configuration.
   bool IsMember() const;
   bool IsLearner() const;
+  // Returns the last entry that every member has acknowledged, or nullopt unless this is the leader.
+  std::optional<Index> ReplicatedToAll() const;
   BasicStatus GetBasicStatus() const;
   // Not cheap: copies the progress of every member.
   NodeStatus GetStatus() const;

@@ -352,7 +352,7 @@ int Main(int argc, char** argv) {
   const auto failpoints = StartFailpoints();
   if (!failpoints.ok()) return FailStart(failpoints.status());
 #endif
-  if (config.memory_limit_bytes > 0) ReturnPagesSoon();
+  ReturnPagesAfter(std::chrono::milliseconds(config.memory_limit_bytes > 0 ? 100 : 1000));
   if (config.memory_mlock) {
     if (const Status locked = LockMemory(); !locked.ok()) return FailStart(locked);
   }

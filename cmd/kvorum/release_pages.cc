@@ -6,6 +6,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
+#include <cstring>
 #include <string>
 
 #include "base/metrics/jemalloc.h"
@@ -32,9 +34,11 @@ int ReleaseObject(dl_phdr_info* object, size_t /*size*/, void* /*context*/) {
 void ReleaseStartPages() { dl_iterate_phdr(ReleaseObject, nullptr); }
 
 // Sets the decay time for future arenas, and then for the existing ones.
-void ReturnPagesSoon() {
-  if (mallctl == nullptr) return;
-  ssize_t decay_ms = 100;
+void ReturnPagesAfter(std::chrono::milliseconds decay) {
+  const char* const options = std::getenv("MALLOC_CONF");
+  const bool configured = options != nullptr && std::strstr(options, "dirty_decay_ms:") != nullptr;
+  if (mallctl == nullptr || configured) return;
+  ssize_t decay_ms = decay.count();
   mallctl("arenas.dirty_decay_ms", nullptr, nullptr, &decay_ms, sizeof(decay_ms));
   unsigned arenas = 0;
   size_t size = sizeof(arenas);

@@ -21,7 +21,7 @@ class ValueCache {
  public:
   // Overhead per cached row: the slot, the string and the control block.
   static constexpr int64_t kEntryOverheadBytes = 96;
-  static constexpr size_t kWrittenRowBytes = 64 << 10;
+  static constexpr size_t kWrittenRowBytes = 4 << 10;
 
   explicit ValueCache(int64_t capacity_bytes) : capacity_bytes_(capacity_bytes) {}
 

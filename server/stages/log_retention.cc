@@ -24,9 +24,10 @@ Index LogRetention::LastBeyond(uint64_t bytes, Index applied) const {
   return kept == steps_.begin() ? Index(0) : std::prev(kept)->last;
 }
 
-LogRetention::Ends LogRetention::At(Index applied, bool all_entries) const {
+LogRetention::Ends LogRetention::At(Index applied, bool all_entries, Index replicated) const {
   Ends ends{.forgotten = LastBeyond(bounds_.catchup_bytes, applied),
-            .evicted = LastBeyond(bounds_.memory_bytes, applied)};
+            .evicted = std::max(LastBeyond(bounds_.memory_bytes, applied),
+                                LastBeyond(kRecentBytes, std::min(applied, replicated)))};
   if (!all_entries && applied.value() > entries_) {
     ends.forgotten = std::max(ends.forgotten, applied - entries_);
   }
@@ -34,9 +35,9 @@ LogRetention::Ends LogRetention::At(Index applied, bool all_entries) const {
 }
 
 LogRetention::Ends LogRetention::AloneAt(Index applied) const {
-  const Index evicted = LastBeyond(std::min(bounds_.memory_bytes, kSingleMemberBytes), applied);
-  return {.forgotten = std::max(At(applied, /*all_entries=*/false).forgotten, evicted),
-          .evicted = evicted};
+  Ends ends = At(applied, /*all_entries=*/false, /*replicated=*/applied);
+  ends.forgotten = std::max(ends.forgotten, ends.evicted);
+  return ends;
 }
 
 void LogRetention::Forget(Index index) {

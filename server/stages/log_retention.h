@@ -4,9 +4,10 @@
 //   forgotten | on disk only, for followers that lag | in memory as well | not yet applied
 //
 // A follower that needs forgotten (compacted) entries receives a snapshot. The log retains the
-// catch-up entries, up to LogBounds::catchup_bytes, and keeps the newest LogBounds::memory_bytes of
-// them in memory. During a snapshot transfer and shortly afterwards only the byte limit applies,
-// because the recipient needs the entries after the snapshot.
+// catch-up entries, up to LogBounds::catchup_bytes. It keeps the newest kRecentBytes of them in
+// memory, and up to LogBounds::memory_bytes while a follower lacks them. During a snapshot transfer
+// and shortly afterwards only the byte limit applies, because the recipient needs the entries after
+// the snapshot.
 //
 // The class only computes indexes and does no I/O. It is used only by the raft loop.
 
@@ -24,9 +25,9 @@ class LogRetention {
   // Sizes are tracked in groups of entries of this many bytes, which is the precision of the
   // limits.
   static constexpr uint64_t kStepBytes = 256 << 10;
-  // Bytes retained by a single-member cluster. If the log is longer, a new member starts from a
-  // snapshot.
-  static constexpr uint64_t kSingleMemberBytes = 4 << 20;
+  // Bytes that stay in memory although no follower is known to need them. A single-member cluster
+  // retains no more than this; if its log is longer, a new member starts from a snapshot.
+  static constexpr uint64_t kRecentBytes = 4 << 20;
 
   // `entries` is --snapshot-catchup-entries, and `bounds` holds the byte limits.
   LogRetention(uint64_t entries, const LogBounds& bounds) : entries_(entries), bounds_(bounds) {}
@@ -39,8 +40,8 @@ class LogRetention {
     Index evicted;    // The last entry to evict from memory.
   };
   // Returns the boundaries once `applied` is applied. `all_entries` disables the entry-count limit,
-  // for use during a snapshot transfer.
-  Ends At(Index applied, bool all_entries) const;
+  // for use during a snapshot transfer. No follower needs the entries up to `replicated`.
+  Ends At(Index applied, bool all_entries, Index replicated = Index(0)) const;
   // Like At, for a single-member cluster. It has no followers, so it keeps few entries, all in
   // memory.
   Ends AloneAt(Index applied) const;

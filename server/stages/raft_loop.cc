@@ -466,8 +466,10 @@ void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
 void RaftLoop::TrimLog(Index applied) {
   const bool sending = snapshots_under_way_ > 0 || options_.clock->Now() < keep_log_until_;
   const bool alone = node_.config().IsSingleton() && node_.config().learners.empty();
+  // A follower that becomes the leader reads from the WAL for members that are far behind.
+  const Index replicated = node_.ReplicatedToAll().value_or(applied);
   const LogRetention::Ends ends =
-      alone ? retention_.AloneAt(applied) : retention_.At(applied, sending);
+      alone ? retention_.AloneAt(applied) : retention_.At(applied, sending, replicated);
   const bool forget = ends.forgotten >= storage_.FirstIndex() + options_.compact_every;
   const bool evict = ends.evicted >= storage_.FirstInMemory();
   // Skip this if a newer snapshot has arrived from the leader.

@@ -37,6 +37,20 @@ TEST(ReplicationTest, ProposalsReachEveryoneAndAreAppliedInOrder) {
   for (uint64_t id = 1; id <= 4; ++id) EXPECT_EQ(net.at(id).AppliedData(), (Data{"a", "b", "c"}));
 }
 
+TEST(ReplicationTest, TheLeaderKnowsWhatAllMembersHave) {
+  Network net({.voters = 3, .learners = 1});
+  net.Elect(1);
+  const Index before = net.node(1).committed();
+  net.Isolate(4);
+  net.Propose(1, "a");
+  EXPECT_EQ(net.node(1).committed(), before + 1);
+  EXPECT_EQ(net.node(1).ReplicatedToAll(), before);
+  EXPECT_EQ(net.node(2).ReplicatedToAll(), std::nullopt);
+  net.Heal();
+  net.TickAll(1);
+  EXPECT_EQ(net.node(1).ReplicatedToAll(), before + 1);
+}
+
 TEST(ReplicationTest, FollowersForwardProposals) {
   Network net;
   EXPECT_EQ(net.TryPropose(2, "lost"), ProposeResult::kNoLeader);

@@ -37,6 +37,17 @@ TEST(LogRetentionTest, DropsEntriesBeyondTheCatchUpCount) {
   EXPECT_EQ(log.At(Index(1000), true).forgotten, Index(0)) << "a snapshot travels";
 }
 
+TEST(LogRetentionTest, OlderEntriesStayInMemoryOnlyForAFollowerThatLacksThem) {
+  constexpr uint64_t kEntry = LogRetention::kRecentBytes / 4;
+  LogRetention log(1000, {.memory_bytes = 20 * kEntry});
+  Add(&log, 1, 30, kEntry);
+  EXPECT_EQ(log.At(Index(30), false, /*replicated=*/Index(30)).evicted, Index(26));
+  EXPECT_EQ(log.At(Index(30), false, /*replicated=*/Index(15)).evicted, Index(15));
+  EXPECT_EQ(log.At(Index(30), false, /*replicated=*/Index(2)).evicted, Index(10));
+  EXPECT_EQ(log.At(Index(12), false, /*replicated=*/Index(30)).evicted, Index(12));
+  EXPECT_EQ(log.At(Index(30), false, /*replicated=*/Index(30)).forgotten, Index(0));
+}
+
 TEST(LogRetentionTest, LargeEntriesAreEvictedFirstAndDroppedLater) {
   LogRetention log(1000, {.memory_bytes = 10 * kStep, .catchup_bytes = 50 * kStep});
   Add(&log, 1, 30, kStep);
@@ -98,7 +109,7 @@ TEST(LogRetentionTest, TheBoundsHoldForAnyEntries) {
 
 TEST(LogRetentionTest, SingleMemberKeepsFewEntriesAndOnlyInMemory) {
   LogRetention log(1000, LogBounds());
-  Add(&log, 1, 100, LogRetention::kSingleMemberBytes / 8);
+  Add(&log, 1, 100, LogRetention::kRecentBytes / 8);
   EXPECT_EQ(log.At(Index(100), false).evicted, Index(0));
   EXPECT_EQ(log.AloneAt(Index(100)).evicted, Index(92));
   EXPECT_EQ(log.AloneAt(Index(100)).forgotten, Index(92));
