@@ -169,7 +169,7 @@ class RawNode {
   // Returns true if this member is a voter or learner in the current configuration.
   bool IsMember() const;
   bool IsLearner() const;
-  // Returns the last entry that every member has acknowledged, or nullopt unless this is the leader.
+  // Returns the last entry that every member has acknowledged, or nullopt except on a leader.
   std::optional<Index> ReplicatedToAll() const;
   BasicStatus GetBasicStatus() const;
   // Not cheap: copies the progress of every member.

@@ -3,8 +3,8 @@
 // SIGSTOP or in a suspended virtual machine, until a quorum confirms that it still leads.
 //
 // The other members may have elected a successor, whose messages can be read after the writes that
-// queued up during the pause. Appended in the old term, those writes would be overwritten, and their
-// clients would wait for a timeout. Held back, they are forwarded to the successor.
+// queued up during the pause. Appended in the old term, those writes would be overwritten, and
+// their clients would wait for a timeout. Held back, they are forwarded to the successor.
 //
 // The confirmation is a ReadIndex round, because any other response may predate the pause. Safety
 // does not depend on this class. Used only by the raft loop.

@@ -403,8 +403,8 @@ void RaftLoop::WriteReady(raft::Ready& ready) {
 }
 
 // The leader sends an empty append for each new commit index, and learns nothing from the response.
-// If the earlier response was lost, the leader repeats the append after the next heartbeat. That one
-// does not advance the commit index, and so it gets a response.
+// If the earlier response was lost, the leader repeats the append after the next heartbeat. That
+// append does not advance the commit index, and so it gets a response.
 void RaftLoop::DropRepeatedAcks(raft::Ready& ready) {
   const bool only_commits = ready.hard_state.has_value() && !ready.must_sync;
   const size_t dropped = std::erase_if(ready.messages_after_append, [&](const auto& message) {

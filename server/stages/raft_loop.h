@@ -14,8 +14,8 @@
 // output.
 //
 // Step runs on the stage's thread; the other public methods are thread-safe. While the stage is
-// idle, a thread that delivers a proposal, a peer message or a completed sync may run the step inline
-// (bounded_queue.h). Output can therefore be called on those threads too, but never concurrently.
+// idle, a thread that delivers a proposal, a peer message or a completed sync may run the step
+// inline (bounded_queue.h). Output may thus be called on those threads, but never concurrently.
 // Follows etcd server/etcdserver/raft.go.
 
 #include <atomic>
