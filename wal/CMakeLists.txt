@@ -4,6 +4,7 @@ kvorum_library(kvorum_wal
     decoder.cc
     encoder.cc
     file_pipeline.cc
+    find_metadata.cc
     inspect.cc
     log_reader.cc
     purge.cc

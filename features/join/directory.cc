@@ -25,6 +25,7 @@
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/verify_directory.h"
 #include "server/membership/member_table.h"
+#include "wal/find_metadata.h"
 #include "wal/inspect.h"
 #include "wal/segment.h"
 
@@ -170,8 +171,7 @@ Status Directory::RemoveRecord() {
 }
 
 ClusterId Directory::ReadClusterId() {
-  const StatusOr<wal::Inspection> log = wal::Inspect(env_, paths_.wal);
-  return log.ok() ? log->replay.metadata.cluster : ClusterId(0);
+  return wal::FindMetadata(env_, paths_.wal).value_or(wal::Metadata()).cluster;
 }
 
 std::optional<BlankLog> Directory::ReadBlankLog() {

@@ -56,7 +56,7 @@ class Directory {
   Status WriteRecord(const Record& record);
   Status RemoveRecord();
 
-  // Returns the cluster ID in the WAL, or 0 if the WAL is unreadable.
+  // Returns the cluster ID in the WAL, or 0 if no segment has a readable header.
   ClusterId ReadClusterId();
   // Returns nullopt if the member may have data, which includes any error. REQUIRES: a WAL exists.
   std::optional<BlankLog> ReadBlankLog();

@@ -954,6 +954,19 @@ TEST_F(JoinerTest, ADamagedMemberAcceptsOnlyTheClusterOfItsWal) {
   EXPECT_TRUE(cluster_.table.removed.empty());
 }
 
+TEST_F(JoinerTest, ACorruptWalStillIdentifiesItsCluster) {
+  LoseMember3();
+  GiveData(3);
+  Host& host = hosts_[3];
+  ASSERT_OK(host.env->WriteFile(JoinPath(host.paths().wal, "0000000000000001-0000000000000002.wal"),
+                                std::string(512, 'x')));
+  host.env->SyncEverything();
+  host.config.initial_cluster = ListOf({2, 3, 4, 5, 6});  // The list alone would not match.
+  Start(3, Damage());
+  Run();
+  ExpectJoined(3);
+}
+
 TEST_F(JoinerTest, JoinsAClusterThatIsGrowing) {
   cluster_ = HealthyCluster(1);
   running_ = {{1, {}}};
