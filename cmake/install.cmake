@@ -52,6 +52,7 @@ kvorum_install(${CMAKE_INSTALL_DOCDIR}
 foreach(folder features/backup mvcc/boltfile wal)
   kvorum_install(${CMAKE_INSTALL_DOCDIR}/${folder} ${folder}/format.md)
 endforeach()
+kvorum_install(${CMAKE_INSTALL_DOCDIR}/server/peer server/peer/checkpoint_format.md)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT kvorum)
 install(DIRECTORY deploy/compose deploy/helm deploy/kubernetes deploy/monitoring
   DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy COMPONENT kvorum)

@@ -193,7 +193,8 @@ Finding Unstarted(const Member& member) {
                         ") was added but has never started",
                         member.is_learner ? "." : ", and already counts towards the quorum."),
       .remedy =
-          StrCat("Start it, or remove it with `etcdctl member remove ", HexId(member.id), "`."),
+          StrCat("Start it, or remove it with `etcdctl member remove ", HexId(member.id),
+                 "`. If it is already running, it may still be receiving a snapshot."),
       .page = "docs/cluster.md#add-a-member"};
 }
 

@@ -70,7 +70,7 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "other members; 0 is unlimited."},
       {kMember, "snapshot-send-format", Choice(&config.snapshot_send_format, "auto|bbolt"),
        "kvorum only: format of the snapshots that this member sends; auto sends the backend's "
-       "files to members that accept them."},
+       "files to members that accept them, and bbolt always sends etcd's format."},
       {kMember, "heartbeat-interval", Milliseconds(&settings.heartbeat_interval_ms),
        "Interval between heartbeats, in milliseconds."},
       {kMember, "election-timeout", Milliseconds(&settings.election_timeout_ms),
