@@ -36,6 +36,7 @@ StreamWriter::StreamWriter(const PeerContext* context, MemberId to, StreamKind k
 }
 
 MessageQueue::Result StreamWriter::Push(raft::Message&& message) {
+  if (IsStale()) return MessageQueue::Result::kClosed;
   const MessageQueue::Result result = queue_.Push(std::move(message));
   if (result == MessageQueue::Result::kQueuedFirst) {
     context_->accept_loop->Post([self = shared_from_this()] { self->Pump(); });
@@ -57,6 +58,7 @@ void StreamWriter::Attach(std::shared_ptr<http::Exchange> exchange) {
   }
   exchange_ = std::move(exchange);
   encoder_ = NewStreamEncoder(kind_);
+  stale_at_ = TimePoint::max();
   // Opens the queue first, because the peer may rely on the stream once it sees the headers.
   queue_.Open();
   status_->Activate();
@@ -126,13 +128,19 @@ void StreamWriter::Write(std::string bytes, size_t counted_bytes) {
 
 void StreamWriter::ScheduleHeartbeat() {
   // Peers may use a shorter timeout than this member, but never one below the default.
-  heartbeat_.After(std::min(context_->timing.io_timeout, Timing().io_timeout) / 3,
+  const Duration peer_timeout = Timing().io_timeout;
+  // The margin covers the time that a message needs to reach the peer.
+  stale_at_ = SystemClock().Now() + peer_timeout * 9 / 10;
+  heartbeat_.After(std::min(context_->timing.io_timeout, peer_timeout) / 3,
                    [self = shared_from_this()] { self->Heartbeat(); });
 }
+
+bool StreamWriter::IsStale() const { return SystemClock().Now() >= stale_at_.load(); }
 
 // Skips the heartbeat during a write, which either proves liveness too or fails soon.
 void StreamWriter::Heartbeat() {
   if (exchange_ == nullptr) return;
+  if (IsStale()) return Lost("write", "this member has paused for too long");
   if (!writing_) {
     const size_t bytes = MessageSize({.type = raft::MessageType::kHeartbeat});
     std::string frame;

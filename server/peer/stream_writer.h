@@ -6,10 +6,12 @@
 //
 // Threads: Push on any thread, the rest on the accept loop. Follows etcd rafthttp/stream.go.
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "base/clock.h"
 #include "net/http/exchange.h"
 #include "net/http/io_loop.h"
 #include "raft/types.h"
@@ -28,7 +30,7 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   StreamWriter(const PeerContext* context, MemberId to, StreamKind kind,
                std::shared_ptr<PeerStatus> status);
 
-  // Queues `message`. Returns kClosed if no connection is attached.
+  // Queues `message`. Returns kClosed if no connection is attached, or if it is stale.
   MessageQueue::Result Push(raft::Message&& message);
 
   // Starts the stream as the response to `exchange`.
@@ -43,6 +45,9 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   void Write(std::string bytes, size_t counted_bytes);
   void Heartbeat();
   void ScheduleHeartbeat();
+  // Returns true if this process has paused for so long that the peer may have closed the stream.
+  // A write would still succeed, and lose its messages; Raft does not repeat forwarded proposals.
+  bool IsStale() const;
   // Marks the peer inactive and detaches after the connection has failed or closed.
   void Lost(std::string_view action, std::string_view reason);
   // Closes the connection and drops its queued messages. Returns true if one was attached.
@@ -59,6 +64,7 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   bool writing_ = false;
   bool stopped_ = false;
   http::Timer heartbeat_;
+  std::atomic<TimePoint> stale_at_ = TimePoint::max();  // Each heartbeat postpones it.
 };
 
 }  // namespace kvorum::server::peer

@@ -225,6 +225,26 @@ TEST(TransportTest, AForwardedProposalIsPostedOnce) {
   EXPECT_EQ(kept->ReadToEnd(), "");
 }
 
+// The peer closes a stream that has been silent, so a write to it would be lost.
+TEST(TransportTest, MessagesAvoidAStreamThatHasMissedItsHeartbeats) {
+  TestMember one(1);
+  TestMember two(2);
+  one.transport->AddPeer(two.id, {two.url()});
+  RawConnection stream(one.address());
+  stream.Send(StreamRequest("message", two.id, one.id));
+  stream.ReadUntil("\r\n\r\n");
+  absl::Notification resume;
+  one.transport->accept_loop()->Post([&resume] { resume.WaitForNotification(); });
+  for (int attempt = 0; attempt < 600 && two.handler.message_count() == 0; ++attempt) {
+    one.Send(MessageType::kProp, two, 1);
+    resume.WaitForNotificationWithTimeout(absl::Milliseconds(100));
+  }
+  EXPECT_GT(two.handler.message_count(), 0u);
+  resume.Notify();
+  stream.ReadToEnd();  // The stream is closed, so that the peer dials again.
+  one.transport->Stop();
+}
+
 TEST(TransportTest, ConnectedPeerThatStopsListeningCountsAsExited) {
   auto listener = std::make_unique<RawListener>();
   TestMember one(1);
