@@ -41,6 +41,8 @@ class ForwardingLogger : public rocksdb::Logger {
   static constexpr size_t kTextsMax = 100;
 
   bool IsWorthLogging(std::string text) {
+    // RocksDB says this of every file that is verified on its own, without a MANIFEST.
+    if (text.ends_with("opened without unique ID to verify: 0.sst")) return false;
     std::erase_if(text, [](char c) { return c >= '0' && c <= '9'; });
     const TimePoint now = SystemClock().Now();
     absl::MutexLock lock(&mutex_);

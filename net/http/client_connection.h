@@ -3,10 +3,10 @@
 // and then for each request: Send one or more times, ReadHead, and ReadSome until it yields no
 // bytes.
 //
-// Only one operation may be pending at a time. Any failure closes the connection. The errors are
+// One Send and one read may be pending at a time. Any failure closes the connection. The errors are
 // DeadlineExceeded for a timeout, Cancelled after Close, and otherwise Unavailable. With TLS 1.3
 // the server verifies the client certificate after Connect has succeeded, so the first read reports
-// a rejection.
+// a rejection. A timeout of Duration::max() is unlimited.
 //
 // Threads: the event loop's thread only.
 

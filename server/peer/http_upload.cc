@@ -1,6 +1,7 @@
 #include "server/peer/http_upload.h"
 
 #include <functional>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/strings.h"
@@ -28,13 +29,15 @@ class UploadRequest : public std::enable_shared_from_this<UploadRequest> {
         loop_(loop),
         body_(std::move(body)),
         chunk_bytes_(chunk_bytes),
-        connection_(http::ClientConnection::New(loop, context->dial)) {}
+        connection_(http::ClientConnection::New(loop, context->dial)),
+        response_timer_(loop) {}
 
   void Start(const Url& url, std::string head) {
     head_ = std::move(head);
     connection_->Connect(url, context_->timing.dial_timeout,
                          [self = shared_from_this()](const Status& status) {
                            if (!status.ok()) return self->End(status);
+                           self->ReadResponse();
                            self->Send(std::move(self->head_), /*last=*/self->body_ == nullptr);
                          });
   }
@@ -44,12 +47,13 @@ class UploadRequest : public std::enable_shared_from_this<UploadRequest> {
   }
 
  private:
-  // Reads the response after a failed write too, because it may explain the failure.
+  // A failed write closes the connection, so that ReadResponse ends the request.
   void Send(std::string bytes, bool last) {
     connection_->Send(std::make_shared<const std::string>(std::move(bytes)), kUploadWriteTimeout,
                       [self = shared_from_this(), last](const Status& status) {
                         self->write_error_ = status;
-                        last || !status.ok() ? self->ReadResponse() : self->SendChunk();
+                        if (!status.ok() || self->has_response_) return;
+                        last ? self->StartResponseTimer() : self->SendChunk();
                       });
   }
 
@@ -59,10 +63,17 @@ class UploadRequest : public std::enable_shared_from_this<UploadRequest> {
     Send(chunk->empty() ? std::string(http::kLastChunk) : http::Chunk(*chunk), chunk->empty());
   }
 
+  void StartResponseTimer() {
+    response_timer_.After(
+        body_ == nullptr ? context_->timing.query_timeout : kUploadResponseTimeout,
+        [self = shared_from_this()] { self->End(absl::DeadlineExceededError("i/o timeout")); });
+  }
+
+  // Runs during the upload, because a recipient that refuses it responds early and stops reading.
+  // Behind a proxy, the writes may then stall instead of failing.
   void ReadResponse() {
-    const Duration timeout =
-        body_ == nullptr ? context_->timing.query_timeout : kUploadResponseTimeout;
-    connection_->ReadHead(timeout, [self = shared_from_this()](const Status& status) {
+    connection_->ReadHead(Duration::max(), [self = shared_from_this()](const Status& status) {
+      self->has_response_ = true;
       if (!status.ok()) return self->End(self->write_error_.ok() ? status : self->write_error_);
       self->reply_.status = self->connection_->status();
       self->reply_.headers = self->connection_->headers();
@@ -85,6 +96,7 @@ class UploadRequest : public std::enable_shared_from_this<UploadRequest> {
   }
 
   void End(const Status& status) {
+    if (std::exchange(ended_, true)) return;
     result_ = status;
     connection_->Close();
     loop_->Finish();
@@ -95,7 +107,10 @@ class UploadRequest : public std::enable_shared_from_this<UploadRequest> {
   const UploadChannel::Body body_;
   const size_t chunk_bytes_;
   const std::shared_ptr<http::ClientConnection> connection_;
+  http::Timer response_timer_;
   std::string head_;
+  bool has_response_ = false;  // Also true if reading it has failed.
+  bool ended_ = false;
   Status write_error_;
   http::Reply reply_;
   Status result_ = absl::CancelledError("stopped");

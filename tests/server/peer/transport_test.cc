@@ -474,6 +474,21 @@ TEST(TransportTest, ADatabaseThatCannotBeStoredIsReported) {
   one.handler.AwaitUnreachable(two.id);
 }
 
+// A proxy may forward the response and then neither read nor reset the connection.
+TEST(TransportTest, AnEarlyResponseEndsAnUploadThatNobodyReads) {
+  RawListener listener;
+  TestMember one(1);
+  TestMember two(2);
+  one.transport->AddPeer(two.id, {"http://" + listener.address()});
+  [[maybe_unused]] const auto streams = {listener.Accept(), listener.Accept()};
+  one.transport->SendSnapshot(SnapshotFor(one, two, 1), std::make_unique<FakeSource>(100'000'000));
+  const auto upload = listener.Accept();
+  EXPECT_TRUE(upload->ReadUntil("\r\n\r\n").starts_with("POST /raft/snapshot "));
+  upload->Send("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n");
+  EXPECT_FALSE(one.handler.AwaitSnapshotSent(two.id));
+  one.handler.AwaitRemovedFromCluster();
+}
+
 TEST(TransportTest, SnapshotToAnUnknownPeerFailsImmediately) {
   TestMember one(1);
   TestMember two(2);
