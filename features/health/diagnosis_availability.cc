@@ -192,9 +192,8 @@ Finding Unstarted(const Member& member) {
       .summary = StrCat("Member ", HexId(member.id), " (", absl::StrJoin(member.peer_urls, ", "),
                         ") was added but has never started",
                         member.is_learner ? "." : ", and already counts towards the quorum."),
-      .remedy =
-          StrCat("Start it, or remove it with `etcdctl member remove ", HexId(member.id),
-                 "`. If it is already running, it may still be receiving a snapshot."),
+      .remedy = StrCat("Start it, or remove it with `etcdctl member remove ", HexId(member.id),
+                       "`. If it is already running, it may still be receiving a snapshot."),
       .page = "docs/cluster.md#add-a-member"};
 }
 

@@ -241,8 +241,9 @@ TimePoint CheckpointInbox::Step(TimePoint now) {
 }
 
 void CheckpointInbox::RemoveUnused() {
-  if (has_dir_ && ++idle_steps_ >= kIdleSteps) {
-    LOG_INFO("removing a partially received snapshot that no leader has resumed", {"path", dir_});
+  // A member that has caught up from another leader's Raft log no longer needs the files.
+  if (has_dir_ && (++idle_steps_ >= kIdleSteps || index() <= deps_.committed())) {
+    LOG_INFO("removing a partially received snapshot that is no longer needed", {"path", dir_});
     RemoveStoredFiles();
   }
   // Raft may have taken these. They are removed once the backend has reached their index.

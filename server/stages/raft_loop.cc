@@ -116,8 +116,11 @@ bool RaftLoop::Run(std::function<void(raft::RawNode&)> work) {
 
 void RaftLoop::OnSnapshotSent(MemberId to, bool ok) {
   Run([this, to, ok](raft::RawNode& node) {
-    node.ReportSnapshot(to, ok);
-    --snapshots_under_way_;
+    const bool last = --snapshots_under_way_[to] <= 0;
+    if (last) snapshots_under_way_.erase(to);
+    // Raft would attribute the failure of an earlier attempt to the current attempt, and start a
+    // second transfer to the same member. The two would keep displacing each other.
+    if (ok || last) node.ReportSnapshot(to, ok);
     if (ok) keep_log_until_ = options_.clock->Now() + kSnapshotCatchup;
   });
 }
@@ -464,7 +467,7 @@ void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
 // Compacts and evicts applied entries. A follower receives a snapshot if it needs compacted
 // entries, or evicted entries that cannot be read from the WAL.
 void RaftLoop::TrimLog(Index applied) {
-  const bool sending = snapshots_under_way_ > 0 || options_.clock->Now() < keep_log_until_;
+  const bool sending = !snapshots_under_way_.empty() || options_.clock->Now() < keep_log_until_;
   const bool alone = node_.config().IsSingleton() && node_.config().learners.empty();
   // A follower that becomes the leader reads from the WAL for members that are far behind.
   const Index replicated = node_.ReplicatedToAll().value_or(applied);
@@ -491,7 +494,7 @@ void RaftLoop::Send(std::vector<raft::Message> messages) {
     });
   }
   for (const raft::Message& message : messages) {
-    if (message.type == raft::MessageType::kSnap) ++snapshots_under_way_;
+    if (message.type == raft::MessageType::kSnap) ++snapshots_under_way_[message.to];
   }
   fence_.Filter(&messages);
   if (!messages.empty()) output_.send(std::move(messages));

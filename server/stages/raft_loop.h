@@ -20,6 +20,7 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -230,7 +231,7 @@ class RaftLoop : public Stage {
   // The health monitor's verdicts, as of the last tick.
   bool wal_stalled_ = false;
   bool backend_stalled_ = false;
-  int snapshots_under_way_ = 0;
+  std::map<MemberId, int> snapshots_under_way_;  // The unreported attempts, by recipient.
   TimePoint keep_log_until_;
   bool retry_reads_ = false;
   bool was_leader_ = false;

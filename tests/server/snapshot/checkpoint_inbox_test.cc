@@ -228,6 +228,16 @@ TEST_F(CheckpointInboxTest, ATransferLeavesTheReserveOfTheWal) {
   EXPECT_THAT(disk_->Checkpoints(), ::testing::IsEmpty());
 }
 
+TEST_F(CheckpointInboxTest, PartialFilesAreRemovedOnceTheMemberHasCaughtUp) {
+  const OfferedFiles files = Take();
+  SendPart(files, 100);
+  Steps(1);
+  EXPECT_THAT(disk_->Checkpoints(), ::testing::SizeIs(1));
+  committed_ = files.index();
+  Steps(1);
+  EXPECT_THAT(disk_->Checkpoints(), ::testing::IsEmpty());
+}
+
 TEST_F(CheckpointInboxTest, UnusedFilesExpireUnlessRaftMayHaveTakenThem) {
   const OfferedFiles taken = Take();
   ASSERT_OK(Send(taken));

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -255,23 +256,25 @@ TEST_F(RaftLoopTest, SendsOnlyTheLastOfTheDeferredResponses) {
 }
 
 // A leader that has committed the first entry of its term. The test acts as its followers.
-class PausedLeaderTest : public RaftLoopTest {
+class LeaderLoopTest : public RaftLoopTest {
  protected:
-  PausedLeaderTest() {
-    loop_.Run([](raft::RawNode& node) { node.Campaign(); });
-    StepAll();
-    FinishWrites();
-    Deliver({.type = MessageType::kPreVoteResp, .term = kTerm});
-    Deliver({.type = MessageType::kVoteResp, .term = kTerm});
+  LeaderLoopTest() {
+    Elect(kTerm);
     Deliver({.type = MessageType::kAppResp, .term = kTerm, .index = Index(1)});
     EXPECT_TRUE(loop_.is_leader());
     EXPECT_EQ(loop_.committed(), Index(1));
     sent_.clear();
   }
 
-  // Delivers `message` from the third member.
-  void Deliver(raft::Message message) {
-    message.from = kThird;
+  void Elect(Term term) {
+    loop_.Run([](raft::RawNode& node) { node.Campaign(); });
+    StepAll();
+    FinishWrites();
+    Deliver({.type = MessageType::kPreVoteResp, .term = term});
+    Deliver({.type = MessageType::kVoteResp, .term = term});
+  }
+  void Deliver(raft::Message message, MemberId from = kThird) {
+    message.from = from;
     message.to = kSelf;
     EXPECT_TRUE(loop_.Receive(std::move(message)));
     StepAll();
@@ -299,6 +302,32 @@ class PausedLeaderTest : public RaftLoopTest {
     return response;
   }
 };
+
+TEST_F(LeaderLoopTest, TheFailureOfAnEarlierSnapshotStartsNoSecondTransfer) {
+  constexpr MemberId kLagging = kLeader;
+  const Index last(2 * RaftLoop::kCompactEvery);
+  for (uint64_t index = 2; index <= last.value(); ++index) Write();
+  FinishWrites();
+  Deliver({.type = MessageType::kAppResp, .term = kTerm, .index = last});
+  loop_.OnApplied(last);
+  StepAll();
+  // Responds as a member with an empty log, and returns the number of snapshots sent so far.
+  const auto snapshots_after_probe = [&](Term term) {
+    Deliver({.type = MessageType::kHeartbeatResp, .term = term}, kLagging);
+    Deliver({.type = MessageType::kAppResp, .term = term, .index = last, .reject = true}, kLagging);
+    return std::ranges::count(sent_, MessageType::kSnap, &raft::Message::type);
+  };
+  EXPECT_EQ(snapshots_after_probe(kTerm), 1);
+  Deliver({.type = MessageType::kHeartbeat, .term = kTerm + 1});
+  Elect(kTerm + 2);
+  EXPECT_EQ(snapshots_after_probe(kTerm + 2), 2);
+  loop_.OnSnapshotSent(kLagging, false);
+  EXPECT_EQ(snapshots_after_probe(kTerm + 2), 2);
+  loop_.OnSnapshotSent(kLagging, false);
+  EXPECT_EQ(snapshots_after_probe(kTerm + 2), 3);
+}
+
+using PausedLeaderTest = LeaderLoopTest;
 
 TEST_F(PausedLeaderTest, AShortDelayHoldsNothing) {
   clock_.Advance(3 * kTick);
