@@ -8,9 +8,13 @@ namespace kvorum::server::peer {
 
 MessageQueue::Result MessageQueue::Push(raft::Message&& message) {
   const size_t bytes = MessageSize(message);
+  // Raft repeats every message except a forwarded proposal. After a pause, the responses to the
+  // heartbeats of that time can fill the queue, and must not displace the proposals behind them.
+  constexpr size_t kSpareProposals = 1024;
+  const size_t spare = message.type == raft::MessageType::kProp ? kSpareProposals : 0;
   absl::MutexLock lock(&mutex_);
   if (!open_) return Result::kClosed;
-  if (items_.size() >= max_messages_) return Result::kFull;
+  if (items_.size() >= max_messages_ + spare) return Result::kFull;
   if (!items_.empty() && bytes_ + bytes > max_bytes_) return Result::kFull;
   items_.push_back({std::move(message), bytes});
   bytes_ += bytes;

@@ -37,6 +37,15 @@ TEST(MessageQueueTest, IsBoundedInMessages) {
   EXPECT_EQ(third.context.size(), 7u);  // still ours
 }
 
+TEST(MessageQueueTest, OtherMessagesDoNotDisplaceProposals) {
+  MessageQueue queue(1, 1 << 20);
+  queue.Open();
+  EXPECT_EQ(queue.Push(OfBytes(1)), Result::kQueuedFirst);
+  int accepted = 0;
+  while (queue.Push({.type = raft::MessageType::kProp}) == Result::kQueued) ++accepted;
+  EXPECT_EQ(accepted, 1024);
+}
+
 TEST(MessageQueueTest, IsBoundedInBytesButAcceptsOneMessageOfAnySize) {
   MessageQueue queue(100, 1000);
   queue.Open();
