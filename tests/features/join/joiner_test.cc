@@ -961,7 +961,7 @@ TEST_F(JoinerTest, ACorruptWalStillIdentifiesItsCluster) {
   ASSERT_OK(host.env->WriteFile(JoinPath(host.paths().wal, "0000000000000001-0000000000000002.wal"),
                                 std::string(512, 'x')));
   host.env->SyncEverything();
-  host.config.initial_cluster = ListOf({2, 3, 4, 5, 6});  // The list alone would not match.
+  host.config.initial_cluster = ListOf({2, 3, 4, 5});  // The list alone would not match.
   Start(3, Damage());
   Run();
   ExpectJoined(3);

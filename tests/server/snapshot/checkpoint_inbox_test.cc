@@ -70,6 +70,7 @@ class CheckpointInboxTest : public ::testing::Test {
     Put("a", "1");
     NewRecipient();
   }
+  ~CheckpointInboxTest() override { CHECK_OK(log::Configure({})); }
 
   void NewRecipient() {
     inbox_.reset();
