@@ -24,6 +24,7 @@ int ReleaseObject(dl_phdr_info* object, size_t /*size*/, void* /*context*/) {
     const uintptr_t begin = object->dlpi_addr + segment.p_vaddr;
     const uintptr_t first = (begin + page - 1) / page * page;
     const uintptr_t last = (begin + segment.p_filesz) / page * page;
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): the loader reports addresses as integers.
     if (first < last) madvise(reinterpret_cast<void*>(first), last - first, MADV_DONTNEED);
   }
   return 0;

@@ -110,7 +110,7 @@ class SnapshotCrashTest : public ::testing::TestWithParam<std::string> {
     HaltingDisk& disk = *disks[TotalKills() % 3];
     StartArmed(victim, &disk);
     Process& process = cluster_.member(victim);
-    const auto halted = disk.Await(process, "removed the previous RocksDB backend");
+    auto halted = disk.Await(process, "removed the previous RocksDB backend");
     process.Signal(SIGKILL);
     process.Wait();
     return halted;

@@ -34,7 +34,8 @@ TEST(MessageQueueTest, IsBoundedInMessages) {
   EXPECT_EQ(queue.Push(OfBytes(1)), Result::kQueued);
   raft::Message third = OfBytes(7);
   EXPECT_EQ(queue.Push(std::move(third)), Result::kFull);
-  EXPECT_EQ(third.context.size(), 7u);  // still ours
+  // NOLINTNEXTLINE(bugprone-use-after-move): Push leaves a rejected message intact.
+  EXPECT_EQ(third.context.size(), 7u);
 }
 
 TEST(MessageQueueTest, OtherMessagesDoNotDisplaceProposals) {
