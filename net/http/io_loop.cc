@@ -1,6 +1,5 @@
 #include "net/http/io_loop.h"
 
-#include <absl/cleanup/cleanup.h>
 #include <absl/synchronization/notification.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
@@ -38,13 +37,6 @@ asio::posix::stream_descriptor NewEventFd(asio::io_context* context) {
   }
   return descriptor;
 }
-
-// The loop that runs on this thread. Work that it posts to itself needs no wakeup.
-struct RunningLoop {
-  const IoLoop* loop = nullptr;
-  bool has_posted = false;
-};
-thread_local RunningLoop running_loop;
 
 std::shared_ptr<IoLoop> NewOrEnd() {
   StatusOr<std::shared_ptr<IoLoop>> loop = IoLoop::New();
@@ -105,16 +97,8 @@ StatusOr<std::shared_ptr<IoLoop>> IoLoop::New() {
 IoLoop::~IoLoop() = default;
 
 void IoLoop::Run() {
-  const absl::Cleanup restore = [outer = std::exchange(running_loop, {.loop = this})] {
-    running_loop = outer;
-  };
   while (true) {
-    while (context_->run_one() > 0) {
-      if (!std::exchange(running_loop.has_posted, false)) continue;
-      RunPosted();
-      // Work that keeps posting must not starve the sockets.
-      if (std::exchange(running_loop.has_posted, false)) Wake();
-    }
+    context_->run();
     context_->restart();
     // Something may have been posted between the last callback and now.
     if (RunPosted()) continue;
@@ -140,18 +124,15 @@ bool IoLoop::Post(std::function<void()> work) {
     absl::MutexLock lock(&mutex_);
     if (ended_) return false;
     posted_.push_back(std::move(work));
-    if (running_loop.loop == this) {
-      running_loop.has_posted = true;
-      return true;
-    }
     if (std::exchange(wakeup_pending_, true)) return true;
   }
   Wake();
   return true;
 }
 
+// The loop's own thread needs no system call to wake itself.
 void IoLoop::Wake() {
-  if (finishing()) {
+  if (finishing() || context_->get_executor().running_in_this_thread()) {
     asio::post(*context_, [this] { RunPosted(); });
   } else {
     wakeup_fd_->Wake();

@@ -9,6 +9,8 @@
 #include <thread>
 #include <vector>
 
+#include <boost/asio/io_context.hpp>
+
 namespace kvorum::http {
 namespace {
 
@@ -49,6 +51,18 @@ TEST(IoLoopTest, WorkThatKeepsPostingStarvesNoTimer) {
     repeat();
   });
   EXPECT_EQ(done.get_future().wait_for(std::chrono::minutes(2)), std::future_status::ready);
+  io.Stop();
+}
+
+// Otherwise an Exchange would defer the work's calls, and later calls could overtake them.
+TEST(IoLoopTest, WorkThatTheLoopPostsToItselfRunsInsideItsContext) {
+  http::IoThread io("test");
+  std::promise<bool> inside;
+  io.loop().Post([&] {
+    io.loop().Post(
+        [&] { inside.set_value(io.loop().context().get_executor().running_in_this_thread()); });
+  });
+  EXPECT_TRUE(inside.get_future().get());
   io.Stop();
 }
 
