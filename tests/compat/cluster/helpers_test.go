@@ -123,4 +123,4 @@ func etcdctlTry(t testing.TB, m *peers.Server, args ...string) (string, error) {
 	return string(out), err
 }
 
-func TestMain(m *testing.M) { peers.RunTests(func() int { return netns.Run(m) }) }
+func TestMain(m *testing.M) { peers.RunTestsOffline(func() int { return netns.Run(m) }) }

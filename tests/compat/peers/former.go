@@ -1,23 +1,43 @@
 package peers
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
 )
 
-// patchReleases builds the servers that few tests need, each on its first use.
-var patchReleases = map[string]func() error{
-	"3.5.16": buildOnDemand("3.5.16", "peers/etcd3516"),
-	"3.5.37": buildOnDemand("3.5.37", "peers/etcd3537"),
-	"3.6.8":  buildOnDemand("3.6.8", "peers/etcd368"),
+// patchReleases are the servers that few tests need. Each is built on its first use.
+var patchReleases = map[string]patchRelease{
+	"3.5.16": newPatchRelease("3.5.16", "peers/etcd3516"),
+	"3.5.37": newPatchRelease("3.5.37", "peers/etcd3537"),
+	"3.6.8":  newPatchRelease("3.6.8", "peers/etcd368"),
 }
 
-func buildOnDemand(release, module string) func() error {
-	return sync.OnceValue(func() error {
-		return tool{module, "go.etcd.io/etcd/server/v3"}.build("etcd-" + release)
-	})
+type patchRelease struct {
+	server tool
+	build  func() error
+}
+
+func newPatchRelease(release, module string) patchRelease {
+	server := tool{module, "go.etcd.io/etcd/server/v3"}
+	return patchRelease{server, sync.OnceValue(func() error { return server.build("etcd-" + release) })}
+}
+
+// RunTestsOffline is RunTests for a package whose `run` leaves the host's network. It first downloads
+// the sources of the servers that are built on demand.
+func RunTestsOffline(run func() int) {
+	for release, patch := range patchReleases {
+		list := exec.Command("go", "list", "-deps", patch.server.pkg)
+		list.Dir, list.Stderr = filepath.Join(moduleDir(), patch.server.module), os.Stderr
+		if err := list.Run(); err != nil {
+			fmt.Fprintf(os.Stderr, "downloading etcd %s: %v\n", release, err)
+			os.Exit(1)
+		}
+	}
+	RunTests(run)
 }
 
 // Former returns the path of the server of a former release: "3.4", "3.5", "3.6" or a key of
@@ -27,8 +47,8 @@ func Former(t testing.TB, release string) string {
 	if release == "3.4" {
 		return OldEtcd(t)
 	}
-	if build, ok := patchReleases[release]; ok {
-		if err := build(); err != nil {
+	if patch, ok := patchReleases[release]; ok {
+		if err := patch.build(); err != nil {
 			t.Fatal(err)
 		}
 		return ToolPath("etcd-" + release)

@@ -17,7 +17,7 @@ import (
 	"kvorum/tests/compat/peers"
 )
 
-func TestMain(m *testing.M) { peers.RunTests(func() int { return netns.Run(m) }) }
+func TestMain(m *testing.M) { peers.RunTestsOffline(func() int { return netns.Run(m) }) }
 
 // report is what a test program of googletest says of its tests.
 type report struct {
