@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/files/copy_file.h"
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 #include "base/varint.h"
@@ -21,7 +22,6 @@ constexpr size_t kMaxCheckpointNameBytes = 64;
 // RocksDB reads these two files into memory. A MANIFEST needs about 150 bytes per SST file.
 constexpr uint64_t kMaxCheckpointManifestBytes = 32 << 20;
 constexpr uint64_t kMaxCheckpointTableBytes = uint64_t{1} << 40;
-constexpr size_t kCloneChunkBytes = 1 << 20;
 
 // An SST file ends with the type of its checksums, the offsets and sizes of two blocks as varints,
 // padding, and then the format version (5) and a magic number.
@@ -67,19 +67,6 @@ Status VerifySstFooter(Env& env, const std::string& path) {
   if (size >= footer.size()) RETURN_IF_ERROR(file->ReadAt(size - footer.size(), footer).status());
   if (IsPlausibleSstFooter(footer, size)) return absl::OkStatus();
   return absl::DataLossError(StrCat(path, " has a damaged footer or an unknown format"));
-}
-
-Status CopyCheckpointFile(Env& env, const std::string& from, const std::string& to) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> source, env.Open(from, OpenMode::kRead));
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> target, env.Open(to, OpenMode::kCreateNew));
-  std::string chunk(kCloneChunkBytes, '\0');
-  for (uint64_t offset = 0;; offset += chunk.size()) {
-    ASSIGN_OR_RETURN(const size_t read, source->ReadAt(offset, chunk));
-    if (read > 0) RETURN_IF_ERROR(target->WriteAt(offset, std::string_view(chunk.data(), read)));
-    if (read < chunk.size()) break;
-  }
-  RETURN_IF_ERROR(target->Sync());
-  return target->Close();
 }
 
 Status ExpectLocalId(Backend& backend, std::string_view key, uint64_t expected) {
@@ -153,8 +140,8 @@ Status CloneCheckpoint(Env& env, const std::string& from, const std::string& to)
     if (MaxCheckpointFileBytes(name) == 0) continue;  // RocksDB recreates its other files.
     const std::string source = JoinPath(from, name);
     const std::string target = JoinPath(to, name);
-    if (IsImmutableCheckpointFile(name) && env.Link(source, target).ok()) continue;
-    RETURN_IF_ERROR(CopyCheckpointFile(env, source, target));
+    RETURN_IF_ERROR(IsImmutableCheckpointFile(name) ? LinkOrCopyFile(env, source, target)
+                                                    : CopyWholeFile(env, source, target));
   }
   return env.SyncDir(to);
 }
