@@ -74,7 +74,10 @@ Status RocksDbBatch::Write(const CommitPosition& position, const Counters& count
   }
   if (position.term.value() > 0) put(Bucket::kMeta, kTermKey, BigEndian64(position.term.value()));
   if (position.conf_state) put(Bucket::kMeta, kConfStateKey, *position.conf_state);
-  put(Bucket::kLocal, kCountersKey, counters.Encode());
+  std::string encoded_counters = counters.Encode();
+  if (position.index.value() > 0 || encoded_counters != written_counters_) {
+    put(Bucket::kLocal, kCountersKey, encoded_counters);
+  }
 
   rocksdb::WriteOptions options;
   options.disableWAL = true;
@@ -87,6 +90,7 @@ Status RocksDbBatch::Write(const CommitPosition& position, const Counters& count
   }
   batch_.Clear();
   overlay_.clear();
+  written_counters_ = std::move(encoded_counters);
   return absl::OkStatus();
 }
 

@@ -24,7 +24,8 @@ class RocksDbBatch : public Batch {
   bool empty() const override { return batch_.Count() == 0; }
 
   // Adds the rows for `position` and `counters` and writes the batch. On failure the batch is kept,
-  // and Write may be retried.
+  // and Write may be retried. Without an index, unchanged counters are omitted, so that the flushed
+  // files of an import do not overlap.
   Status Write(const CommitPosition& position, const Counters& counters);
   // Returns the change in logical size since the previous call.
   int64_t TakeSizeDelta();
@@ -39,6 +40,7 @@ class RocksDbBatch : public Batch {
   // Pending rows of etcd's buckets other than `key`, by backend key. Deletions are nullopt.
   std::map<std::string, std::optional<std::string>, std::less<>> overlay_;
   int64_t size_delta_ = 0;
+  std::string written_counters_;  // Encoded; empty before the first Write.
   // The first read error during size tracking. Write returns it.
   Status failed_read_;
 };

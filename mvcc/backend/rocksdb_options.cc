@@ -5,6 +5,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/env.h>
 #include <rocksdb/slice_transform.h>
+#include <rocksdb/sst_partitioner.h>
 #include <rocksdb/table.h>
 
 #include <cstdarg>
@@ -15,6 +16,7 @@
 
 #include "base/clock.h"
 #include "base/log/log.h"
+#include "mvcc/backend/small_files.h"
 
 namespace kvorum::mvcc {
 
@@ -55,6 +57,34 @@ class ForwardingLogger : public rocksdb::Logger {
 
   absl::Mutex mutex_;
   std::map<std::string, TimePoint> written_ ABSL_GUARDED_BY(mutex_);  // When each was last logged.
+};
+
+// Ends a compaction's output file after the last revision, unless that would leave a small file.
+// The rows of the later buckets would make the file overlap all future revisions, so the next
+// compaction would rewrite it.
+class RevisionPartitioner : public rocksdb::SstPartitioner {
+ public:
+  const char* Name() const override { return "kvorum.RevisionPartitioner"; }
+  rocksdb::PartitionerResult ShouldPartition(const rocksdb::PartitionerRequest& request) override {
+    const bool cut = request.current_output_file_size >= kSmallFileBytes &&
+                     IsRevision(*request.prev_user_key) && !IsRevision(*request.current_user_key);
+    return cut ? rocksdb::kRequired : rocksdb::kNotRequired;
+  }
+  bool CanDoTrivialMove(const rocksdb::Slice&, const rocksdb::Slice&) override { return true; }
+
+ private:
+  static bool IsRevision(const rocksdb::Slice& key) {
+    return !key.empty() && key[0] == static_cast<char>(Bucket::kKey);
+  }
+};
+
+class RevisionPartitionerFactory : public rocksdb::SstPartitionerFactory {
+ public:
+  const char* Name() const override { return "kvorum.RevisionPartitionerFactory"; }
+  std::unique_ptr<rocksdb::SstPartitioner> CreatePartitioner(
+      const rocksdb::SstPartitioner::Context&) const override {
+    return std::make_unique<RevisionPartitioner>();
+  }
 };
 
 // Sets the options whose defaults differ between RocksDB 7.8 and 9.10 to those of 7.8, so that all
@@ -99,6 +129,7 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   o.max_background_jobs = 3;
   o.bytes_per_sync = 1 << 20;
   o.target_file_size_base = kTableBytes;
+  o.sst_partitioner_factory = std::make_shared<RevisionPartitionerFactory>();
   // With a compaction filter, RocksDB would rewrite every file after 30 days, and the TTL would do
   // the same. Neither is needed, because rows do not expire and file_purger.h finds the dead ones.
   o.periodic_compaction_seconds = 0;

@@ -23,8 +23,13 @@ constexpr Revision kRevisionMax{int64_t{1} << 62};
 // The largest sub revision, for which the index has 31 bits.
 constexpr int64_t kSubMax = std::numeric_limits<int32_t>::max();
 // RocksDB compacts several flushed memtables at a time and keeps the input until it is done. Small
-// memtables limit that temporary disk space.
-constexpr int64_t kMemtableBytes = 8 << 20;
+// memtables limit that temporary disk space. A large database gets larger ones, because most of its
+// flushed files are never rewritten, and would be too many.
+constexpr int64_t kMinMemtableBytes = 8 << 20;
+constexpr uint64_t kDatabaseBytesPerMemtableByte = 64;
+// These stand in for the real counters until the last commit.
+constexpr Counters kEmptyCounters{.current_revision = kFirstRevision,
+                                  .size_in_use_bytes = kEmptyStoreBytes};
 constexpr std::string_view kClusterVersionRow = "clusterVersion";  // In bucket `cluster`.
 constexpr Duration kReportEvery = std::chrono::seconds(5);
 
@@ -127,7 +132,7 @@ class Importer {
 
  private:
   Status CopyBucket(Bucket bucket);
-  Status Commit(const CommitPosition& position = {});
+  Status Commit(const CommitPosition& position, const Counters& counters);
   void WarnOfOtherBuckets() const;
   // Logs the progress of a long import.
   void ReportProgress();
@@ -135,7 +140,7 @@ class Importer {
   const Reader& reader_;
   Backend& backend_;
   TimePoint next_report_ = SystemClock().Now() + kReportEvery;
-  Counters counters_{.current_revision = kFirstRevision, .size_in_use_bytes = kEmptyStoreBytes};
+  Counters counters_ = kEmptyCounters;
   RowRevision last_;  // The last revision copied from bucket `key`.
   int64_t batch_bytes_ = 0;
 };
@@ -146,7 +151,9 @@ Status Importer::Run(Revision compacted, const CommitPosition& position) {
   // A new store has an auth revision. Remove it so that only the file's, if any, remains.
   backend_.batch().Delete(Bucket::kAuth, kAuthRevisionKey);
   for (const Bucket bucket : kEtcdBuckets) RETURN_IF_ERROR(CopyBucket(bucket));
-  RETURN_IF_ERROR(Commit(position));
+  counters_.size_bytes = counters_.size_in_use_bytes;
+  // With an empty position, the index, term and ConfState copied from the file are kept.
+  RETURN_IF_ERROR(Commit(position, counters_));
   return backend_.Flush();
 }
 
@@ -173,18 +180,17 @@ Status Importer::CopyBucket(Bucket bucket) {
     const int64_t bytes = LogicalRowBytes(row.key().size(), row.value().size());
     if (CountsForSize(bucket)) counters_.size_in_use_bytes += bytes;
     batch_bytes_ += bytes;
-    if (batch_bytes_ >= kBatchBytes) RETURN_IF_ERROR(Commit());
+    // A row of changing counters in each flushed file would make RocksDB rewrite them all.
+    if (batch_bytes_ >= kBatchBytes) RETURN_IF_ERROR(Commit({}, kEmptyCounters));
   }
   return row.status();
 }
 
-Status Importer::Commit(const CommitPosition& position) {
+Status Importer::Commit(const CommitPosition& position, const Counters& counters) {
   backend_.TakeSizeDelta();  // Discarded, because the importer counts the sizes itself.
-  counters_.size_bytes = counters_.size_in_use_bytes;
   batch_bytes_ = 0;
   ReportProgress();
-  // With an empty position, the index, term and ConfState copied from the file are kept.
-  return backend_.Commit(position, counters_);
+  return backend_.Commit(position, counters);
 }
 
 void Importer::ReportProgress() {
@@ -193,13 +199,16 @@ void Importer::ReportProgress() {
   next_report_ = now + kReportEvery;
   const Meta& meta = reader_.meta();
   LOG_INFO("building the RocksDB backend", {"revisions", counters_.key_rows},
-           {"bytes", HumanBytes(counters_.size_bytes)},
+           {"bytes", HumanBytes(counters_.size_in_use_bytes)},
            {"database-bytes", HumanBytes(meta.pages * meta.page_bytes)});
 }
 
 StatusOr<ImportedStore> Build(const ImportOptions& options, const Reader& reader, MetaRows meta) {
   StoreDirOptions store = options.store;
-  store.backend.memtable_bytes = std::min(store.backend.memtable_bytes, kMemtableBytes);
+  const auto proportional = static_cast<int64_t>(reader.meta().pages * reader.meta().page_bytes /
+                                                 kDatabaseBytesPerMemtableByte);
+  store.backend.memtable_bytes =
+      std::min(store.backend.memtable_bytes, std::max(kMinMemtableBytes, proportional));
   ASSIGN_OR_RETURN(std::unique_ptr<Backend> backend, CreateStoreDir(store, options.number));
   Importer importer(reader, *backend);
   RETURN_IF_ERROR(importer.Run(meta.compacted, options.position.value_or(CommitPosition())),

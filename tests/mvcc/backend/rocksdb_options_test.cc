@@ -6,6 +6,7 @@
 #include "base/random.h"
 #include "mvcc/backend/closable_env.h"
 #include "mvcc/backend/purge_filter.h"
+#include "mvcc/backend/small_files.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 #include "tests/testing/no_more_threads.h"
@@ -94,6 +95,29 @@ TEST_F(RocksDbOptionsTest, ManualCompactionWritesFilesLikeAnyOther) {
   rocksdb::TablePropertiesCollection tables;
   ASSERT_TRUE(db_->GetPropertiesOfAllTables(&tables).ok());
   for (const auto& [path, table] : tables) EXPECT_EQ(table->compression_name, "LZ4") << path;
+}
+
+TEST_F(RocksDbOptionsTest, CompactionEndsAFileAfterTheLastRevisionUnlessItIsSmall) {
+  const std::unique_ptr<Random> random = NewSeededRandom(1);
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  int revision = 0;
+  const auto compact_with = [&](uint64_t bytes) {
+    std::string value(bytes, '\0');
+    for (char& c : value) c = static_cast<char>(random->Uniform(256));
+    EXPECT_TRUE(
+        db_->Put(options, BackendKey(Bucket::kKey, std::to_string(++revision)), value).ok());
+    EXPECT_TRUE(db_->Put(options, BackendKey(Bucket::kKey, std::to_string(++revision)), "v").ok());
+    EXPECT_TRUE(db_->Put(options, BackendKey(Bucket::kMeta, kConsistentIndexKey), "i").ok());
+    EXPECT_TRUE(db_->CompactRange(rocksdb::CompactRangeOptions(), nullptr, nullptr).ok());
+    std::vector<rocksdb::LiveFileMetaData> files;
+    db_->GetLiveFilesMetaData(&files);
+    return files;
+  };
+  EXPECT_EQ(compact_with(kSmallFileBytes / 2).size(), 1u);
+  const std::vector<rocksdb::LiveFileMetaData> files = compact_with(kSmallFileBytes);
+  ASSERT_EQ(files.size(), 2u);
+  EXPECT_EQ(files[0].largestkey, BackendKey(Bucket::kKey, "4"));
 }
 
 }  // namespace

@@ -2,8 +2,14 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <rocksdb/db.h>
+
+#include <algorithm>
+#include <vector>
 
 #include "base/random.h"
+#include "mvcc/backend/closable_env.h"
+#include "mvcc/backend/rocksdb_options.h"
 #include "mvcc/store/compaction.h"
 #include "tests/mvcc/boltfile/database_fixture.h"
 
@@ -60,6 +66,32 @@ TEST_F(ImportDatabaseTest, AStoreSurvivesTheTransfer) {
   EXPECT_EQ(Put("new", "row"), current + 1);
   Commit();
   EXPECT_EQ(store_->size_in_use_bytes(), in_use + 17 + 18 + kRowOverheadBytes);
+}
+
+// RocksDB can move such files to the next level without rewriting them.
+TEST_F(ImportDatabaseTest, MostFlushedFilesHoldOnlyRevisions) {
+  for (int i = 0; i < 100; ++i) Put(std::to_string(i), std::string(100 << 10, 'v'));
+  Commit();
+  ASSERT_OK_AND_ASSIGN(const std::string image, Export());
+  ASSERT_OK(env_.WriteFile(kDatabase, image));
+  StoreDirOptions options = DirOptions();
+  options.backend.background_compactions = false;
+  ASSERT_OK(ImportDatabase({.database = kDatabase, .store = options, .number = 1}).status());
+
+  const std::unique_ptr<ClosableEnv> env = ClosableEnv::New(env_);
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::OpenForReadOnly(MakeRocksDbOptions({}, env.get()),
+                                           StoreDirPath(kMemberDir, 1), &opened)
+                  .ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db->GetLiveFilesMetaData(&files);
+  ASSERT_GE(files.size(), 6u);
+  const auto has_later_buckets = [](const rocksdb::LiveFileMetaData& file) {
+    return file.largestkey[0] != static_cast<char>(Bucket::kKey);
+  };
+  // These are the empty store's file, and the first and the last file of the import.
+  EXPECT_LE(std::ranges::count_if(files, has_later_buckets), 3);
 }
 
 TEST_F(ImportDatabaseTest, ReportsThePosition) {
