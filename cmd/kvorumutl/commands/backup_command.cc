@@ -162,17 +162,6 @@ StatusOr<std::optional<RestoreOptions>> DataDirOptionsOf(const cli::FlagValues& 
   return absl::InvalidArgumentError(StrCat("--output and --", given->name, " exclude each other"));
 }
 
-StatusOr<backup::Restored> RestoreToFile(BackupSession& session, const backup::RestorePoint& point,
-                                         const std::string& output) {
-  backup::RestoreRequest request = session.NewRequest();
-  request.point = point;
-  request.output = output;
-  request.clear_alarms = true;
-  StatusOr<backup::Restored> restored = backup::Restore(request);
-  session.EndProgress();
-  return restored;
-}
-
 StatusOr<backup::Restored> RestoreSnapshotFile(BackupSession& session,
                                                const backup::RestorePoint& point,
                                                const std::string& output,
@@ -180,8 +169,13 @@ StatusOr<backup::Restored> RestoreSnapshotFile(BackupSession& session,
   CreatedPaths created(*context.env);
   RETURN_IF_ERROR(session.Open(ClosestExistingDir(*context.env, ParentDir(output))));
   RETURN_IF_ERROR(created.EnsureDir(ParentDir(output)));
-  ASSIGN_OR_RETURN(const backup::Restored restored, RestoreToFile(session, point, output));
-  created.Keep();
+  backup::RestoreRequest request = session.NewRequest();
+  request.point = point;
+  request.output = output;
+  request.clear_alarms = true;
+  StatusOr<backup::Restored> restored = backup::Restore(request);
+  session.EndProgress();
+  if (restored.ok()) created.Keep();
   return restored;
 }
 
@@ -192,12 +186,24 @@ StatusOr<backup::Restored> RestoreDataDir(BackupSession& session, const backup::
   // The target volume is the one place that must be writable and large enough anyway.
   RETURN_IF_ERROR(session.Open(ClosestExistingDir(*context.env, options.data_dir)));
   options.ignored_entry = session.temporary_name();
-  options.snapshot = JoinPath(session.temporary_dir(), "snapshot.db");
+  options.snapshot = session.timeline();
+  options.clear_alarms = true;
   // This fails early if --work-dir has made a directory unusable.
   RETURN_IF_ERROR(CheckRestoreOptions(options, context));
-  ASSIGN_OR_RETURN(const backup::Restored restored,
-                   RestoreToFile(session, point, options.snapshot));
-  RETURN_IF_ERROR(Restore(options, context));
+  backup::RestoreRequest request = session.NewRequest();
+  request.point = point;
+  request.on_restored = [&](const mvcc::Store& store) {
+    session.EndProgress();
+    return RestoreFromStore(options, store, context, [&](uint64_t done, uint64_t total) {
+      const Status shown = backup::ReportProgress(
+          request,
+          {.phase = backup::RestoreProgress::Phase::kExport, .done = done, .total = total});
+      if (done == total) session.EndProgress();  // Log lines follow.
+      return shown;
+    });
+  };
+  StatusOr<backup::Restored> restored = backup::Restore(request);
+  session.EndProgress();
   return restored;
 }
 

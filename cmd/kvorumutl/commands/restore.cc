@@ -1,8 +1,10 @@
 #include "cmd/kvorumutl/commands/restore.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/files/durable_dirs.h"
@@ -19,6 +21,7 @@
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/boltfile/snapshot_sum.h"
 #include "mvcc/revision.h"
+#include "mvcc/store/store.h"
 #include "server/bootstrap/stale_copy.h"
 #include "wal/segment.h"
 #include "wal/snap/snapshotter.h"
@@ -34,6 +37,56 @@ constexpr std::string_view kWalStagingDir = "kvorumutl-restore.tmp";
 // The largest revision accepted, which leaves headroom for later writes.
 constexpr int64_t kRevisionMax = int64_t{1} << 62;
 
+// What the changes of a restore depend on.
+struct SourceFacts {
+  Revision latest;                  // Of the last record. It is read only for a bump.
+  std::vector<std::string> alarms;  // Their keys. They are read only if they are to be cleared.
+
+  Status NoteRevision(std::string_view row_key) {
+    const std::optional<mvcc::RowKey> key = mvcc::ParseRowKey(row_key);
+    if (!key) return absl::DataLossError("damaged record in bucket key");
+    latest = std::max(latest, key->revision.main);
+    return absl::OkStatus();
+  }
+};
+
+Status VisitKeys(const bolt::Reader& reader, mvcc::Bucket bucket,
+                 const std::function<Status(std::string_view key)>& visit) {
+  const bolt::BucketInfo* const info = reader.FindBucket(BucketName(bucket));
+  if (info == nullptr) return absl::OkStatus();
+  bolt::Cursor row = reader.NewCursor(*info);
+  for (row.SeekToFirst(); row.Valid(); row.Next()) RETURN_IF_ERROR(visit(row.key()));
+  return row.status();
+}
+
+StatusOr<SourceFacts> ReadFacts(File& snapshot, const RestoreOptions& options) {
+  ASSIGN_OR_RETURN(const bolt::Reader reader, bolt::Reader::Open(snapshot));
+  SourceFacts facts;
+  if (options.clear_alarms) {
+    RETURN_IF_ERROR(VisitKeys(reader, mvcc::Bucket::kAlarm, [&facts](std::string_view key) {
+      facts.alarms.emplace_back(key);
+      return absl::OkStatus();
+    }));
+  }
+  if (options.bump_revision > 0) {
+    RETURN_IF_ERROR(VisitKeys(reader, mvcc::Bucket::kKey,
+                              [&facts](std::string_view key) { return facts.NoteRevision(key); }));
+  }
+  return facts;
+}
+
+// The first pass of the iterator reads no large value.
+StatusOr<SourceFacts> ReadFacts(const mvcc::Store& store) {
+  SourceFacts facts;
+  const std::unique_ptr<mvcc::Iterator> rows = store.NewTwoPassIterator();
+  for (; rows->Valid(); rows->Next()) {
+    if (rows->bucket() == mvcc::Bucket::kAlarm) facts.alarms.emplace_back(rows->key());
+    if (rows->bucket() == mvcc::Bucket::kKey) RETURN_IF_ERROR(facts.NoteRevision(rows->key()));
+  }
+  RETURN_IF_ERROR(rows->status());
+  return facts;
+}
+
 class Restorer {
  public:
   Restorer(const RestoreOptions& options, const cli::CommandContext& context)
@@ -46,18 +99,23 @@ class Restorer {
 
   // Plans the cluster and checks the directories.
   Status Prepare();
-  Status Run();
+  Status FromSnapshot();
+  Status FromStore(const mvcc::Store& store, const WriteProgress& on_progress);
 
  private:
+  struct Source {
+    std::function<StatusOr<SourceFacts>()> read_facts;
+    std::function<Status(const DatabaseChange& change, File& to)> write;
+  };
+
   Status CheckDirectories();
   cli::ConsoleLog& Log();
   void LogStep(std::string_view message, const log::Location& where = log::Location::Current());
   Status OpenSnapshot();
-  Status Write(File& snapshot);
-  StatusOr<DatabaseChange> PlanChange(File& snapshot);
-  Status PlanBump(const bolt::Reader& reader, DatabaseChange* change);
-  Status PlanClearingAlarms(const bolt::Reader& reader, DatabaseChange* change);
-  Status WriteDatabase(File& snapshot, const DatabaseChange& change);
+  Status Write(const Source& source);
+  StatusOr<DatabaseChange> PlanChange(const SourceFacts& facts);
+  Status PlanBump(Revision latest, DatabaseChange* change);
+  Status WriteDatabase(const Source& source, const DatabaseChange& change);
   Status WriteLog(CreatedPaths& created);
 
   const RestoreOptions& options_;
@@ -117,19 +175,8 @@ Status Restorer::OpenSnapshot() {
   return absl::OkStatus();
 }
 
-Status Restorer::PlanBump(const bolt::Reader& reader, DatabaseChange* change) {
-  mvcc::RowRevision latest;
-  const std::string bucket(BucketName(mvcc::Bucket::kKey));
-  if (const bolt::BucketInfo* const info = reader.FindBucket(bucket)) {
-    bolt::Cursor row = reader.NewCursor(*info);
-    for (row.SeekToFirst(); row.Valid(); row.Next()) {
-      const std::optional<mvcc::RowKey> key = mvcc::ParseRowKey(row.key());
-      if (!key) return absl::DataLossError("damaged record in bucket key");
-      latest = std::max(latest, key->revision);
-    }
-    RETURN_IF_ERROR(row.status());
-  }
-  const int64_t main = latest.main.value();
+Status Restorer::PlanBump(Revision latest, DatabaseChange* change) {
+  const int64_t main = latest.value();
   if (main < 0 || main > kRevisionMax ||
       options_.bump_revision > static_cast<uint64_t>(kRevisionMax - main)) {
     return absl::InvalidArgumentError("--bump-revision would exceed the maximum revision");
@@ -138,28 +185,14 @@ Status Restorer::PlanBump(const bolt::Reader& reader, DatabaseChange* change) {
   Log().Info("bumping latest revision", {{"latest-revision", main},
                                          {"bump-amount", options_.bump_revision},
                                          {"new-latest-revision", bumped.value()}});
-  (*change)[bucket].rows[mvcc::EncodeRowKey({bumped})] = "";
+  (*change)[std::string(BucketName(mvcc::Bucket::kKey))].rows[mvcc::EncodeRowKey({bumped})] = "";
   Log().Info("marking revision compacted", {{"revision", bumped.value()}});
   (*change)[std::string(BucketName(mvcc::Bucket::kMeta))]
       .rows[std::string(mvcc::kScheduledCompactKey)] = mvcc::EncodeRowKey({bumped});
   return absl::OkStatus();
 }
 
-Status Restorer::PlanClearingAlarms(const bolt::Reader& reader, DatabaseChange* change) {
-  const std::string bucket(BucketName(mvcc::Bucket::kAlarm));
-  (*change)[bucket].clear = true;
-  const bolt::BucketInfo* const info = reader.FindBucket(bucket);
-  if (info == nullptr) return absl::OkStatus();
-  if (progress_) progress_->Hide();
-  bolt::Cursor row = reader.NewCursor(*info);
-  for (row.SeekToFirst(); row.Valid(); row.Next()) {
-    *context_.err << "Warning: " << backup::ClearedAlarmWarning(row.key()) << "\n";
-  }
-  return row.status();
-}
-
-StatusOr<DatabaseChange> Restorer::PlanChange(File& snapshot) {
-  ASSIGN_OR_RETURN(const bolt::Reader reader, bolt::Reader::Open(snapshot));
+StatusOr<DatabaseChange> Restorer::PlanChange(const SourceFacts& facts) {
   DatabaseChange change;
   // Creates any missing buckets, because a server expects all of them.
   for (const mvcc::Bucket bucket : mvcc::kEtcdBuckets) change[std::string(BucketName(bucket))];
@@ -169,17 +202,22 @@ StatusOr<DatabaseChange> Restorer::PlanChange(File& snapshot) {
   auto& meta = change[std::string(BucketName(mvcc::Bucket::kMeta))].rows;
   meta[std::string(mvcc::kConsistentIndexKey)] = BigEndian64(cluster_.hard_state.commit.value());
   meta[std::string(mvcc::kTermKey)] = BigEndian64(cluster_.hard_state.term.value());
-  if (options_.clear_alarms) RETURN_IF_ERROR(PlanClearingAlarms(reader, &change));
-  if (options_.bump_revision > 0) RETURN_IF_ERROR(PlanBump(reader, &change));
+  if (options_.clear_alarms) {
+    change[std::string(BucketName(mvcc::Bucket::kAlarm))].clear = true;
+    for (const std::string& alarm : facts.alarms) {
+      *context_.err << "Warning: " << backup::ClearedAlarmWarning(alarm) << "\n";
+    }
+  }
+  if (options_.bump_revision > 0) RETURN_IF_ERROR(PlanBump(facts.latest, &change));
   return change;
 }
 
-Status Restorer::WriteDatabase(File& snapshot, const DatabaseChange& change) {
+Status Restorer::WriteDatabase(const Source& source, const DatabaseChange& change) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> database,
                    env_.Open(JoinPath(snap_dir_, "db"), OpenMode::kCreateNew));
   // Once this name is durable, no server mistakes the directory for that of a new member.
   RETURN_IF_ERROR(env_.SyncDir(snap_dir_));
-  RETURN_IF_ERROR(RewriteDatabase(snapshot, change, *database));
+  RETURN_IF_ERROR(source.write(change, *database));
   RETURN_IF_ERROR(bolt::AddFileChecksum(env_, JoinPath(snap_dir_, "db")));
   RETURN_IF_ERROR(database->Sync());
   return database->Close();
@@ -208,18 +246,19 @@ Status Restorer::WriteLog(CreatedPaths& created) {
   return env_.SyncDir(options_.wal_dir);
 }
 
-Status Restorer::Write(File& snapshot) {
+Status Restorer::Write(const Source& source) {
   CreatedPaths created(env_);
   RETURN_IF_ERROR(created.CreatePrivateDir(member_dir_));
   RETURN_IF_ERROR(created.EnsureDir(snap_dir_));
   RETURN_IF_ERROR(created.EnsureDir(ParentDir(options_.wal_dir)));
-  StatusOr<DatabaseChange> change = PlanChange(snapshot);
-  if (absl::IsDataLoss(change.status())) {
+  const StatusOr<SourceFacts> facts = source.read_facts();
+  if (absl::IsDataLoss(facts.status())) {
     return absl::FailedPreconditionError(
-        StrCat("failed to open database: ", ToStd(change.status().message())));
+        StrCat("failed to open database: ", ToStd(facts.status().message())));
   }
-  RETURN_IF_ERROR(change.status());
-  RETURN_IF_ERROR(WriteDatabase(snapshot, *change));
+  RETURN_IF_ERROR(facts.status());
+  ASSIGN_OR_RETURN(const DatabaseChange change, PlanChange(*facts));
+  RETURN_IF_ERROR(WriteDatabase(source, change));
   for (const server::MemberInfo& member : cluster_.members) {
     Log().Info("added member", {{"cluster-id", HexId(cluster_.cluster)},
                                 {"local-member-id", "0"},
@@ -239,7 +278,7 @@ Status Restorer::Prepare() {
   return CheckDirectories();
 }
 
-Status Restorer::Run() {
+Status Restorer::FromSnapshot() {
   RETURN_IF_ERROR(Prepare());
   LogStep("restoring snapshot");
   RETURN_IF_ERROR(OpenSnapshot());
@@ -249,7 +288,21 @@ Status Restorer::Run() {
   const std::unique_ptr<File> watched = cli::WatchReads(*snapshot_, *progress_);
   if (!options_.skip_hash_check)
     RETURN_IF_ERROR(mvcc::boltfile::CheckSnapshotSum(*watched, snapshot_bytes_));
-  RETURN_IF_ERROR(Write(*watched));
+  RETURN_IF_ERROR(
+      Write({.read_facts = [&] { return ReadFacts(*watched, options_); },
+             .write = [&](const DatabaseChange& change,
+                          File& to) { return RewriteDatabase(*watched, change, to); }}));
+  LogStep("restored snapshot");
+  return absl::OkStatus();
+}
+
+Status Restorer::FromStore(const mvcc::Store& store, const WriteProgress& on_progress) {
+  RETURN_IF_ERROR(Prepare());
+  LogStep("restoring snapshot");
+  RETURN_IF_ERROR(Write(
+      {.read_facts = [&] { return ReadFacts(store); },
+       .write = [&](const DatabaseChange& change,
+                    File& to) { return WriteStoreAsDatabase(store, change, to, on_progress); }}));
   LogStep("restored snapshot");
   return absl::OkStatus();
 }
@@ -264,7 +317,12 @@ Status CheckRestoreOptions(const RestoreOptions& options, const cli::CommandCont
 }
 
 Status Restore(const RestoreOptions& options, const cli::CommandContext& context) {
-  return WithGoErrorText(Restorer(options, context).Run());
+  return WithGoErrorText(Restorer(options, context).FromSnapshot());
+}
+
+Status RestoreFromStore(const RestoreOptions& options, const mvcc::Store& store,
+                        const cli::CommandContext& context, const WriteProgress& on_progress) {
+  return WithGoErrorText(Restorer(options, context).FromStore(store, on_progress));
 }
 
 }  // namespace kvorum::utl

@@ -23,6 +23,7 @@
 #include "cmd/cli/command.h"
 #include "cmd/cli/console_log.h"
 #include "cmd/kvorumutl/database/restored_cluster.h"
+#include "cmd/kvorumutl/database/rewrite.h"
 
 namespace kvorum::utl {
 
@@ -49,5 +50,10 @@ Status CheckRestoreOptions(const RestoreOptions& options, const cli::CommandCont
 // not a database, a case in which etcdutl panics. On error, everything that was created is removed.
 // Memory use is that of RewriteDatabase.
 Status Restore(const RestoreOptions& options, const cli::CommandContext& context);
+
+// Like Restore, but takes the data from `store`, so that no disk space is needed for a snapshot.
+// `options.snapshot` only names the source in log lines.
+Status RestoreFromStore(const RestoreOptions& options, const mvcc::Store& store,
+                        const cli::CommandContext& context, const WriteProgress& on_progress);
 
 }  // namespace kvorum::utl

@@ -1,10 +1,14 @@
 #include "cmd/kvorumutl/database/rewrite.h"
 
+#include <memory>
 #include <set>
 #include <string_view>
+#include <utility>
 
+#include "mvcc/boltfile/export.h"
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/boltfile/writer.h"
+#include "mvcc/store/store.h"
 
 namespace kvorum::utl {
 namespace {
@@ -16,7 +20,8 @@ constexpr size_t kBufferBytes = 1 << 20;
 // Buffers small chunks into large sequential writes.
 class FileSink {
  public:
-  explicit FileSink(File& file) : file_(file) {}
+  FileSink(File& file, uint64_t total, WriteProgress on_progress)
+      : file_(file), total_(total), on_progress_(std::move(on_progress)) {}
 
   Status Write(std::string_view bytes) {
     buffer_ += bytes;
@@ -26,63 +31,121 @@ class FileSink {
     RETURN_IF_ERROR(file_.WriteAt(written_, buffer_));
     written_ += buffer_.size();
     buffer_.clear();
-    return absl::OkStatus();
+    return on_progress_ ? on_progress_(written_, total_) : absl::OkStatus();
   }
 
  private:
   File& file_;
+  const uint64_t total_;
+  const WriteProgress on_progress_;
   uint64_t written_ = 0;
   std::string buffer_;
 };
 
-Status CopyBucket(const bolt::Reader& reader, const std::string& name, const BucketChange& change,
+// Merges the existing rows of one bucket with its change, and passes the result to a writer.
+class BucketMerger {
+ public:
+  BucketMerger(const DatabaseChange& change, std::string_view name, bolt::Writer& writer)
+      : change_(ChangeOf(change, name)), next_(change_.rows.begin()), writer_(writer) {}
+
+  bool drops_existing() const { return change_.clear; }
+  // Rows must arrive in ascending order.
+  Status AddExisting(std::string_view key, std::string_view value) {
+    while (next_ != change_.rows.end() && next_->first < key) RETURN_IF_ERROR(AddNextChanged());
+    const bool replaced = next_ != change_.rows.end() && next_->first == key;
+    return replaced ? absl::OkStatus() : writer_.Add(key, value);
+  }
+  Status Finish() {
+    while (next_ != change_.rows.end()) RETURN_IF_ERROR(AddNextChanged());
+    return absl::OkStatus();
+  }
+
+ private:
+  static const BucketChange& ChangeOf(const DatabaseChange& change, std::string_view name) {
+    static const BucketChange kNone;
+    const auto it = change.find(name);
+    return it == change.end() ? kNone : it->second;
+  }
+  Status AddNextChanged() {
+    const auto& [key, value] = *next_++;
+    return value ? writer_.Add(key, *value) : absl::OkStatus();
+  }
+
+  const BucketChange& change_;
+  decltype(BucketChange::rows)::const_iterator next_;
+  bolt::Writer& writer_;
+};
+
+Status CopyBucket(const bolt::Reader& reader, const std::string& name, const DatabaseChange& change,
                   bolt::Writer& writer) {
   RETURN_IF_ERROR(writer.StartBucket(name));
-  auto changed = change.rows.begin();
-  const auto add_changed = [&]() -> Status {
-    const auto& [key, value] = *changed++;
-    return value ? writer.Add(key, *value) : absl::OkStatus();
-  };
+  BucketMerger merger(change, name, writer);
   const bolt::BucketInfo* const bucket = reader.FindBucket(name);
-  if (bucket != nullptr && !change.clear) {
+  if (bucket != nullptr && !merger.drops_existing()) {
     bolt::Cursor row = reader.NewCursor(*bucket);
     for (row.SeekToFirst(); row.Valid(); row.Next()) {
-      while (changed != change.rows.end() && changed->first < row.key()) {
-        RETURN_IF_ERROR(add_changed());
-      }
-      if (changed != change.rows.end() && changed->first == row.key()) continue;
-      RETURN_IF_ERROR(writer.Add(row.key(), row.value()));
+      RETURN_IF_ERROR(merger.AddExisting(row.key(), row.value()));
     }
     RETURN_IF_ERROR(row.status());
   }
-  while (changed != change.rows.end()) RETURN_IF_ERROR(add_changed());
-  return absl::OkStatus();
+  return merger.Finish();
 }
 
-StatusOr<bolt::FileLayout> Feed(const bolt::Reader& reader, const DatabaseChange& change,
-                                bolt::Writer& writer) {
-  std::set<std::string> names;
-  for (const bolt::BucketInfo& bucket : reader.buckets()) names.insert(bucket.name);
-  for (const auto& [name, rows] : change) names.insert(name);
-  static const BucketChange kNone;
-  for (const std::string& name : names) {
-    const auto it = change.find(name);
-    RETURN_IF_ERROR(CopyBucket(reader, name, it == change.end() ? kNone : it->second, writer),
-                    name);
+// Advances `rows` past the bucket.
+Status CopyBucket(mvcc::Iterator& rows, mvcc::Bucket bucket, const DatabaseChange& change,
+                  bolt::Writer& writer) {
+  RETURN_IF_ERROR(writer.StartBucket(BucketName(bucket)));
+  BucketMerger merger(change, BucketName(bucket), writer);
+  for (; rows.Valid() && rows.bucket() == bucket; rows.Next()) {
+    if (merger.drops_existing()) continue;
+    RETURN_IF_ERROR(bolt::CheckNameFits(bucket, rows.key()));
+    RETURN_IF_ERROR(merger.AddExisting(rows.key(), rows.value()));
   }
-  return writer.Finish();
+  return merger.Finish();
+}
+
+// Calls `feed` twice, to size the file and to write it.
+Status WriteInTwoPasses(const std::function<Status(bolt::Writer&)>& feed, File& to,
+                        const WriteProgress& on_progress) {
+  bolt::Writer sizing;
+  RETURN_IF_ERROR(feed(sizing));
+  ASSIGN_OR_RETURN(const bolt::FileLayout layout, sizing.Finish());
+  FileSink sink(to, layout.bytes(), on_progress);
+  bolt::Writer writer(layout, [&sink](std::string_view bytes) { return sink.Write(bytes); });
+  RETURN_IF_ERROR(feed(writer));
+  RETURN_IF_ERROR(writer.Finish().status());
+  return sink.Flush();
 }
 
 }  // namespace
 
 Status RewriteDatabase(File& from, const DatabaseChange& change, File& to) {
   ASSIGN_OR_RETURN(const bolt::Reader reader, bolt::Reader::Open(from));
-  bolt::Writer sizing;
-  ASSIGN_OR_RETURN(const bolt::FileLayout layout, Feed(reader, change, sizing));
-  FileSink sink(to);
-  bolt::Writer writer(layout, [&sink](std::string_view bytes) { return sink.Write(bytes); });
-  RETURN_IF_ERROR(Feed(reader, change, writer).status());
-  return sink.Flush();
+  std::set<std::string> names;
+  for (const bolt::BucketInfo& bucket : reader.buckets()) names.insert(bucket.name);
+  for (const auto& [name, rows] : change) names.insert(name);
+  const auto feed = [&](bolt::Writer& writer) -> Status {
+    for (const std::string& name : names) {
+      RETURN_IF_ERROR(CopyBucket(reader, name, change, writer), name);
+    }
+    return absl::OkStatus();
+  };
+  return WriteInTwoPasses(feed, to, nullptr);
+}
+
+Status WriteStoreAsDatabase(const mvcc::Store& from, const DatabaseChange& change, File& to,
+                            const WriteProgress& on_progress) {
+  const std::unique_ptr<mvcc::Iterator> rows = from.NewTwoPassIterator();
+  bool sized = false;
+  const auto feed = [&](bolt::Writer& writer) -> Status {
+    if (std::exchange(sized, true)) rows->Seek("");
+    for (const mvcc::Bucket bucket : mvcc::kEtcdBuckets) {
+      RETURN_IF_ERROR(CopyBucket(*rows, bucket, change, writer), BucketName(bucket));
+    }
+    if (rows->Valid()) return absl::DataLossError("a record belongs to no known bucket");
+    return rows->status();
+  };
+  return WriteInTwoPasses(feed, to, on_progress);
 }
 
 }  // namespace kvorum::utl

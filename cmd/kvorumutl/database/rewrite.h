@@ -1,16 +1,22 @@
 #pragma once
-// Copies a bbolt file to a new, densely packed file, applying changes on the way. This replaces
-// bbolt's in-place updates.
+// Copies a bbolt file or a store to a new, densely packed file, applying changes on the way. This
+// replaces bbolt's in-place updates.
 //
 // The source is read twice, as the writer requires (mvcc/boltfile/writer.h). Unknown buckets and
 // records are copied unchanged.
 
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 
 #include "base/files/env.h"
 #include "base/status.h"
+
+namespace kvorum::mvcc {
+class Store;
+}  // namespace kvorum::mvcc
 
 namespace kvorum::utl {
 
@@ -27,5 +33,13 @@ using DatabaseChange = std::map<std::string, BucketChange, std::less<>>;
 // 1 MiB buffer, and the state of the reader and writer. Returns DataLoss if `from` is damaged, or
 // an I/O error.
 Status RewriteDatabase(File& from, const DatabaseChange& change, File& to);
+
+// Receives the bytes written so far, and the size of the file. An error cancels the write.
+using WriteProgress = std::function<Status(uint64_t done, uint64_t total)>;
+
+// Like RewriteDatabase, for the committed rows of a store. REQUIRES: `change` names only etcd's
+// buckets.
+Status WriteStoreAsDatabase(const mvcc::Store& from, const DatabaseChange& change, File& to,
+                            const WriteProgress& on_progress);
 
 }  // namespace kvorum::utl

@@ -184,6 +184,7 @@ StatusOr<Restored> Restore(const RestoreRequest& request) {
     PointRestorer restorer(request);
     ASSIGN_OR_RETURN(restored, restorer.Run());
     if (point.time) RETURN_IF_ERROR(CheckTimeIsCertain(request, restored));
+    if (request.on_restored) RETURN_IF_ERROR(request.on_restored(restorer.store()));
     return request.output.empty() ? absl::OkStatus() : output.Write(restorer.store());
   }));
   return restored;

@@ -24,6 +24,10 @@
 #include "features/backup/format/names.h"
 #include "features/backup/store/object_store.h"
 
+namespace kvorum::mvcc {
+class Store;
+}  // namespace kvorum::mvcc
+
 namespace kvorum::backup {
 
 // At most one field is set. With none, the point is the end of the timeline's newest chain, and
@@ -73,6 +77,9 @@ struct RestoreRequest {
   int64_t memory_limit_bytes = 0;
   // If set, the output omits the alarms, and each causes a warning.
   bool clear_alarms = false;
+  // Optional. Receives the restored state before the work directory is removed. An error fails the
+  // restore.
+  std::function<Status(const mvcc::Store&)> on_restored;
 };
 
 struct Restored {

@@ -149,6 +149,24 @@ TEST_F(BackupCommandTest, RestoresIntoAnEmptyDataDirectory) {
   EXPECT_THAT(out(), HasSubstr("\"revision\":106"));
 }
 
+TEST_F(BackupCommandTest, DataDirectoryEqualsThatOfARestoredSnapshot) {
+  member_->Apply(StrCat("put { key: 'large' value: '", std::string(3 << 20, 'v'), "' }"));
+  member_->Apply("lease_grant { ID: 7 TTL: 60 }");
+  member_->Apply("compaction { revision: 5 }");
+  member_->UploadSegment(11, 13);
+  const std::string direct = out_dir_ / "direct";
+  const std::string indirect = out_dir_ / "indirect";
+  ASSERT_EQ(Backup("restore", {"--data-dir", direct, "--bump-revision=9", "--mark-compacted"}), 0)
+      << err();
+  ASSERT_EQ(Backup("restore", {"--output", output_}), 0) << err();
+  ASSERT_EQ(RunOurs({"snapshot", "restore", output_, "--data-dir", indirect, "--bump-revision=9",
+                     "--mark-compacted"}),
+            0)
+      << err();
+  ASSERT_OK_AND_ASSIGN(const std::string expected, disk().ReadFile(indirect + "/member/snap/db"));
+  EXPECT_TRUE(disk().ReadFile(direct + "/member/snap/db").value() == expected);
+}
+
 TEST_F(BackupCommandTest, RejectsBadFlagsBeforeItReadsTheBackup) {
   const std::string output = "--output=" + output_;
   const std::string data_dir = "--data-dir=" + out_dir_ / "data";
