@@ -6,8 +6,8 @@
 // A follower that needs forgotten (compacted) entries receives a snapshot. The log retains the
 // catch-up entries, up to LogBounds::catchup_bytes. It keeps the newest kRecentBytes of them in
 // memory, and up to LogBounds::memory_bytes while a follower lacks them. During a snapshot transfer
-// and shortly afterwards only the byte limit applies, because the recipient needs the entries after
-// the snapshot.
+// and its recipient's catch-up only the byte limit applies, because the recipient needs the entries
+// after the snapshot.
 //
 // The class only computes indexes and does no I/O. It is used only by the raft loop.
 

@@ -36,6 +36,15 @@ void WarnOfLateHeartbeats(const raft::RawNode& node, Duration interval, Duration
   }
 }
 
+// Returns true if a follower that responds lacks more than `entries` committed entries.
+bool HasLaggingFollower(const raft::RawNode& node, uint64_t entries) {
+  return std::ranges::any_of(node.GetStatus().progress, [&](const auto& follower) {
+    const raft::tracker::Progress& progress = follower.second;
+    return (progress.recent_active() || progress.was_active()) &&
+           progress.match() < node.committed() && node.committed() - progress.match() > entries;
+  });
+}
+
 SharedBytes ReadContext(uint64_t id) { return SharedBytes(BigEndian64(id)); }
 
 // The first sentences of the message are those of etcd's panic.
@@ -216,6 +225,11 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   // Ticks missed while the loop was not running are skipped, because it handled no messages either.
   next_tick_ += options_.tick_interval;
   if (next_tick_ <= now) next_tick_ = now + options_.tick_interval;
+  // After a long transfer, the recipient may need longer than kSnapshotCatchup for the entries that
+  // were written meanwhile. Discarding them would start the next transfer.
+  if (now < keep_log_until_ && HasLaggingFollower(node_, options_.catchup_entries)) {
+    keep_log_until_ = now + kSnapshotCatchup;
+  }
   node_.Tick();
   FlushDeferred();
   held_.Expire(now);

@@ -51,7 +51,7 @@ class RaftLoop : public Stage {
   // Maximum number of events handled inline. More wake the raft thread, as parallelism then pays
   // off.
   static constexpr size_t kMaxInlineEvents = 2;
-  // The entries after a snapshot are retained during its transfer and for this long afterwards.
+  // The entries after a snapshot are retained until its recipient has caught up, and this long.
   static constexpr Duration kSnapshotCatchup = std::chrono::seconds(30);
   // Maximum number of applied entries between two compactions of the in-memory Raft log.
   static constexpr uint64_t kCompactEvery = 100;

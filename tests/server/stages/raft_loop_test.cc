@@ -327,6 +327,41 @@ TEST_F(LeaderLoopTest, TheFailureOfAnEarlierSnapshotStartsNoSecondTransfer) {
   EXPECT_EQ(snapshots_after_probe(kTerm + 2), 3);
 }
 
+TEST_F(LeaderLoopTest, RetainsTheLogWhileTheRecipientOfASnapshotCatchesUp) {
+  constexpr MemberId kLagging = kLeader;
+  Index last(1);
+  const auto commit_many = [&] {
+    for (uint64_t i = 0; i < 2 * RaftLoop::kCompactEvery; ++i, ++last) Write();
+    FinishWrites();
+    Deliver({.type = MessageType::kAppResp, .term = kTerm, .index = last});
+    loop_.OnApplied(last);
+    StepAll();
+  };
+  const auto pass_twice_the_retention = [&](bool recipient_responds) {
+    for (Duration passed{0}; passed < 2 * RaftLoop::kSnapshotCatchup; passed += kTick) {
+      clock_.Advance(kTick);
+      Deliver({.type = MessageType::kHeartbeatResp, .term = kTerm});
+      if (recipient_responds)
+        Deliver({.type = MessageType::kHeartbeatResp, .term = kTerm}, kLagging);
+    }
+  };
+  commit_many();
+  Deliver({.type = MessageType::kHeartbeatResp, .term = kTerm}, kLagging);
+  Deliver({.type = MessageType::kAppResp, .term = kTerm, .index = last, .reject = true}, kLagging);
+  ASSERT_EQ(std::ranges::count(sent_, MessageType::kSnap, &raft::Message::type), 1);
+  const Index snapshot = last;
+  commit_many();
+  loop_.OnSnapshotSent(kLagging, true);
+  Deliver({.type = MessageType::kAppResp, .term = kTerm, .index = snapshot}, kLagging);
+
+  pass_twice_the_retention(/*recipient_responds=*/true);
+  commit_many();
+  EXPECT_EQ(loop_.first_index(), snapshot + 1);
+  pass_twice_the_retention(/*recipient_responds=*/false);
+  commit_many();
+  EXPECT_EQ(loop_.first_index(), last + 1);
+}
+
 using PausedLeaderTest = LeaderLoopTest;
 
 TEST_F(PausedLeaderTest, AShortDelayHoldsNothing) {
