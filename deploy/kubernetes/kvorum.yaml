@@ -100,7 +100,8 @@ spec:
             - {name: metrics, containerPort: 2381}
           startupProbe:
             httpGet: {path: /livez, port: metrics}
-            failureThreshold: 60
+            # One hour, because the first start after a restore converts the whole database.
+            failureThreshold: 360
           livenessProbe:
             httpGet: {path: /livez, port: metrics}
             failureThreshold: 8

@@ -16,6 +16,8 @@ namespace {
 constexpr Duration kUploadWriteTimeout = std::chrono::minutes(1);
 // Time allowed for the receiver to verify and sync the snapshot, and pass the message to Raft.
 constexpr Duration kUploadResponseTimeout = std::chrono::minutes(5);
+// A bbolt file is verified by reading it again, so the timeout grows by a second for this much.
+constexpr uint64_t kVerifiedBytesPerSecond = 20 << 20;
 // The largest response has an offset for each file of a checkpoint.
 constexpr size_t kMaxUploadReplyBytes = kMaxCheckpointFiles * kMaxVarintBytes;
 constexpr int kHttpForbidden = 403;
@@ -60,12 +62,14 @@ class UploadRequest : public std::enable_shared_from_this<UploadRequest> {
   void SendChunk() {
     const StatusOr<std::string> chunk = body_(chunk_bytes_);
     if (!chunk.ok()) return End(chunk.status());
+    body_bytes_ += chunk->size();
     Send(chunk->empty() ? std::string(http::kLastChunk) : http::Chunk(*chunk), chunk->empty());
   }
 
   void StartResponseTimer() {
+    const std::chrono::seconds verifying(body_bytes_ / kVerifiedBytesPerSecond);
     response_timer_.After(
-        body_ == nullptr ? context_->timing.query_timeout : kUploadResponseTimeout,
+        body_ == nullptr ? context_->timing.query_timeout : kUploadResponseTimeout + verifying,
         [self = shared_from_this()] { self->End(absl::DeadlineExceededError("i/o timeout")); });
   }
 
@@ -109,6 +113,7 @@ class UploadRequest : public std::enable_shared_from_this<UploadRequest> {
   const std::shared_ptr<http::ClientConnection> connection_;
   http::Timer response_timer_;
   std::string head_;
+  uint64_t body_bytes_ = 0;    // Sent so far.
   bool has_response_ = false;  // Also true if reading it has failed.
   bool ended_ = false;
   Status write_error_;
