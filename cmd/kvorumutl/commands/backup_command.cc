@@ -188,22 +188,25 @@ StatusOr<backup::Restored> RestoreDataDir(BackupSession& session, const backup::
   options.ignored_entry = session.temporary_name();
   options.snapshot = session.timeline();
   options.clear_alarms = true;
-  // This fails early if --work-dir has made a directory unusable.
-  RETURN_IF_ERROR(CheckRestoreOptions(options, context));
   backup::RestoreRequest request = session.NewRequest();
   request.point = point;
-  request.on_restored = [&](const mvcc::Store& store) {
+  StatusOr<backup::Restored> restored;
+  const auto replay = [&](std::function<Status(const mvcc::Store&)> use) {
+    request.on_restored = [&](const mvcc::Store& store) {
+      session.EndProgress();
+      return use(store);
+    };
+    restored = backup::Restore(request);
     session.EndProgress();
-    return RestoreFromStore(options, store, context, [&](uint64_t done, uint64_t total) {
-      const Status shown = backup::ReportProgress(
-          request,
-          {.phase = backup::RestoreProgress::Phase::kExport, .done = done, .total = total});
-      if (done == total) session.EndProgress();  // Log lines follow.
-      return shown;
-    });
+    return restored.status();
   };
-  StatusOr<backup::Restored> restored = backup::Restore(request);
-  session.EndProgress();
+  const auto show_progress = [&](uint64_t done, uint64_t total) {
+    Status shown = backup::ReportProgress(
+        request, {.phase = backup::RestoreProgress::Phase::kExport, .done = done, .total = total});
+    if (done == total) session.EndProgress();  // Log lines follow.
+    return shown;
+  };
+  RETURN_IF_ERROR(RestoreFromStore(options, replay, context, show_progress));
   return restored;
 }
 

@@ -99,6 +99,10 @@ class Restorer {
 
   // Plans the cluster and checks the directories.
   Status Prepare();
+  // Prepares, and then creates the empty bbolt file. From then on, no server mistakes the directory
+  // for that of a new member, so this precedes all long work.
+  Status Begin();
+  // These two complete the restore. REQUIRES: Begin has succeeded.
   Status FromSnapshot();
   Status FromStore(const mvcc::Store& store, const WriteProgress& on_progress);
 
@@ -116,7 +120,7 @@ class Restorer {
   StatusOr<DatabaseChange> PlanChange(const SourceFacts& facts);
   Status PlanBump(Revision latest, DatabaseChange* change);
   Status WriteDatabase(const Source& source, const DatabaseChange& change);
-  Status WriteLog(CreatedPaths& created);
+  Status WriteLog();
 
   const RestoreOptions& options_;
   Env& env_;
@@ -125,6 +129,8 @@ class Restorer {
   const std::string member_dir_;
   const std::string snap_dir_;
   RestoredCluster cluster_;
+  CreatedPaths created_{env_};
+  std::unique_ptr<File> database_;
   std::unique_ptr<File> snapshot_;
   uint64_t snapshot_bytes_ = 0;
   std::optional<cli::Progress> progress_;
@@ -213,19 +219,15 @@ StatusOr<DatabaseChange> Restorer::PlanChange(const SourceFacts& facts) {
 }
 
 Status Restorer::WriteDatabase(const Source& source, const DatabaseChange& change) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> database,
-                   env_.Open(JoinPath(snap_dir_, "db"), OpenMode::kCreateNew));
-  // Once this name is durable, no server mistakes the directory for that of a new member.
-  RETURN_IF_ERROR(env_.SyncDir(snap_dir_));
-  RETURN_IF_ERROR(source.write(change, *database));
+  RETURN_IF_ERROR(source.write(change, *database_));
   RETURN_IF_ERROR(bolt::AddFileChecksum(env_, JoinPath(snap_dir_, "db")));
-  RETURN_IF_ERROR(database->Sync());
-  return database->Close();
+  RETURN_IF_ERROR(database_->Sync());
+  return database_->Close();
 }
 
-Status Restorer::WriteLog(CreatedPaths& created) {
+Status Restorer::WriteLog() {
   const std::string staging = JoinPath(options_.wal_dir, kWalStagingDir);
-  RETURN_IF_ERROR(created.CreatePrivateDir(staging));
+  RETURN_IF_ERROR(created_.CreatePrivateDir(staging));
   const std::string part = JoinPath(staging, "wal");
   ASSIGN_OR_RETURN(
       const std::unique_ptr<wal::Wal> log,
@@ -240,17 +242,13 @@ Status Restorer::WriteLog(CreatedPaths& created) {
   const std::string name = segments.front().ToString();
   const std::string segment = JoinPath(options_.wal_dir, name);
   RETURN_IF_ERROR(env_.Rename(JoinPath(part, name), segment));
-  created.Add(segment);
+  created_.Add(segment);
   RETURN_IF_ERROR(env_.SyncDir(options_.wal_dir));
   RETURN_IF_ERROR(env_.RemoveAll(staging));
   return env_.SyncDir(options_.wal_dir);
 }
 
 Status Restorer::Write(const Source& source) {
-  CreatedPaths created(env_);
-  RETURN_IF_ERROR(created.CreatePrivateDir(member_dir_));
-  RETURN_IF_ERROR(created.EnsureDir(snap_dir_));
-  RETURN_IF_ERROR(created.EnsureDir(ParentDir(options_.wal_dir)));
   const StatusOr<SourceFacts> facts = source.read_facts();
   if (absl::IsDataLoss(facts.status())) {
     return absl::FailedPreconditionError(
@@ -267,9 +265,9 @@ Status Restorer::Write(const Source& source) {
                                 {"added-peer-is-learner", member.is_learner}});
   }
   RETURN_IF_ERROR(wal::snap::Snapshotter(env_, snap_dir_).SaveSnap(cluster_.snapshot));
-  RETURN_IF_ERROR(WriteLog(created));
+  RETURN_IF_ERROR(WriteLog());
   RETURN_IF_ERROR(server::RemoveStaleCopyFiles(env_, options_.data_dir));
-  created.Keep();
+  created_.Keep();
   return absl::OkStatus();
 }
 
@@ -278,9 +276,17 @@ Status Restorer::Prepare() {
   return CheckDirectories();
 }
 
-Status Restorer::FromSnapshot() {
+Status Restorer::Begin() {
   RETURN_IF_ERROR(Prepare());
   LogStep("restoring snapshot");
+  RETURN_IF_ERROR(created_.CreatePrivateDir(member_dir_));
+  RETURN_IF_ERROR(created_.EnsureDir(snap_dir_));
+  RETURN_IF_ERROR(created_.EnsureDir(ParentDir(options_.wal_dir)));
+  ASSIGN_OR_RETURN(database_, env_.Open(JoinPath(snap_dir_, "db"), OpenMode::kCreateNew));
+  return env_.SyncDir(snap_dir_);
+}
+
+Status Restorer::FromSnapshot() {
   RETURN_IF_ERROR(OpenSnapshot());
   // The file is read to verify its hash, to size the new file, and to write it.
   constexpr uint64_t kPasses = 3;
@@ -297,8 +303,6 @@ Status Restorer::FromSnapshot() {
 }
 
 Status Restorer::FromStore(const mvcc::Store& store, const WriteProgress& on_progress) {
-  RETURN_IF_ERROR(Prepare());
-  LogStep("restoring snapshot");
   RETURN_IF_ERROR(Write(
       {.read_facts = [&] { return ReadFacts(store); },
        .write = [&](const DatabaseChange& change,
@@ -317,12 +321,18 @@ Status CheckRestoreOptions(const RestoreOptions& options, const cli::CommandCont
 }
 
 Status Restore(const RestoreOptions& options, const cli::CommandContext& context) {
-  return WithGoErrorText(Restorer(options, context).FromSnapshot());
+  Restorer restorer(options, context);
+  RETURN_IF_ERROR(WithGoErrorText(restorer.Begin()));
+  return WithGoErrorText(restorer.FromSnapshot());
 }
 
-Status RestoreFromStore(const RestoreOptions& options, const mvcc::Store& store,
+Status RestoreFromStore(const RestoreOptions& options, const StoreBuilder& build,
                         const cli::CommandContext& context, const WriteProgress& on_progress) {
-  return WithGoErrorText(Restorer(options, context).FromStore(store, on_progress));
+  Restorer restorer(options, context);
+  RETURN_IF_ERROR(WithGoErrorText(restorer.Begin()));
+  return build([&](const mvcc::Store& store) {
+    return WithGoErrorText(restorer.FromStore(store, on_progress));
+  });
 }
 
 }  // namespace kvorum::utl

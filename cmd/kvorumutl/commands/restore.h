@@ -7,15 +7,16 @@
 //   <data>/member/snap/<1>-<n>.snap  The membership.
 //   <wal>/0...0-0...0.wal            n entries that add the members, and the snapshot record.
 //
-// The WAL is renamed into place last, after everything else is synced. A restore that is killed or
-// loses power therefore leaves a directory without a WAL, which kvorum refuses instead of starting
-// as a new, empty member.
+// The bbolt file is created first, and the WAL is renamed into place last, after everything else is
+// synced. A restore that is killed or loses power therefore leaves a bbolt file without a WAL,
+// which kvorum refuses instead of starting as a new, empty member.
 //
 // The data directory and the WAL directory may exist if they are empty or hold only lost+found.
 // Either may be a mount point, because nothing is renamed into them from outside.
 // The data directory may also hold the files that a deleted member/ leaves behind.
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "base/files/env.h"
@@ -51,9 +52,12 @@ Status CheckRestoreOptions(const RestoreOptions& options, const cli::CommandCont
 // Memory use is that of RewriteDatabase.
 Status Restore(const RestoreOptions& options, const cli::CommandContext& context);
 
-// Like Restore, but takes the data from `store`, so that no disk space is needed for a snapshot.
+// Builds a store, passes it to `use`, and returns the first error.
+using StoreBuilder = std::function<Status(std::function<Status(const mvcc::Store&)> use)>;
+
+// Like Restore, but takes the data from a store, so that no disk space is needed for a snapshot.
 // `options.snapshot` only names the source in log lines.
-Status RestoreFromStore(const RestoreOptions& options, const mvcc::Store& store,
+Status RestoreFromStore(const RestoreOptions& options, const StoreBuilder& build,
                         const cli::CommandContext& context, const WriteProgress& on_progress);
 
 }  // namespace kvorum::utl

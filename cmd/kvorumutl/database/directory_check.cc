@@ -273,6 +273,11 @@ class DirectoryChecker {
                     ", as in a copy that is older than the WAL"),
              "None; the next start replays the missing entries from the WAL");
     }
+    const std::string checkpoint = paths_.received_checkpoint(state.start.index);
+    if (env_.Exists(checkpoint)) {
+      Notice(checkpoint, "the installation of this snapshot from the leader may be incomplete",
+             "Keep it, and start this release once before a rollback to an earlier one");
+    }
     const std::string snap_file =
         JoinPath(paths_.snap, wal::snap::SnapName(state.start.term, state.start.index));
     if (state.start.index > Index(0) && !env_.Exists(snap_file)) {

@@ -100,6 +100,16 @@ TEST_F(CheckTest, ReportsAWalThatLacksAppliedEntries) {
   EXPECT_THAT(DamagedFiles(), ElementsAre(Segments().back()));
 }
 
+TEST_F(CheckTest, TheCheckpointOfTheLastSnapshotIsANotice) {
+  Write(3);
+  ASSERT_OK_AND_ASSIGN(const wal::Inspection log, wal::Inspect(PosixEnv(), paths_.wal));
+  const std::string checkpoint = paths_.received_checkpoint(log.start.index);
+  ASSERT_OK(PosixEnv().CreateDir(checkpoint));
+  EXPECT_THAT(DamagedFiles(), ElementsAre());
+  ASSERT_EQ(report_["notices"].size(), 1u);
+  EXPECT_EQ(report_["notices"][0]["file"], checkpoint);
+}
+
 TEST_F(CheckTest, ATornTailIsANotice) {
   Write(3);
   ASSERT_OK_AND_ASSIGN(const wal::Inspection log, wal::Inspect(PosixEnv(), paths_.wal));

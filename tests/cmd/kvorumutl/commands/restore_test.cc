@@ -261,6 +261,22 @@ TEST_F(RestoreTest, KvorumStartsOnIt) {
   EXPECT_EQ(*member.backend->Get(mvcc::Bucket::kAuthUsers, "user"), kUserRow);
 }
 
+// The replay of a backup can take long, and the process may be killed meanwhile.
+TEST_F(RestoreTest, AMemberRefusesTheDirectoryWhileItsStoreIsBuilt) {
+  const RestoreOptions options{.data_dir = "/r",
+                               .wal_dir = "/r/member/wal",
+                               .cluster = {.name = "a",
+                                           .initial_cluster = "a=http://localhost:2380",
+                                           .initial_advertise_peer_urls = "http://localhost:2380"}};
+  const auto build = [this](const auto& /*use*/) {
+    EXPECT_OK(env_.DurableContents(kDatabase).status());
+    EXPECT_FALSE(Boot().ok());
+    return absl::CancelledError("interrupted");
+  };
+  EXPECT_CODE(kCancelled, RestoreFromStore(options, build, context(), nullptr));
+  EXPECT_FALSE(env_.Exists("/r/member"));
+}
+
 // No failure leaves partial output.
 TEST_F(RestoreTest, AFailureLeavesNothing) {
   bool done = false;
