@@ -5,7 +5,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"kvorum/tests/compat/peers"
 )
@@ -75,9 +77,10 @@ func TestAdoptionChecksTheRunningCluster(t *testing.T) {
 	t.Parallel()
 	clientURL, peerURL := "http://"+peers.FreeAddr(t), "http://"+peers.FreeAddr(t)
 	peerURL = strings.Replace(peerURL, "127.0.0.1", "127.0.0.10", 1)
-	start(t, exec.Command(peers.Tool(t, "etcd-3.5"), "--name=old-0", "--data-dir", t.TempDir(), "--bcrypt-cost=4",
+	etcd := exec.Command(peers.Tool(t, "etcd-3.5"), "--name=old-0", "--data-dir", t.TempDir(), "--bcrypt-cost=4",
 		"--listen-client-urls", clientURL, "--advertise-client-urls", clientURL+",http://old.test:2379",
-		"--listen-peer-urls", peerURL, "--initial-advertise-peer-urls", peerURL, "--initial-cluster=old-0="+peerURL))
+		"--listen-peer-urls", peerURL, "--initial-advertise-peer-urls", peerURL, "--initial-cluster=old-0="+peerURL)
+	start(t, etcd)
 	inPod := func(command string, variables ...string) error {
 		cmd := exec.Command("sh", "-ec", command)
 		cmd.Env = append([]string{"PATH=" + filepath.Dir(peers.Tool(t, "etcdctl")) + ":/usr/bin:/bin",
@@ -96,6 +99,9 @@ func TestAdoptionChecksTheRunningCluster(t *testing.T) {
 	expectError(t, checkEtcd("NAME=other"), "not a voting member in one of the pods")
 	expectError(t, checkEtcd("ROOT_PASSWORD=secret"), "Authentication is disabled")
 	check(t, inPod("etcdctl user add root:secret; etcdctl auth enable"))
+	// The member responds later than etcdctl's default timeout allows.
+	check(t, etcd.Process.Signal(syscall.SIGSTOP))
+	time.AfterFunc(6*time.Second, func() { _ = etcd.Process.Signal(syscall.SIGCONT) })
 	check(t, checkEtcd("ROOT_PASSWORD=secret"))
 	expectError(t, checkEtcd("ROOT_PASSWORD=wrong"), "rejects the credentials")
 	expectError(t, checkEtcd(), "auth.rbac")

@@ -2,8 +2,10 @@
 # Runs before an adoption replaces the first pod. Succeeds if the etcd cluster is healthy, consists
 # of exactly the release's pods, and accepts the chart's credentials. It changes nothing.
 set -eu
-export ETCDCTL_DIAL_TIMEOUT=30s ETCDCTL_COMMAND_TIMEOUT=30s
 if [ -n "${ROOT_PASSWORD:-}" ]; then export ETCDCTL_USER=root ETCDCTL_PASSWORD="$ROOT_PASSWORD"; fi
+
+# These must be flags, because `auth status` starts its timer before it reads the environment.
+etcdctl() { command etcdctl --dial-timeout=30s --command-timeout=30s "$@"; }
 
 fail() {
   echo "Error: $1 No pod was replaced. See docs/helm-bitnami.md." >&2
