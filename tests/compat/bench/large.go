@@ -44,9 +44,9 @@ func largeSession(sizes Sizes) Session {
 		Workload{Name: "crash", Run: largePhase(largeRestart(func(s *Server) error { s.Kill(); return nil }))},
 		Workload{Name: "replace", Run: largePhase(largeReplace)},
 		Workload{Name: "backup", Run: largeBackup, own: true},
-		Workload{Name: "restore", Run: largeRestore, own: true},
-		// The compaction is last, so that the other phases have the full logical size.
-		Workload{Name: "compaction", Run: largePhase(largeCompaction)})
+		// The compaction is late, so that the other phases have the full logical size.
+		Workload{Name: "compaction", Run: largePhase(largeCompaction)},
+		Workload{Name: "restore", Run: largeRestore, own: true})
 }
 
 func largeGoals() []Goal {
@@ -295,6 +295,10 @@ func largeCompaction(ctx context.Context, b *Bed) (Sample, error) {
 		if err := writeHistory(ctx, b); err != nil {
 			return nil, err
 		}
+	}
+	// A member reads all values after its start, which would lower the baseline.
+	if err := b.Cluster.awaitBackgroundWork(ctx, 100*b.Sizes.Rest); err != nil {
+		return nil, err
 	}
 	b.large.Compacted = true
 	if err := b.large.save(); err != nil {

@@ -88,11 +88,24 @@ func (o *k8sObjects) lastRevision() (revision int64) {
 	return revision
 }
 
-// largeRestore restores the backup to a data directory, and starts a single-member cluster on it. Both
-// have the memory limit of a member. The duration ends with the first linearizable read.
+// destroyCluster stops the members and deletes their data, so that no later run can resume.
+func (b *Bed) destroyCluster() error {
+	err := errors.Join(b.Cluster.Stop(), os.Remove(b.large.path))
+	for _, member := range b.Cluster {
+		err = errors.Join(err, os.RemoveAll(member.dataDir()))
+	}
+	return err
+}
+
+// largeRestore destroys the cluster, whose disk space it needs. It restores the backup to a data
+// directory, and starts a single-member cluster on it. Both have the memory limit of a member.
+// The duration ends with the first linearizable read.
 func largeRestore(ctx context.Context, b *Bed) (_ Sample, err error) {
 	if b.large.BackupRevision == 0 {
 		return nil, errors.New("there is no backup; run the phase \"backup\" first")
+	}
+	if err := b.destroyCluster(); err != nil {
+		return nil, err
 	}
 	restored := b.Cluster.spareMember()
 	restored.initialCluster, restored.joins = restored.name+"="+restored.peerURL(), false

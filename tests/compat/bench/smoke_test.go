@@ -174,7 +174,7 @@ func TestLargeResumesOnAKeptDirectory(t *testing.T) {
 	plan.Only, plan.Keep = regexp.MustCompile("large"), t.TempDir()
 	plan.Phases = []string{"traffic", "list", "replace", "backup"}
 	first := runEveryWorkload(t, plan).line("large-fill")
-	plan.Phases = []string{"restart", "crash", "restore", "compaction"}
+	plan.Phases = []string{"restart", "crash", "compaction"}
 	second := runEveryWorkload(t, plan).line("large-fill")
 	if first.Etcd.ran() || first.Kvorum.Median[Took] != second.Kvorum.Median[Took] {
 		t.Errorf("the first run has the fill %v, and the second %v", first, second)
@@ -187,6 +187,9 @@ func TestLargeResumesOnAKeptDirectory(t *testing.T) {
 	if err := report.FirstFailure(); err == nil || !strings.Contains(err.Error(), "was filled with --large-gb 0.005") {
 		t.Errorf("another size resumed with %v", err)
 	}
+	plan.Sizes.LargeBytes /= 2
+	plan.Phases = []string{"restore"}
+	runEveryWorkload(t, plan)
 }
 
 func TestLargeRunsOnBothServers(t *testing.T) {
