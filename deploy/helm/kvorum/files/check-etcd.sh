@@ -38,7 +38,8 @@ for endpoint in $(echo "$ETCDCTL_ENDPOINTS" | tr , ' '); do
   export ETCDCTL_ENDPOINTS="$endpoint"
   etcdctl endpoint health || fail "$endpoint is not healthy."
   [ "$(etcdctl member list)" = "$members" ] || fail "$endpoint reports other members."
-  version=$(etcdctl endpoint status | cut -d, -f3)
+  status=$(etcdctl endpoint status) || fail "$endpoint is not healthy."
+  version=$(echo "$status" | cut -d, -f3)
   case $version in
     " 3."[567].*) ;;
     *) fail "$endpoint runs etcd$version, but only 3.5 to 3.7 can be adopted." ;;
