@@ -37,7 +37,7 @@ constexpr std::string_view kWalStagingDir = "kvorumutl-restore.tmp";
 // The largest revision accepted, which leaves headroom for later writes.
 constexpr int64_t kRevisionMax = int64_t{1} << 62;
 
-// What the changes of a restore depend on.
+// The facts about the data on which the changes of a restore depend.
 struct SourceFacts {
   Revision latest;                  // Of the last record. It is read only for a bump.
   std::vector<std::string> alarms;  // Their keys. They are read only if they are to be cleared.
