@@ -27,7 +27,7 @@ constexpr int64_t kSubMax = std::numeric_limits<int32_t>::max();
 // flushed files are never rewritten, and would be too many.
 constexpr int64_t kMinMemtableBytes = 8 << 20;
 constexpr uint64_t kDatabaseBytesPerMemtableByte = 64;
-// These stand in for the real counters until the last commit.
+// Every commit but the last writes these counters.
 constexpr Counters kEmptyCounters{.current_revision = kFirstRevision,
                                   .size_in_use_bytes = kEmptyStoreBytes};
 constexpr std::string_view kClusterVersionRow = "clusterVersion";  // In bucket `cluster`.

@@ -39,8 +39,8 @@ constexpr int64_t kRevisionMax = int64_t{1} << 62;
 
 // The facts about the data on which the changes of a restore depend.
 struct SourceFacts {
-  Revision latest;                  // Of the last record. It is read only for a bump.
-  std::vector<std::string> alarms;  // Their keys. They are read only if they are to be cleared.
+  Revision latest;                  // The highest revision; needed only for a bump.
+  std::vector<std::string> alarms;  // The keys of the alarm records; needed only to clear them.
 
   Status NoteRevision(std::string_view row_key) {
     const std::optional<mvcc::RowKey> key = mvcc::ParseRowKey(row_key);
