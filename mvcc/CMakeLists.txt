@@ -59,6 +59,7 @@ kvorum_library(kvorum_mvcc
     revision_set.cc
     store/compaction.cc
     store/hash.cc
+    store/incremental_hash.cc
     store/key_digest.cc
     store/logical_rows.cc
     store/pending_rows.cc

@@ -9,6 +9,7 @@
 #include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
+#include "mvcc/store/incremental_hash.h"
 
 namespace kvorum::mvcc {
 
@@ -51,12 +52,14 @@ bool RecordsCompaction(const std::optional<std::string>& row, Revision revision)
 
 }  // namespace
 
-Compactor::Compactor(Store& store, const Clock& clock, size_t batch_limit)
+Compactor::Compactor(Store& store, const Clock& clock, size_t batch_limit, int64_t reread_bytes)
     : store_(store),
       clock_(clock),
       slice_keys_(batch_limit == 0 ? kSliceKeys : std::min(kSliceKeys, batch_limit)),
       slice_revisions_(batch_limit == 0 ? kSliceRevisions : std::min(kSliceRevisions, batch_limit)),
-      done_(kNeverCompacted.value()) {
+      done_(kNeverCompacted.value()),
+      hashed_runs_(std::make_unique<HashedRuns>()) {
+  hashed_runs_->reread_bytes = reread_bytes;
   ShardedReaderLock lock(&store_.mutex_);
   // A compaction that finished before the restart may still need its purge. If another one is
   // scheduled, parts of the dead set are not persisted yet, so the purge waits for that one.
@@ -64,6 +67,8 @@ Compactor::Compactor(Store& store, const Clock& clock, size_t batch_limit)
   job_.revision = store_.finished_;
   phase_ = Phase::kDurable;
 }
+
+Compactor::~Compactor() = default;
 
 StatusOr<Compactor::Progress> Compactor::Step() {
   ended_batch_ = false;
@@ -128,8 +133,8 @@ StatusOr<Compactor::Progress> Compactor::Begin() {
 // before the index drops anything.
 StatusOr<Compactor::Progress> Compactor::HashSlice() {
   if (hash_ == nullptr) {
-    hash_ = std::make_unique<Store::HistoryHash>(store_, Store::HistoryHash::Of::kCompaction,
-                                                 job_.revision, job_.previous);
+    hash_ = std::make_unique<Store::HistoryHash>(store_, job_.revision, job_.previous,
+                                                 hashed_runs_.get());
   }
   ASSIGN_OR_RETURN(const bool done, hash_->Step());
   if (!done) return Progress::kMore;

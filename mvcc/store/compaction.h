@@ -47,6 +47,8 @@ class Compactor {
   // Maximum work per acquisition of the store's lock: a few hundred microseconds.
   static constexpr size_t kSliceKeys = 256;
   static constexpr size_t kSliceRevisions = 4096;
+  // The amount of unchanged rows that each hash reads again (incremental_hash.h).
+  static constexpr int64_t kRereadBytes = int64_t{1} << 30;
 
   enum class Progress {
     kIdle,         // There is nothing to do until the next Store::Compact.
@@ -59,7 +61,9 @@ class Compactor {
 
   // `clock` measures the duration of a compaction. `batch_limit` lowers the number of revisions
   // dropped per slice below the limits above; 0 leaves them unchanged.
-  Compactor(Store& store, const Clock& clock, size_t batch_limit = 0);
+  Compactor(Store& store, const Clock& clock, size_t batch_limit = 0,
+            int64_t reread_bytes = kRereadBytes);
+  ~Compactor();
   Compactor(const Compactor&) = delete;
   Compactor& operator=(const Compactor&) = delete;
 
@@ -114,6 +118,7 @@ class Compactor {
   const size_t slice_keys_;
   const size_t slice_revisions_;
   std::atomic<int64_t> done_;
+  const std::unique_ptr<HashedRuns> hashed_runs_;
 
   Phase phase_ = Phase::kIdle;
   Store::ScheduledCompaction job_;

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/crc32c.h"
 #include "base/metrics/metrics.h"
+#include "mvcc/store/incremental_hash.h"
 #include "mvcc/store/logical_rows.h"
 
 namespace kvorum::mvcc {
@@ -24,23 +25,30 @@ metrics::Histogram& hash_rev_seconds = metrics::Default().AddHistogram(
     metrics::ExponentialBounds(.01, 2, 15));
 }  // namespace
 
-Store::HistoryHash::HistoryHash(const Store& store, Of of, Revision revision, Revision compacted)
+Store::HistoryHash::HistoryHash(const Store& store, Revision revision, Revision compacted,
+                                HashedRuns* compaction_runs)
     : store_(store),
-      of_(of),
       revision_(revision),
       compacted_(compacted),
+      compaction_runs_(compaction_runs),
       rows_(store.ReadRows(Revision(0), revision, Reading::kScan)),
       options_{.revision = revision, .compacted = compacted} {}
+
+Store::HistoryHash::~HistoryHash() = default;
+
+uint32_t Store::HistoryHash::hash() const {
+  return incremental_ != nullptr ? incremental_->hash() : hasher_->hash();
+}
 
 StatusOr<bool> Store::HistoryHash::Step() {
   if (!planned_) {
     PlanSlice();
-    if (planned_) hasher_.emplace(std::move(options_));
+    if (planned_) BeginHashing();
     return false;
   }
-  RETURN_IF_ERROR(HashSlice());
-  if (rows_->Valid()) return false;
-  RETURN_IF_ERROR(rows_->status());
+  ASSIGN_OR_RETURN(const bool done, incremental_ != nullptr ? incremental_->Step() : HashSlice());
+  if (!done) return false;
+  if (incremental_ != nullptr) rows_found_ = incremental_->rows();
   if (rows_found_ == expected_rows_) return true;
   return absl::DataLossError("hashed " + std::to_string(rows_found_) + " revisions, expected " +
                              std::to_string(expected_rows_));
@@ -62,7 +70,7 @@ void Store::HistoryHash::PlanKey(const KeyIndex& key) {
   }
   const size_t first = key.CountDropped(compacted_);
   const size_t end = key.CountUpTo(revision_);
-  if (of_ == Of::kCompaction && key.CountDropped(revision_) < end) options_.keeps_any = true;
+  if (compaction_runs_ != nullptr && key.CountDropped(revision_) < end) options_.keeps_any = true;
   expected_rows_ += static_cast<int64_t>(end - first);
   for (size_t i = first; i < end; ++i) {
     const KeyIndex::Entry& entry = key.entries()[i];
@@ -71,7 +79,22 @@ void Store::HistoryHash::PlanKey(const KeyIndex& key) {
   }
 }
 
-Status Store::HistoryHash::HashSlice() {
+void Store::HistoryHash::BeginHashing() {
+  if (compaction_runs_ == nullptr || !options_.keeps_any) {
+    hasher_.emplace(std::move(options_));
+    return;
+  }
+  rows_.reset();
+  expected_rows_ -= present_.size() - options_.keep.size();  // Omitted rows are not counted.
+  incremental_ = std::make_unique<IncrementalHash>(
+      std::move(options_),
+      [this](Revision first, Revision last) {
+        return store_.ReadRows(first, last, Reading::kScan);
+      },
+      *compaction_runs_);
+}
+
+StatusOr<bool> Store::HistoryHash::HashSlice() {
   int64_t bytes = 0;
   for (int64_t n = 0; n < kSliceRows && bytes < kSliceBytes && rows_->Valid(); ++n, rows_->Next()) {
     const RowKey& key = rows_->key();
@@ -80,7 +103,8 @@ Status Store::HistoryHash::HashSlice() {
     ++rows_found_;
     hasher_->Add(key, rows_->key_bytes(), rows_->value());
   }
-  return rows_->status();
+  RETURN_IF_ERROR(rows_->status());
+  return !rows_->Valid();
 }
 
 StatusOr<HashKvResult> Store::HashKv(Revision revision) const {
@@ -107,7 +131,7 @@ StatusOr<HashKvResult> Store::HashKv(Revision revision) const {
   if (result.hashed < result.compacted) result.error = Error::kCompacted;
   if (result.hashed > result.current) result.error = Error::kFutureRevision;
   if (result.error != Error::kNone) return result;
-  HistoryHash history(*this, HistoryHash::Of::kHistory, result.hashed, result.compacted);
+  HistoryHash history(*this, result.hashed, result.compacted, /*compaction_runs=*/nullptr);
   for (bool done = false; !done;) {
     ASSIGN_OR_RETURN(done, history.Step());
   }

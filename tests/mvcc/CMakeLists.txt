@@ -36,6 +36,7 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     revision_set_test.cc
     revision_test.cc
     store/compaction_test.cc
+    store/incremental_hash_test.cc
     store/large_txn_test.cc
     store/large_values_test.cc
     store/read_epochs_test.cc
