@@ -123,7 +123,7 @@ class CompactionHashTest : public StoreTest, public ::testing::WithParamInterfac
   void WriteRandomly() {
     WriteTxn txn = store_->Begin();
     for (uint32_t n = 1 + random_() % 3; n > 0; --n) {
-      const std::string key = "key" + std::to_string(random_() % 150);
+      const std::string key = "key" + std::to_string(random_() % 2000);
       if (random_() % 5 == 0) {
         ASSERT_OK(txn.DeleteRange({key, {}}));
       } else {
@@ -147,8 +147,12 @@ class CompactionHashTest : public StoreTest, public ::testing::WithParamInterfac
 
 TEST_P(CompactionHashTest, EqualsTheHashOfAFullScan) {
   Compactor compactor(*store_, SystemClock(), 0, GetParam());
-  for (int round = 0; round < 40; ++round) {
-    if (round == 20) Delete("key", "kez");
+  for (int round = 0; round < 30; ++round) {
+    if (round == 20) {  // No run survives.
+      Delete(kFirstKey, kToTheEnd);
+      ASSERT_EQ(store_->Compact(store_->current_revision()), Error::kNone);
+      Finish(compactor);
+    }
     const Revision before = Put("last", "");
     if (round % 7 ==
         6) {  // The next compaction arrives before this one has ended, and has no hash.
@@ -157,7 +161,8 @@ TEST_P(CompactionHashTest, EqualsTheHashOfAFullScan) {
       Finish(compactor);
       continue;
     }
-    for (int i = round % 10 == 0 ? 200 : 10; i > 0; --i) WriteRandomly();
+    // The large rounds create more runs than one reader takes, so that a hash rereads only some.
+    for (int i = round == 0 || round == 21 ? 1500 : 30; i > 0; --i) WriteRandomly();
     const Revision revision = before + random_() % (store_->current_revision() - before + 1);
     const uint32_t expected = store_->HashKv(revision).value().hash;
     ASSERT_EQ(store_->Compact(revision), Error::kNone);
