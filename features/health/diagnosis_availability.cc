@@ -151,6 +151,7 @@ Finding Unreachable(const ClusterView& view, const Voters& voters, const Member&
     finding.remedy += " Do not replace it, because it may hold the only copy of the data.";
     return finding;
   }
+  finding.remedy += " If it has just started, it may still be receiving a snapshot.";
   const bool auto_join = UsesAutoJoin(view);
   finding.remedy += auto_join ? " If its data is lost, start it with an empty data directory, and "
                                 "--auto-join replaces it."
