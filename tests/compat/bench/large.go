@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -46,6 +45,7 @@ func largeSession(sizes Sizes) Session {
 		Workload{Name: "backup", Run: largeBackup, own: true},
 		// The compaction is late, so that the other phases have the full logical size.
 		Workload{Name: "compaction", Run: largePhase(largeCompaction)},
+		Workload{Name: "recompaction", Run: largePhase(largeRecompaction)},
 		Workload{Name: "restore", Run: largeRestore, own: true})
 }
 
@@ -286,65 +286,4 @@ func largeReplace(ctx context.Context, b *Bed) (Sample, error) {
 		return nil, err
 	}
 	return sample, errors.Join(follower.awaitRead(ctx), b.objects.expectStored(ctx, follower))
-}
-
-// largeCompaction compares the throughput of closed-loop pod updates before and during a compaction of
-// the whole history.
-func largeCompaction(ctx context.Context, b *Bed) (Sample, error) {
-	if b.large.Compacted {
-		if err := writeHistory(ctx, b); err != nil {
-			return nil, err
-		}
-	}
-	// A member reads all values after its start, which would lower the baseline.
-	if err := b.Cluster.awaitBackgroundWork(ctx, 100*b.Sizes.Rest); err != nil {
-		return nil, err
-	}
-	b.large.Compacted = true
-	if err := b.large.save(); err != nil {
-		return nil, err
-	}
-	client, err := b.Server.Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	// One stream of updates runs throughout, so that neither measurement includes its start or its end.
-	running, stop := context.WithCancel(ctx)
-	defer stop()
-	updated := make(chan error, 1)
-	go func() {
-		defer stop()
-		_, err := updatePods(ctx, running, b, math.MaxInt)
-		updated <- err
-	}()
-	throughput := func(operation func() error) (Sample, error) {
-		before, begin := b.objects.pods.updates.Load(), time.Now()
-		err := operation()
-		took := time.Since(begin)
-		return Sample{Took: milliseconds(took), OpsPerSecond: float64(b.objects.pods.updates.Load()-before) / took.Seconds()}, err
-	}
-	var baseline Sample
-	sample, err := b.measurePhase(ctx, func() (Sample, error) {
-		revision, err := currentRevision(ctx, client)
-		if err = errors.Join(err, sleep(running, b.Sizes.Window)); err != nil { // The caches warm up.
-			return nil, err
-		}
-		if baseline, err = throughput(func() error { return sleep(running, b.Sizes.LargeWindow) }); err != nil {
-			return nil, err
-		}
-		b.announce("compacting")
-		return throughput(func() error {
-			_, err := client.Compact(running, revision, clientv3.WithCompactPhysical())
-			return err
-		})
-	})
-	stop()
-	if err = errors.Join(<-updated, err); err != nil {
-		return nil, err
-	}
-	if baseline[OpsPerSecond] > 0 {
-		sample[ThroughputLoss] = 100 * (1 - sample[OpsPerSecond]/baseline[OpsPerSecond])
-	}
-	return sample, nil
 }

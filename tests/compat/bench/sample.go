@@ -41,6 +41,7 @@ const (
 	DiskShare      Metric = "disk_pct"    // of the logical size
 	Backup         Metric = "backup_mib"
 	ThroughputLoss Metric = "throughput_loss_pct" // of the throughput before the workload
+	ExtraCPU       Metric = "extra_cpu_s"         // of all members, beyond that of the traffic alone
 	LeaderChanges  Metric = "leader_changes"
 )
 
@@ -51,7 +52,7 @@ func (m Metric) toFloor() Metric { return m + "_to_floor" }
 var metrics = []Metric{
 	OpsPerSecond, P50, P99, P999, Slowest, CPUPerOp, Resident, PeakMemory, PeakGrowth, BesideIndex, Took, Pause,
 	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99,
-	Anonymous, Sent, Logical, Disk, DiskShare, Backup, ThroughputLoss, LeaderChanges,
+	Anonymous, Sent, Logical, Disk, DiskShare, Backup, ThroughputLoss, ExtraCPU, LeaderChanges,
 }
 
 // Sample is what one run of one workload measured. A metric that has no meaning for the workload, or
