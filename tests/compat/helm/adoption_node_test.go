@@ -191,17 +191,26 @@ func (a *adoption) goBack() {
 	expectEqual(a.t, "containers after an upgrade of the old release", a.containers(a.count), before)
 }
 
-// expectArmedHookToRemove shows that the members survived only because the hook was disarmed.
+// expectArmedHookToRemove shows that the members survived only because the hook was disarmed. The hook
+// sends its request only once, and etcd can refuse it soon after a restart, so it gets several attempts.
 func (a *adoption) expectArmedHookToRemove() {
 	a.t.Helper()
 	a.kubectl("exec", "old-etcd-2", "--", "rmdir", "/bitnami/etcd/member_removal.log")
-	a.kubectl("delete", "pod/old-etcd-2")
-	a.waitUntil(func() string {
-		if list, err := a.etcdctl("old-etcd-0", "member", "list"); err != nil || strings.Contains(list, "old-etcd-2") {
-			return fmt.Sprint("the hook has not removed its member: ", list, err)
+	for range 3 {
+		a.kubectl("delete", "pod/old-etcd-2")
+		var list string
+		a.waitUntil(func() string {
+			var err error
+			list, err = a.etcdctl("old-etcd-0", "member", "list")
+			return problem(err)
+		})
+		if !strings.Contains(list, "old-etcd-2") {
+			return
 		}
-		return ""
-	})
+		a.t.Log("the hook has not removed its member:", list)
+		a.waitForSize(a.count)
+	}
+	a.t.Fatal("the armed hook never removed its member")
 }
 
 // These are APISIX's defaults, with the labels of an early version of Bitnami's chart.
