@@ -10,6 +10,11 @@ namespace kvorum::mvcc {
 
 namespace {
 
+// Rows arrive in revision order, so nearly every step into a large index would miss the CPU caches.
+// Beyond this number of revisions, they are therefore inserted in batches, sorted by key.
+constexpr int64_t kLoadBatchRows = 1 << 18;
+constexpr size_t kLoadBatchBytes = 32 << 20;
+
 StatusOr<std::optional<Revision>> ReadMetaRevision(Backend& backend, std::string_view key) {
   ASSIGN_OR_RETURN(const std::optional<std::string> row, backend.Get(Bucket::kMeta, key));
   if (!row) return std::optional<Revision>();
@@ -35,6 +40,14 @@ StatusOr<uint64_t> ReadMetaNumber(Backend& backend, std::string_view key) {
 // up to C represents its whole history, because it carries its own create_revision and version. If
 // that row is a tombstone below C, the key does not exist.
 struct Store::Loader {
+  // A row that waits for its insertion into the index.
+  struct LoadedRow {
+    std::string key;
+    bool tombstone = false;
+    IndexPut put;       // A tombstone uses only the revision.
+    SharedBytes value;  // Empty unless the row is to be cached.
+  };
+
   explicit Loader(Store& s) : store(s) {}
 
   Status Run();
@@ -44,6 +57,8 @@ struct Store::Loader {
   Status AddKeyRow(const RowSummary& head, std::string_view value)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   uint32_t HashOrDefer(const RowSummary& row, std::string_view value);
+  void InsertBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  void Insert(LoadedRow& row) ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void DropOld(KeyIndex& key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void EraseCompactedTombstones() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   Status CheckCounters() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
@@ -61,6 +76,8 @@ struct Store::Loader {
   bool deferring = false;  // True if the value of the last put was not read.
   RevisionSet known_dead;  // The persisted dead set.
   RevisionSet found_dead;  // Further dead rows found while loading.
+  std::vector<LoadedRow> batch;
+  size_t batch_bytes = 0;
   // Keys that had a tombstone below C during loading.
   std::vector<std::string> tombstones;
   std::optional<Counters> counters;
@@ -79,6 +96,7 @@ Status Store::Loader::Run() {
   store.digester_.Compact(store.compacted_);
   RETURN_IF_ERROR(ReadDead());
   RETURN_IF_ERROR(ReadRows());
+  InsertBatch();
   EraseCompactedTombstones();
   RETURN_IF_ERROR(CheckCounters());
   AttachLeases();
@@ -170,6 +188,45 @@ Status Store::Loader::AddKeyRow(const RowSummary& row, std::string_view value) {
   current = std::max(current, revision.main);
   if (known_dead.Contains(revision)) return absl::OkStatus();
 
+  const uint32_t hash = HashOrDefer(row, value);
+  store.digester_.AddHistory(revision, hash);
+  leased |= row.lease != LeaseId(0);
+  // Warm the cache with rows that were read anyway, for the first range reads after a restart.
+  const bool cached = !row.row.tombstone && !value.empty() && store.cache_.HasCapacity();
+  batch.push_back({.key = std::string(row.key),
+                   .tombstone = row.row.tombstone,
+                   .put = {.revision = revision,
+                           .created = row.created,
+                           .version = row.version,
+                           .lease = row.lease,
+                           .row_bytes = row.row_bytes,
+                           .row_hash = hash},
+                   .value = cached ? SharedBytes(std::string(value)) : SharedBytes()});
+  batch_bytes += row.key.size() + batch.back().value.size();
+  if (store.index_.revisions() < kLoadBatchRows || std::ssize(batch) == kLoadBatchRows ||
+      batch_bytes >= kLoadBatchBytes) {
+    InsertBatch();
+  }
+  return absl::OkStatus();
+}
+
+void Store::Loader::InsertBatch() {
+  if (std::ranges::is_sorted(batch, {}, &LoadedRow::key)) {
+    for (LoadedRow& row : batch) Insert(row);
+  } else {
+    // The position orders the rows of one key by revision.
+    std::vector<std::pair<std::string_view, size_t>> order;
+    order.reserve(batch.size());
+    for (const LoadedRow& row : batch) order.emplace_back(row.key, order.size());
+    std::sort(order.begin(), order.end());
+    for (const auto& [key, position] : order) Insert(batch[position]);
+  }
+  batch.clear();
+  batch_bytes = 0;
+}
+
+void Store::Loader::Insert(LoadedRow& row) {
+  const RowRevision& revision = row.put.revision;
   if (revision.main <= store.compacted_) {
     KeyIndex* known = store.index_.Find(row.key);
     if (known != nullptr && !known->empty()) {
@@ -177,32 +234,13 @@ Status Store::Loader::AddKeyRow(const RowSummary& row, std::string_view value) {
       const KeyIndex::Entry& last = known->entries().back();
       if (!last.tombstone || last.main != store.compacted_.value()) DropOld(*known);
     }
-    if (row.row.tombstone && revision.main < store.compacted_) {
-      tombstones.emplace_back(row.key);
-    }
+    if (row.tombstone && revision.main < store.compacted_) tombstones.push_back(row.key);
   }
-  const uint32_t hash = HashOrDefer(row, value);
-  store.digester_.AddHistory(revision, hash);
-  if (row.row.tombstone) {
-    KeyIndex& key = store.index_.Tombstone(row.key, revision);
-    key_bytes += key.RowBytes(key.entries().back());
-    store.cache_.Remove(key);
-    return absl::OkStatus();
-  }
-  KeyIndex& key = store.index_.Put(row.key, {.revision = revision,
-                                             .created = row.created,
-                                             .version = row.version,
-                                             .lease = row.lease,
-                                             .row_bytes = row.row_bytes,
-                                             .row_hash = hash});
+  KeyIndex& key = row.tombstone ? store.index_.Tombstone(row.key, revision)
+                                : store.index_.Put(row.key, row.put);
   key_bytes += key.RowBytes(key.entries().back());
-  leased |= row.lease != LeaseId(0);
-  // Warm the cache with rows that were read anyway, for the first range reads after a restart.
   store.cache_.Remove(key);
-  if (!value.empty() && store.cache_.HasCapacity()) {
-    store.cache_.PutIfSpaceIsFree(key, SharedBytes(std::string(value)));
-  }
-  return absl::OkStatus();
+  store.cache_.PutIfSpaceIsFree(key, std::move(row.value));
 }
 
 // Returns the row's hash, or leaves the row to HashUnreadRows if its value was not read.

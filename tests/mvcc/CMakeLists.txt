@@ -43,6 +43,7 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     store/store_crash_test.cc
     store/store_digest_test.cc
     store/store_hash_test.cc
+    store/store_load_test.cc
     store/store_property_test.cc
     store/store_test.cc
   DEPS kvorum_mvcc kvorum_testing)
