@@ -72,6 +72,7 @@ kvorum_library(kvorum_server
     calls/directory_id_check.cc
     calls/lease_calls.cc
     calls/member_calls.cc
+    calls/page_counts.cc
     calls/peer_service.cc
     calls/proposer.cc
     calls/range_reader.cc

@@ -23,6 +23,7 @@
 #include "server/calls/directory_id_check.h"
 #include "server/calls/lease_calls.h"
 #include "server/calls/member_calls.h"
+#include "server/calls/page_counts.h"
 #include "server/calls/peer_service.h"
 #include "server/calls/proposer.h"
 #include "server/conditions.h"
@@ -293,6 +294,7 @@ class EtcdServer final : public Server {
   CompactionRunner compactions_;
   Defragmenter defragmenter_;
   StoreExchange exchange_;
+  PageCounts page_counts_;
   ReadPool read_pool_;
 
   std::atomic<bool> stopped_ = false;

@@ -69,13 +69,19 @@ class RangeMeter {
   const TimePoint begin_ = std::chrono::steady_clock::now();
 };
 
+auto RangesOf(const mvcc::Store& store) {
+  return [&store](const mvcc::KeyRange& range, const mvcc::RangeOptions& options) {
+    return store.Range(range, options);
+  };
+}
+
 }  // namespace
 
 Error EtcdServer::Range(const etcdserverpb::RangeRequest& request, RangeResult* result) {
   const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
   if (store == nullptr) return Error::kRebuilding;
-  const auto read = [&store](const mvcc::KeyRange& range, const mvcc::RangeOptions& options) {
-    return store->Range(range, options);
+  const auto read = [&](const mvcc::KeyRange& range, const mvcc::RangeOptions& options) {
+    return page_counts_.Range(RangesOf(*store), range, options);
   };
   const RangeMeter meter;
   const StatusOr<Error> error = ExecuteRange(request, read, result);
@@ -103,7 +109,7 @@ Error EtcdServer::RangeChunk(const etcdserverpb::RangeRequest& request, bool wit
   if (store == nullptr) return Error::kRebuilding;
   const auto read = [&](const mvcc::KeyRange& range, mvcc::RangeOptions options) {
     options.uncounted = !with_count;
-    return store->Range(range, options);
+    return page_counts_.Range(RangesOf(*store), range, options);
   };
   const StatusOr<Error> error = ExecuteRange(request, read, result);
   return error.ok() ? *error : OnReadFault(error.status());

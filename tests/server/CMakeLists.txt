@@ -55,6 +55,7 @@ kvorum_test(server_test PROGRAM server_tests
     snapshot/database_snapshot_test.cc
     calls/lease_calls_test.cc
     calls/member_calls_test.cc
+    calls/page_counts_test.cc
     snapshot/member_database_test.cc
     divergence_test.cc
     etcdserver/etcd_server_metrics_test.cc
