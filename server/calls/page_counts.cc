@@ -14,7 +14,10 @@ StatusOr<mvcc::RangeResult> PageCounts::Range(RangeSource source, const mvcc::Ke
   if (range.single() || options.count_only || page_rows <= 0) return source(range, options);
   const bool wants_count = !options.uncounted;
   const bool has_revision = options.revision > Revision(0);
-  const int64_t known = has_revision ? Take(range, options.revision).value_or(0) : 0;
+  int64_t known = 0;
+  if (has_revision) {
+    ASSIGN_OR_RETURN(known, KnownCount(source, range, options.revision));
+  }
   if (known > 0) options.uncounted = true;
   ASSIGN_OR_RETURN(mvcc::RangeResult result, source(range, options));
   if (result.error != mvcc::Error::kNone) return result;
@@ -32,15 +35,31 @@ StatusOr<mvcc::RangeResult> PageCounts::Range(RangeSource source, const mvcc::Ke
   return result;
 }
 
-std::optional<int64_t> PageCounts::Take(const mvcc::KeyRange& range, Revision revision) {
+StatusOr<int64_t> PageCounts::KnownCount(RangeSource source, const mvcc::KeyRange& range,
+                                         Revision revision) {
+  const std::optional<NextPage> page = Take(range, revision);
+  if (!page) return 0;
+  if (page->key == range.key) return page->count;
+  // A client with several endpoints has read the pages in between from other members.
+  ASSIGN_OR_RETURN(
+      const mvcc::RangeResult skipped,
+      source({.key = page->key, .end = range.key}, {.revision = revision, .count_only = true}));
+  return skipped.error == mvcc::Error::kNone ? std::max<int64_t>(page->count - skipped.count, 0)
+                                             : 0;
+}
+
+std::optional<PageCounts::NextPage> PageCounts::Take(const mvcc::KeyRange& range,
+                                                     Revision revision) {
   absl::MutexLock lock(&mutex_);
-  const auto found = std::ranges::find_if(pages_, [&](const NextPage& page) {
-    return page.revision == revision && page.key == range.key && page.end == range.end;
-  });
-  if (found == pages_.end()) return std::nullopt;
-  const int64_t count = found->count;
-  pages_.erase(found);
-  return count;
+  auto closest = pages_.end();
+  for (auto page = pages_.begin(); page != pages_.end(); ++page) {
+    if (page->revision != revision || page->end != range.end || page->key > range.key) continue;
+    if (closest == pages_.end() || page->key > closest->key) closest = page;
+  }
+  if (closest == pages_.end()) return std::nullopt;
+  NextPage taken = std::move(*closest);
+  pages_.erase(closest);
+  return taken;
 }
 
 void PageCounts::Remember(NextPage page) {

@@ -41,7 +41,10 @@ class PageCounts {
     int64_t count = 0;
   };
 
-  std::optional<int64_t> Take(const mvcc::KeyRange& range, Revision revision);
+  // Returns the number of keys in `range` if it follows from an earlier page, and otherwise 0.
+  StatusOr<int64_t> KnownCount(RangeSource source, const mvcc::KeyRange& range, Revision revision);
+  // Removes and returns the closest page of the same list that starts at or before `range`.
+  std::optional<NextPage> Take(const mvcc::KeyRange& range, Revision revision);
   void Remember(NextPage page);
 
   absl::Mutex mutex_;

@@ -42,6 +42,8 @@ TEST_F(StoreLoadTest, BatchesKeepTheOrderOfEachKeysRevisions) {
   WriteFiller();
   const Revision compacted = ChangeRandomKeys();
   const Revision middle = ChangeRandomKeys();
+  // These keys fill a batch, so that the histories of the others continue in the next one.
+  for (char name = 0; name < 33; ++name) Put(std::string(1 << 20, name), "");
   const Revision last = ChangeRandomKeys();
   ASSERT_EQ(store_->Compact(compacted), Error::kNone);
   const auto state = [&] {

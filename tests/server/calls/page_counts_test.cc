@@ -24,7 +24,7 @@ class PageCountsTest : public mvcc::StoreTest {
     const mvcc::RangeOptions options{
         .limit = kPageRows + 1, .revision = revision, .uncounted = uncounted};
     const auto source = [this](const mvcc::KeyRange& range, const mvcc::RangeOptions& given) {
-      store_counts_ += given.uncounted ? 0 : 1;
+      store_counts_ += given.uncounted || given.count_only ? 0 : 1;
       return store_->Range(range, given);
     };
     mvcc::RangeResult page = counts_.Range(source, {key, end}, options).value();
@@ -36,7 +36,7 @@ class PageCountsTest : public mvcc::StoreTest {
 
   PageCounts counts_;
   Revision listed_;
-  int store_counts_ = 0;  // The number of reads for which the store has counted.
+  int store_counts_ = 0;  // The number of pages that the store has counted in full.
 };
 
 TEST_F(PageCountsTest, OnlyTheFirstPageIsCountedWhileKeysChange) {
@@ -55,13 +55,34 @@ TEST_F(PageCountsTest, ChunksWithoutACountPassItOn) {
   EXPECT_EQ(store_counts_, 1);
 }
 
+TEST_F(PageCountsTest, PagesMayBeReadFromOtherMembers) {
+  Page("k", listed_);
+  Delete(KeyAt(2 * kPageRows));
+  Page(After(3 * kPageRows - 1), listed_);
+  Page(KeyAt(6 * kPageRows + 7), listed_);
+  EXPECT_EQ(store_counts_, 1);
+}
+
+TEST_F(PageCountsTest, AStartBeyondTheEndCountsNothing) {
+  listed_ = Put("m", "v");
+  Page("k", listed_);
+  EXPECT_EQ(Page("n", listed_).count, 0);
+}
+
+TEST_F(PageCountsTest, ALongKeyIsNotRemembered) {
+  const std::string end(PageCounts::kMaxKeyBytes + 1, 'l');
+  Page("k", listed_, end);
+  Page(After(kPageRows - 1), listed_, end);
+  EXPECT_EQ(store_counts_, 2);
+}
+
 TEST_F(PageCountsTest, AnotherRangeOrRevisionIsCounted) {
   Page("k", listed_);
   Delete(KeyAt(kKeys - 1));
   Page(After(kPageRows - 1), Revision(0));
   Page(After(kPageRows - 1), listed_ - 7);
   Page(After(kPageRows - 1), listed_, KeyAt(kKeys - 3));
-  Page(After(kPageRows), listed_);
+  Page(KeyAt(kPageRows - 1), listed_);
   EXPECT_EQ(store_counts_, 5);
 }
 
