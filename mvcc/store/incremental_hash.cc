@@ -25,8 +25,9 @@ constexpr uint32_t kCastagnoli = 0x82F63B78;
 uint32_t MultiplyCrcs(uint32_t left, uint32_t right) {
   uint32_t product = 0;
   for (; left != 0; left <<= 1) {
-    if ((left & kPolynomialOne) != 0) product ^= right;
-    right = (right >> 1) ^ ((right & 1) != 0 ? kCastagnoli : 0);
+    // These bits are random, so branches on them would be mispredicted.
+    product ^= (left / kPolynomialOne) * right;
+    right = (right >> 1) ^ ((right & 1) * kCastagnoli);
   }
   return product;
 }
