@@ -33,7 +33,10 @@ Status CheckPostReply(const PeerContext& context, MemberId to, const std::string
   constexpr int kNoContent = 204;
   constexpr int kForbidden = 403;
   if (reply.status == kNoContent) return absl::OkStatus();
-  if (reply.status == kForbidden) {
+  // A proxy, or a web server that has taken over a dead peer's address, may respond with 403 too.
+  const std::string* const cluster = http::FindHeader(reply.headers, "X-Etcd-Cluster-ID");
+  if (reply.status == kForbidden && cluster != nullptr &&
+      *cluster == HexId(context.identity.cluster())) {
     context.handler->OnRemovedFromCluster();
     return absl::PermissionDeniedError("the member has been permanently removed from the cluster");
   }
@@ -46,7 +49,6 @@ Status CheckPostReply(const PeerContext& context, MemberId to, const std::string
   if (text == kIncompatibleVersion) {
     LOG_ERROR("request sent was ignored by peer", {"remote-peer-id", HexId(to)});
   } else if (text == kClusterIdMismatch) {
-    const std::string* const cluster = http::FindHeader(reply.headers, "X-Etcd-Cluster-ID");
     LOG_ERROR("request sent was ignored due to cluster ID mismatch", {"remote-peer-id", HexId(to)},
               {"remote-peer-cluster-id", cluster == nullptr ? "" : cluster->c_str()},
               {"local-member-cluster-id", HexId(context.identity.cluster())});

@@ -48,8 +48,8 @@ enum class Delivery {
 // Validates a message and passes it to Raft. Thread-safe.
 Delivery Deliver(const PeerContext& context, raft::Message message);
 
-// Converts the response to a POST to another member into a Status. On 403, also notifies the
-// handler that this member was removed.
+// Converts the response to a POST to another member into a Status. On a 403 from this cluster,
+// also notifies the handler that this member was removed.
 Status CheckPostReply(const PeerContext& context, MemberId to, const std::string& url,
                       const http::Reply& reply);
 

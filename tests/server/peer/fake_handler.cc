@@ -179,6 +179,11 @@ bool FakeHandler::AwaitSnapshotSent(MemberId to) {
   return ok;
 }
 
+bool FakeHandler::was_removed() {
+  absl::MutexLock lock(&mutex_);
+  return removed_from_cluster_;
+}
+
 void FakeHandler::AwaitRemovedFromCluster() {
   absl::MutexLock lock(&mutex_);
   while (!removed_from_cluster_) changed_.Wait(&mutex_);

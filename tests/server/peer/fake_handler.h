@@ -59,6 +59,7 @@ class FakeHandler final : public Handler {
   // The outcome of the next snapshot to `to` that was not asked for yet.
   bool AwaitSnapshotSent(MemberId to);
   void AwaitRemovedFromCluster();
+  bool was_removed();
   // Waits until a duplicate of member `id` is reported, and returns the report's detail.
   std::string AwaitDuplicate(MemberId id);
   void AwaitNoDuplicate();

@@ -484,9 +484,25 @@ TEST(TransportTest, AnEarlyResponseEndsAnUploadThatNobodyReads) {
   one.transport->SendSnapshot(SnapshotFor(one, two, 1), std::make_unique<FakeSource>(100'000'000));
   const auto upload = listener.Accept();
   EXPECT_TRUE(upload->ReadUntil("\r\n\r\n").starts_with("POST /raft/snapshot "));
-  upload->Send("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n");
+  upload->Send("HTTP/1.1 403 Forbidden\r\nX-Etcd-Cluster-ID: abc\r\nContent-Length: 0\r\n\r\n");
   EXPECT_FALSE(one.handler.AwaitSnapshotSent(two.id));
   one.handler.AwaitRemovedFromCluster();
+}
+
+TEST(TransportTest, A403FromAnotherServerIsNoRemoval) {
+  for (const char* const header : {"", "X-Etcd-Cluster-ID: abd\r\n"}) {
+    RawListener listener;
+    TestMember one(1);
+    TestMember two(2);
+    one.transport->AddPeer(two.id, {"http://" + listener.address()});
+    [[maybe_unused]] const auto streams = {listener.Accept(), listener.Accept()};
+    one.transport->SendSnapshot(SnapshotFor(one, two, 1), std::make_unique<FakeSource>(10));
+    const auto upload = listener.Accept();
+    EXPECT_TRUE(upload->ReadUntil("\r\n\r\n").starts_with("POST /raft/snapshot "));
+    upload->Send(StrCat("HTTP/1.1 403 Forbidden\r\n", header, "Content-Length: 0\r\n\r\n"));
+    EXPECT_FALSE(one.handler.AwaitSnapshotSent(two.id));
+    EXPECT_FALSE(one.handler.was_removed());
+  }
 }
 
 TEST(TransportTest, SnapshotToAnUnknownPeerFailsImmediately) {
