@@ -123,13 +123,24 @@ struct LeaseTimeToLiveWaiter : Waiter {
   LeaseTimeToLiveResult result;
 };
 
-// A membership change requested by a client.
+// A membership change, requested by a client or decided by the leader itself.
 struct MemberChange {
   enum class Kind { kAdd, kAddLearner, kRemove, kUpdate, kPromote };
   Kind kind = Kind::kRemove;
   MemberId id;
   std::vector<std::string> peer_urls;  // URLs of the added member, or new URLs of the updated one.
   std::string token;  // The caller's auth token, in case the request is forwarded to the leader.
+
+  // The remaining fields are for changes that the leader has decided.
+  //
+  // The sorted voters on which the decision rests. Unless this is empty, the change is never
+  // forwarded, and fails with kNotLeader unless it enters this leader's Raft log while exactly
+  // these are the voters.
+  std::vector<MemberId> expected_voters;
+  // For kAddLearner: true skips --strict-reconfig-check, which counts a learner as a dead voter.
+  bool skips_strict_check = false;
+  // For kRemove: the context of the Raft entry, which only apply observers read.
+  std::string removal_context;
 };
 
 // The state that the member reports about itself, read without consensus.

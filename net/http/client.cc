@@ -124,7 +124,9 @@ class Client::PendingCall final : public Closable,
 
   void Connect() {
     if (host_ != nullptr) ++host_->dialing;
-    connection_ = ClientConnection::New(state_->loop.get(), state_->options.dial);
+    DialOptions dial = state_->options.dial;
+    dial.remote_address = call_.remote_address;
+    connection_ = ClientConnection::New(state_->loop.get(), dial);
     connection_->Connect(
         url_, state_->options.dial_timeout,
         [self = shared_from_this()](const Status& status) { self->OnConnect(status); });
@@ -174,7 +176,7 @@ class Client::PendingCall final : public Closable,
     } else if (reply_.body.size() + chunk->size() > call_.max_body_bytes) {
       Fail(absl::ResourceExhaustedError("response body is too large"));
     } else if (chunk->empty()) {
-      if (connection_->reusable()) {
+      if (connection_->reusable() && call_.remote_address.empty()) {
         state_->Keep(url_.text, std::move(connection_));
       } else {
         connection_->Close();
@@ -248,6 +250,7 @@ Client::Client(std::shared_ptr<IoLoop> loop, Options options)
 Client::~Client() { state_->CloseIdle(); }
 
 std::weak_ptr<Closable> Client::Send(const Url& url, Call call, Done done) {
+  if (!call.remote_address.empty()) call.may_repeat = false;
   const bool queued = state_->options.max_connections > 0 && call.may_repeat;
   auto pending = std::make_shared<PendingCall>(state_, url, std::move(call), std::move(done));
   queued ? pending->Enqueue() : pending->Start();

@@ -48,6 +48,8 @@ class Client {
     Duration response_timeout;                   // Timeout for the response headers.
     size_t max_body_bytes = 0;                   // A longer response body is an error.
     bool may_repeat = true;  // If false, the request is sent only once, on a new connection.
+    // See DialOptions::remote_address. Such a request has a connection of its own.
+    std::string remote_address;
   };
   using Done = std::function<void(StatusOr<Reply>)>;
 

@@ -133,7 +133,9 @@ class Connection final : public ClientConnection, public std::enable_shared_from
       TryNext(asio::error::host_not_found);
       return;
     }
-    if (auto literal = LiteralAddresses(url.hostname()); !literal.empty()) {
+    const bool is_pinned = proxy_ == nullptr && !options_.remote_address.empty();
+    if (auto literal = LiteralAddresses(is_pinned ? options_.remote_address : url.hostname());
+        !literal.empty()) {
       TryAddresses({.error = {}, .addresses = std::move(literal)});
       return;
     }

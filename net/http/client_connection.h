@@ -31,6 +31,9 @@ class ProxySelector;
 struct DialOptions {
   // Source IP address. If empty, the OS chooses.
   std::string local_address;
+  // The IP address to dial instead of those of the URL's host name, which TLS still verifies. A
+  // connection through a proxy ignores it.
+  std::string remote_address;
   // If null, https and unixs URLs cannot be dialed.
   std::shared_ptr<tls::Context> tls;
   Duration handshake_timeout = std::chrono::seconds(10);

@@ -56,6 +56,7 @@ raftpb::ConfChange ToConfChange(const MemberChange& change) {
       break;
     case MemberChange::Kind::kRemove:
       result.set_type(raftpb::ConfChangeRemoveNode);
+      if (!change.removal_context.empty()) result.set_context(change.removal_context);
       break;
     case MemberChange::Kind::kUpdate:
       result.set_type(raftpb::ConfChangeUpdateNode);
@@ -116,6 +117,7 @@ Error MemberCalls::MayBeReachedBy(const MemberChange& change) const {
 Error MemberCalls::MayAdd(const MemberChange& change) const {
   if (const Error error = MayBeReachedBy(change); error != Error::kOk) return error;
   if (!deps_.config->strict_reconfig_check) return Error::kOk;
+  if (IsLearner(change) && change.skips_strict_check) return Error::kOk;
   const Error error = CheckAdd(View(), IsLearner(change));
   if (error == Error::kOk) return error;
   const bool unhealthy = error == Error::kUnhealthy;
@@ -201,6 +203,7 @@ void MemberCalls::PromoteApplied(const raft::RawNode& node, const MemberChange& 
 }
 
 void MemberCalls::PassOnPromotion(const MemberChange& change, ProposalWaiter* waiter) {
+  if (!change.expected_voters.empty()) return ResumeOne(waiter, Error::kNotLeader);
   const std::optional<MemberInfo> leader = deps_.membership->Find(deps_.raft->leader());
   if (deps_.peers == nullptr || !leader) return ResumeOne(waiter, Error::kNoLeader);
   if (ProposalGate* const gate = deps_.extensions->gate()) {
@@ -248,12 +251,14 @@ void MemberCalls::Propose(const MemberChange& change, TimePoint deadline, Propos
     return ResumeOne(waiter, Error::kStopped);
   }
   ProposalGate* const gate = deps_.extensions->gate();
-  if (gate == nullptr) return deps_.raft->ProposeConfChange(std::move(proposal), deadline);
-  gate->OnPropose(proposal, caller, deadline, [this, proposal, deadline](Error error) {
+  const ConfChangeProposal queued{
+      .change = proposal, .deadline = deadline, .expected_voters = change.expected_voters};
+  if (gate == nullptr) return deps_.raft->ProposeConfChange(queued);
+  gate->OnPropose(proposal, caller, deadline, [this, queued](Error error) {
     if (error == Error::kOk) {
-      deps_.raft->ProposeConfChange(proposal, deadline);
+      deps_.raft->ProposeConfChange(queued);
     } else {
-      deps_.wait_list->Fail(proposal.id(), error);
+      deps_.wait_list->Fail(queued.change.id(), error);
     }
     return error == Error::kOk;
   });

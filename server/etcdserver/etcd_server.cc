@@ -333,16 +333,18 @@ void EtcdServer::Start() {
   start(log_reads_, "log-reads");
 }
 
-// Returns the voter that has been connected the longest, or nullopt if none is connected.
-std::optional<MemberId> EtcdServer::LongestConnectedVoter() const {
-  std::optional<TimePoint> oldest;
+// Of the connected voters with the highest rank, returns the one that has been connected longest.
+std::optional<MemberId> EtcdServer::ChooseSuccessor() const {
+  std::pair<int64_t, TimePoint> best;
   std::optional<MemberId> found;
   if (deps_.peers == nullptr) return found;
   for (const MemberInfo& member : state_->membership().Members()) {
     if (member.is_learner || member.id == identity_.member) continue;
     const std::optional<TimePoint> since = deps_.peers->ActiveSince(member.id);
-    if (since && (!oldest || *since < *oldest)) {
-      oldest = since;
+    if (!since) continue;
+    const std::pair order(-extensions_.RankSuccessor(member.id), *since);
+    if (!found || order < best) {
+      best = order;
       found = member.id;
     }
   }
@@ -362,7 +364,7 @@ void EtcdServer::TransferLeadership() {
              {"local-member-id", self}, {"current-leader-member-id", current});
     return;
   }
-  const std::optional<MemberId> target = LongestConnectedVoter();
+  const std::optional<MemberId> target = ChooseSuccessor();
   Error error = target ? Error::kOk : Error::kUnhealthy;
   if (target && !threads_.empty()) {  // Without threads, waiting would block the stages.
     Notification done;

@@ -226,7 +226,7 @@ class EtcdServer final : public Server {
   Status Install(const raft::Snapshot& snapshot);
   // Called when this member has been removed from the cluster.
   void OnRemoved();
-  std::optional<MemberId> LongestConnectedVoter() const;
+  std::optional<MemberId> ChooseSuccessor() const;
   // Returns true if a quorum of voters has not been connected continuously since `since`.
   bool QuorumMayHaveRestarted(TimePoint since) const;
   // Returns true if `other` has the same hash at this member's revision. Blocks.

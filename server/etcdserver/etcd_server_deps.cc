@@ -150,6 +150,7 @@ LeaderTransfers::Deps EtcdServer::LeaderTransfersDeps() {
               },
           .transfer =
               [this](MemberId target) {
+                extensions_.OnTransferRequested(target, raft_.term());
                 raft_.Run([target](raft::RawNode& node) { node.TransferLeader(target); });
               }};
 }

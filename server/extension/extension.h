@@ -6,6 +6,7 @@
 // entry of an unknown kind stops a member.
 
 #include "base/metrics/metrics.h"
+#include "base/types.h"
 
 namespace kvorumpb {
 class DescribeResponse;
@@ -25,10 +26,14 @@ class Extension {
   // without Start. The store is still readable. The extension that was added last stops first.
   virtual void Stop() {}
 
-  // These two run on any thread, and must not block.
+  // The remaining methods run on any thread, and must not block.
   virtual void CollectMetrics(metrics::Samples*) const {}
   // Adds the settings and faults that the health rules examine.
   virtual void Describe(kvorumpb::DescribeResponse*) const {}
+  // A client or the shutdown is about to transfer this member's leadership of `term` to `target`.
+  virtual void OnTransferRequested(MemberId /*target*/, Term /*term*/) {}
+  // A stopping leader transfers its leadership to a connected voter with the highest rank.
+  virtual int64_t RankSuccessor(MemberId /*voter*/) const { return 0; }
 };
 
 }  // namespace kvorum::server

@@ -31,6 +31,16 @@ void Extensions::Describe(kvorumpb::DescribeResponse* response) const {
   for (const auto& extension : owned_) extension->Describe(response);
 }
 
+void Extensions::OnTransferRequested(MemberId target, Term term) const {
+  for (const auto& extension : owned_) extension->OnTransferRequested(target, term);
+}
+
+int64_t Extensions::RankSuccessor(MemberId voter) const {
+  int64_t rank = 0;
+  for (const auto& extension : owned_) rank += extension->RankSuccessor(voter);
+  return rank;
+}
+
 void Extensions::Clear() {
   observers_ = {};
   gate_ = nullptr;

@@ -36,6 +36,8 @@ class Extensions {
   void Stop();
   void CollectMetrics(metrics::Samples* samples) const;
   void Describe(kvorumpb::DescribeResponse* response) const;
+  void OnTransferRequested(MemberId target, Term term) const;
+  int64_t RankSuccessor(MemberId voter) const;  // Returns the sum.
 
   // Destroys the extensions, the last one first. REQUIRES: no stage runs.
   void Clear();

@@ -195,7 +195,8 @@ void PeerClient::Query(const std::string& url, const Request& request, Duration 
                   {.request = std::make_shared<const std::string>(std::move(bytes)),
                    .response_timeout = timeout,
                    .max_body_bytes = request.max_reply_bytes,
-                   .may_repeat = request.may_repeat},
+                   .may_repeat = request.may_repeat,
+                   .remote_address = request.remote_address},
                   [limit, done = std::move(done)](StatusOr<http::Reply> reply) {
                     limit->timer.Cancel();
                     if (!reply.ok() && limit->reached) {
@@ -395,7 +396,8 @@ void PeerClient::PostJson(const std::string& url, JsonRequest json, Duration tim
                            .path = std::move(json.path),
                            .headers = {{"Content-Type", "application/json"}},
                            .body = std::move(json.body),
-                           .max_reply_bytes = json.max_reply_bytes};
+                           .max_reply_bytes = json.max_reply_bytes,
+                           .remote_address = std::move(json.remote_address)};
   const auto take = [done = std::move(done)](StatusOr<http::Reply> reply) {
     if (!reply.ok()) return done(reply.status());
     if (reply->status == http::kNotFound) {

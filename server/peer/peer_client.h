@@ -42,6 +42,7 @@ struct JsonRequest {
   std::string path;
   std::string body;
   size_t max_reply_bytes = 0;
+  std::string remote_address;  // See http::DialOptions.
 };
 
 class PeerClient {
@@ -115,6 +116,7 @@ class PeerClient {
     size_t max_reply_bytes = 1 << 20;  // Small, because parsed JSON takes many times its size.
     bool may_repeat = true;
     bool is_renewal = false;
+    std::string remote_address;
   };
   struct Round;
   static Request LeaseRequest(std::string path, std::string body);

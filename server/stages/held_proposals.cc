@@ -14,6 +14,13 @@ Error ErrorOf(raft::ProposeResult result) {
 uint64_t RequestId(const Proposal& proposal) { return proposal.request_id; }
 uint64_t RequestId(const ConfChangeProposal& proposal) { return proposal.change.id(); }
 
+// REQUIRES: no membership change is pending, so that the node's configuration is the latest.
+bool IsOutdated(const ConfChangeProposal& proposal, const raft::RawNode& node) {
+  if (proposal.expected_voters.empty()) return false;
+  return node.role() != raft::Role::kLeader ||
+         !std::ranges::equal(node.config().voters.incoming.ids(), proposal.expected_voters);
+}
+
 }  // namespace
 
 int64_t CostOf(const raft::Message& message) {
@@ -91,6 +98,10 @@ void HeldProposals::ProposeTo(raft::RawNode& node) {
     const ConfChangeProposal proposal = std::move(changes_.front());
     changes_.pop_front();
     bytes_ -= CostOf(proposal);
+    if (IsOutdated(proposal, node)) {
+      wait_list_.Fail(RequestId(proposal), Error::kNotLeader);
+      continue;
+    }
     const raft::ProposeResult result = node.ProposeConfChange(proposal.change);
     if (result != raft::ProposeResult::kOk) {
       wait_list_.Fail(RequestId(proposal), ErrorOf(result));

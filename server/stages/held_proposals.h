@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/clock.h"
@@ -32,6 +33,7 @@ struct Proposal {
 struct ConfChangeProposal {
   raftpb::ConfChange change;  // Its `id` is the request ID.
   TimePoint deadline;
+  std::vector<MemberId> expected_voters;  // See MemberChange.
 };
 
 struct ForwardedProposal {

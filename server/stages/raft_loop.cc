@@ -105,8 +105,8 @@ bool RaftLoop::ProposeTogether(std::vector<Proposal> proposals) {
   });
 }
 
-void RaftLoop::ProposeConfChange(raftpb::ConfChange change, TimePoint deadline) {
-  inbox_.Push(Event(ConfChangeProposal{.change = std::move(change), .deadline = deadline}), 0);
+void RaftLoop::ProposeConfChange(ConfChangeProposal proposal) {
+  inbox_.Push(Event(std::move(proposal)), 0);
 }
 
 bool RaftLoop::Receive(raft::Message message) {

@@ -104,8 +104,8 @@ class RaftLoop : public Stage {
   // but may fail or be lost individually. The inbox does not limit them, so they must be rare.
   // Returns false after Close.
   [[nodiscard]] bool ProposeTogether(std::vector<Proposal> proposals);
-  // Queues a membership change. It fails at `deadline` if there was no leader to accept it.
-  void ProposeConfChange(raftpb::ConfChange change, TimePoint deadline);
+  // Queues a membership change. It fails at its deadline if there was no leader to accept it.
+  void ProposeConfChange(ConfChangeProposal proposal);
   // Queues a message from a peer. Returns false, and drops it, if the inbox is full.
   bool Receive(raft::Message message);
   // Runs `work` on the loop's thread, between two events. This is for infrequent operations such as

@@ -49,9 +49,10 @@ class HeldProposalsTest : public testing::Test {
                         .required_leader_term = required_leader_term});
     return call;
   }
-  Call& HoldChange(uint64_t id, uint64_t learner) {
+  Call& HoldChange(uint64_t id, uint64_t learner, std::vector<MemberId> expected_voters = {}) {
     Call& call = Waiting(id);
-    ConfChangeProposal proposal{.deadline = Deadline()};
+    ConfChangeProposal proposal{.deadline = Deadline(),
+                                .expected_voters = std::move(expected_voters)};
     proposal.change.set_id(id);
     proposal.change.set_type(raftpb::ConfChangeAddLearnerNode);
     proposal.change.set_node_id(learner);
@@ -132,6 +133,21 @@ TEST_F(HeldProposalsTest, LeaderOnlyProposalsFailInAnotherTerm) {
   EXPECT_FALSE(anybodys.ended);
   ASSERT_TRUE(of_another.ended);
   EXPECT_EQ(of_another.error, Error::kNotLeader);
+}
+
+TEST_F(HeldProposalsTest, ALeadersOwnChangeNeedsItsLeadershipAndTheExpectedVoters) {
+  Call& on_follower = HoldChange(1, 2, {kSelf});
+  held_.ProposeTo(*node_);
+  EXPECT_EQ(on_follower.error, Error::kNotLeader);
+
+  ASSERT_NO_FATAL_FAILURE(Lead());
+  const Index before = node_->last_index();
+  Call& outdated = HoldChange(2, 2, {kSelf, MemberId(3)});
+  Call& current = HoldChange(3, 2, {kSelf});
+  held_.ProposeTo(*node_);
+  EXPECT_EQ(outdated.error, Error::kNotLeader);
+  EXPECT_FALSE(current.ended);
+  EXPECT_EQ(node_->last_index(), before + 1);
 }
 
 TEST_F(HeldProposalsTest, AllWritesEnterTheLogAtOnceAndInOrder) {
