@@ -3,7 +3,7 @@
 # The parts that run in a member are one library, so that small features share a unity batch. The
 # parts that the tools need too are libraries of their own, in the subfolders.
 kvorum_library(kvorum_features
-  COLD_FOLDERS backup console health join lease_keys maintenance relay traffic usage
+  COLD_FOLDERS backup console health join leadership lease_keys maintenance relay traffic usage
   SOURCES
     backup/open_target.cc
     backup/status.cc
@@ -31,15 +31,23 @@ kvorum_library(kvorum_features
     join/id_check.cc
     join/join_route.cc
     join/joiner.cc
+    join/leader_view.cc
     join/members.cc
     join/messages.cc
     join/open_member.cc
+    join/replaced_members.cc
+    join/replacement.cc
+    join/replacement_status.cc
     join/restored_member.cc
     join/service.cc
     join/settings.cc
     join/survey.cc
     join/transport_port.cc
     join/waiting_port.cc
+    leadership/attach.cc
+    leadership/http_port.cc
+    leadership/transfer_policy.cc
+    leadership/voter_reports.cc
     maintenance/attach.cc
     maintenance/auto_maintenance.cc
     maintenance/maintenance_policy.cc

@@ -15,6 +15,7 @@ kvorum_library(kvorum_startup COLD
     memory_lock.cc
     preflight.cc
     release_pages.cc
+    restart.cc
     signals.cc
     upgrade_guard.cc
   DEPS kvorum_backup_restore kvorum_features kvorum_flags kvorum_server_discovery)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/log/log.h"
+#include "base/net/lookup_host.h"
 #include "cmd/kvorum/backup_bootstrap.h"
 #include "cmd/kvorum/check_config.h"
 #include "cmd/kvorum/upgrade_guard.h"
@@ -16,6 +17,7 @@
 #include "features/join/open_member.h"
 #include "features/join/settings.h"
 #include "features/join/waiting_port.h"
+#include "features/leadership/attach.h"
 #include "features/lease_keys/lease_keys_service.h"
 #include "features/maintenance/attach.h"
 #include "features/prefix_quota/prefix_quota_check.h"
@@ -41,6 +43,14 @@ void RecordDamageBeforeExit(const server::Config& config, Env* env) {
                             "At its next start, --auto-join replaces it and keeps its files");
 }
 
+// Lets a supervisor recognize a removed member's directory. The server does not read the file.
+void MarkAsRemoved(const server::Config& config, Env& env) {
+  const std::string member = server::DataPaths::Of(config).member;
+  Status status = env.WriteFile(JoinPath(member, "REMOVED"), "");
+  if (status.ok()) status = env.SyncDir(member);
+  if (!status.ok()) LOG_WARN("auto-join failed to record the removal", {"error", status});
+}
+
 Status CheckWithoutFiles(const server::Config& config, const flags::Outcome& flags) {
   if (flags.console) RETURN_IF_ERROR(console::CheckAvailable());
   return join::CheckSettings(flags.join, config, flags.discovery);
@@ -54,9 +64,11 @@ Status CheckFeatureSettings(const server::Config& config, const flags::Outcome& 
   return CheckAuditLogPath(flags.audit.path);
 }
 
+bool IsFinalRemoval(const Status& status) { return join::IsRemovalByOperator(status); }
+
 Features::Features(const flags::Outcome& flags, server::peer::Transport* peers,
                    health::CertificateSource certificates)
-    : flags_(flags), certificates_(std::move(certificates)), relay_(peers) {
+    : flags_(flags), certificates_(std::move(certificates)), relay_(peers), priority_port_(peers) {
   if (flags.join.enabled) join_port_.emplace(peers);
 }
 
@@ -105,7 +117,8 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::JoinCluster(
     release_ports();
     waiting.emplace(config, reason);
   };
-  hooks.on_removed = [&] { OnRemoved(config, *deps.env); };
+  hooks.on_removed = [&] { MarkAsRemoved(config, *deps.env); };
+  hooks.resolve = LookUpHost;
   if (!flags_.discovery.domain.empty()) {
     hooks.discover = [&] { return server::discovery::LookUpCluster(flags_.discovery, config); };
   }
@@ -124,6 +137,7 @@ Status Features::Attach(const server::ExtensionHost& host) {
     if (log != nullptr) log->RecordBackup(nullptr, revision);
   });
   maintenance::Attach(host);
+  leadership::Attach(host, flags_.leadership, &priority_port_);
   if (!flags_.prefix_quotas.empty()) {
     prefix_quotas_ = &host.extensions.Add(
         std::make_unique<prefix_quota::PrefixQuotas>(flags_.prefix_quotas, host.state.store()));
@@ -152,13 +166,15 @@ void Features::Register(api::Registry& registry) {
 
 void Features::OnStopped() { upgrade_guard_->RecordStop(); }
 
-// Lets a supervisor recognize a removed member's directory. The server does not read the file.
-void Features::OnRemoved(const server::Config& config, Env& env) const {
-  if (!join_port_) return;
-  const std::string member = server::DataPaths::Of(config).member;
-  Status status = env.WriteFile(JoinPath(member, "REMOVED"), "");
-  if (status.ok()) status = env.SyncDir(member);
-  if (!status.ok()) LOG_WARN("auto-join failed to record the removal", {"error", status});
+Status Features::OnRemoved(const server::Config& config, Env& env) {
+  if (RestartsAfterRemoval(flags_)) {
+    server::Server& member = host_.value().server;
+    return WithContext(
+        join::RecordRemoval(config, env, *NewSystemRandom(), member.member_id(), member.Members()),
+        "auto-join cannot record the removal of this member");
+  }
+  if (join_port_) MarkAsRemoved(config, env);
+  return absl::OkStatus();
 }
 
 }  // namespace kvorum

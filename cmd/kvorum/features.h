@@ -12,6 +12,7 @@
 #include "features/backup/target.h"
 #include "features/health/diagnostics_service.h"
 #include "features/join/transport_port.h"
+#include "features/leadership/http_port.h"
 #include "features/prefix_quota/prefix_quotas.h"
 #include "features/relay/relay.h"
 #include "server/etcdserver/etcd_server.h"
@@ -25,6 +26,14 @@ class UpgradeGuard;
 
 // Checks the features' settings as a start would, without writing files or using the network.
 Status CheckFeatureSettings(const server::Config& config, const flags::Outcome& flags);
+
+// Returns true if the program must start again when its member has stopped because of its removal.
+// With --force-new-cluster, that start would split the member off as a cluster of its own.
+inline bool RestartsAfterRemoval(const flags::Outcome& flags) {
+  return flags.join.replaces_dead_members() && !flags.config->force_new_cluster;
+}
+// Returns true if the start has ended because an operator has removed the member.
+bool IsFinalRemoval(const Status& status);
 
 class Features {
  public:
@@ -46,8 +55,9 @@ class Features {
   void OnServing() { relay_.Start(); }
   void OnStopping() { relay_.Stop(); }
   // One of these is called after the member has stopped: OnRemoved if the cluster has removed it.
+  // If RestartsAfterRemoval, the next start then finds out whether the member may join again.
   void OnStopped();
-  void OnRemoved(const server::Config& config, Env& env) const;
+  Status OnRemoved(const server::Config& config, Env& env);
 
  private:
   StatusOr<std::unique_ptr<server::EtcdServer>> JoinCluster(
@@ -58,6 +68,7 @@ class Features {
   const flags::Outcome& flags_;
   const health::CertificateSource certificates_;
   relay::Relay relay_;
+  leadership::HttpPort priority_port_;
   std::optional<join::TransportPort> join_port_;   // Empty without --auto-join.
   std::unique_ptr<backup::Target> backup_target_;  // Null without --backup-url.
 

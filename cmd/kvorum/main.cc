@@ -37,6 +37,7 @@
 #include "cmd/kvorum/memory_lock.h"
 #include "cmd/kvorum/preflight.h"
 #include "cmd/kvorum/release_pages.h"
+#include "cmd/kvorum/restart.h"
 #include "cmd/kvorum/signals.h"
 #include "cmd/kvorum/thread_limit.h"
 #include "mvcc/backend/corruption.h"
@@ -321,7 +322,7 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   member.Stop();
   front->Join();
   if (removed) {
-    features.OnRemoved(config, env);
+    RETURN_IF_ERROR(features.OnRemoved(config, env));
   } else {
     features.OnStopped();
   }
@@ -361,8 +362,13 @@ int Main(int argc, char** argv) {
     StopSignals signals;
     ended = Serve(config, outcome, args, signals);
   }
+  if (IsFinalRemoval(ended.status())) {
+    LOG_WARN("exiting", {"error", ended.status()});
+    return EXIT_SUCCESS;
+  }
   if (!ended.ok()) return FailStart(ended.status());
   if (*ended != 0) StopSignals::EndBy(*ended);
+  if (RestartsAfterRemoval(outcome)) return FailStart(Restart(argv));
   return EXIT_SUCCESS;  // The member was removed from the cluster.
 }
 

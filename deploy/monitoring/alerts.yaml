@@ -121,7 +121,7 @@ groups:
           summary: "{{ $labels.instance }} keeps failing to {{ $labels.action }} automatically"
           description: "Check its server log and its free disk space. See docs/space.md#automatic-maintenance."
       - alert: kvorumAutoJoinWaiting # A waiting member is up, so etcdMembersDown does not fire.
-        expr: kvorum_auto_join_waiting == 1
+        expr: kvorum_auto_join_waiting == 1 unless kvorum_auto_join_spare == 1
         for: 10m
         labels: {severity: critical}
         annotations:
@@ -134,6 +134,34 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has replaced itself because its files were damaged"
           description: "Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md."
+      - alert: kvorumReplacementStuck
+        expr: kvorum_auto_join_dead_voters > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader {{ $labels.instance }} has not replaced a dead voter"
+          description: "kvorumctl status shows whether a newcomer is missing or cannot join. See docs/disposable-hosts.md."
+      - alert: kvorumBelowTargetSize
+        expr: kvorum_cluster_voters < kvorum_auto_join_size
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster of {{ $labels.instance }} has fewer voters than --auto-join-size"
+          description: "Start more hosts, or check why the newcomers wait. See docs/disposable-hosts.md."
+      - alert: kvorumReplacedCopy
+        expr: kvorum_auto_join_replaced_copies > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} was replaced while it was unreachable, and keeps its old data"
+          description: "Delete replaced-ID in its data directory once you no longer need it. See docs/disposable-hosts.md."
+      - alert: kvorumLeaderOfLastResort
+        expr: etcd_server_is_leader == 1 and kvorum_leader_priority == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} leads although its priority is 0"
+          description: "kvorumctl status shows why no other member takes over. See docs/leader-priority.md."
       - alert: kvorumBackendRebuilt
         expr: kvorum_incomplete_backends > 0
         for: 5m

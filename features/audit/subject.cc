@@ -205,11 +205,15 @@ Subject SubjectOf(const etcdserverpb::TxnRequest& txn) {
 
 Subject SubjectOf(const raftpb::ConfChange& change) {
   Subject subject = WithFields("MemberAdd", {{"member", HexId(change.node_id())}});
-  if (change.type() == raftpb::ConfChangeRemoveNode) subject.method = "MemberRemove";
+  if (change.type() == raftpb::ConfChangeRemoveNode) {
+    subject.method = "MemberRemove";
+    if (!change.context().empty()) AppendNameField(&subject.fields, "reason", change.context());
+    return subject;
+  }
   if (change.type() == raftpb::ConfChangeUpdateNode) subject.method = "MemberUpdate";
   if (change.type() == raftpb::ConfChangeAddLearnerNode) subject.fields += R"(,"learner":true)";
   const auto context = server::ParseConfChangeContext(change.context());
-  if (!context.ok()) return subject;  // A removal has no context.
+  if (!context.ok()) return subject;
   if (context->is_promote) {
     subject.method = "MemberPromote";
   } else {

@@ -76,6 +76,11 @@ std::string ProgramOf(const MemberState& state) {
   return state.etcd_version;
 }
 
+std::optional<uint32_t> PriorityOf(const Member& member) {
+  if (!member.state || member.state->program == Program::kUnknown) return std::nullopt;
+  return member.state->leader_priority;
+}
+
 bool HasDiskFault(const Member& member) {
   return member.state && std::ranges::any_of(member.state->conditions, [](const Condition& c) {
            return c.type == "disk_stalled" || c.type == "directory_lost";

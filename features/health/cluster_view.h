@@ -12,6 +12,9 @@
 
 namespace kvorum::health {
 
+// The priority of etcd, and of kvorum without --leader-priority.
+inline constexpr uint32_t kDefaultLeaderPriority = 1;
+
 enum class Program { kUnknown, kEtcd, kKvorum };
 
 struct Alarm {
@@ -64,6 +67,16 @@ struct PrefixQuotaUse {
   int64_t limit_bytes = 0;
 };
 
+// The fields of kvorumpb.Replacement.
+struct ReplacementState {
+  uint64_t size = 0;
+  int64_t replace_after_milliseconds = 0;
+  std::vector<MemberId> dead_voters;
+  MemberId successor;
+  uint32_t newcomers = 0;
+  std::string obstacle;
+};
+
 // The state that a member reports about itself.
 struct MemberState {
   ClusterId cluster;
@@ -94,6 +107,10 @@ struct MemberState {
   bool audit_strict = false;
   std::optional<int64_t> uptime_milliseconds;
   std::vector<PrefixQuotaUse> prefix_quotas;
+  std::optional<ReplacementState> replacement;  // Set if the member runs with --auto-join-size.
+  std::vector<std::string> replaced_copies;
+  uint32_t leader_priority = kDefaultLeaderPriority;
+  std::string priority_obstacle;  // A sentence, if the leader keeps a preferred member waiting.
   // Why a linearizable read failed. Only voters that have a leader are tested.
   std::string read_error;
   // Why `program` is unknown.
@@ -161,6 +178,8 @@ std::vector<std::string> AlarmsOf(const Member& member, const ClusterView& view)
 std::string NameOf(const Member& member);
 // Returns, for example, "kvorum 0.3.0" or "etcd 3.7.4".
 std::string ProgramOf(const MemberState& state);
+// Returns the member's --leader-priority, if it is known.
+std::optional<uint32_t> PriorityOf(const Member& member);
 // Returns true if the member reports a stalled disk or a lost directory, so that it is not ready.
 bool HasDiskFault(const Member& member);
 // Returns the number of committed entries that the member has not applied.

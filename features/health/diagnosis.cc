@@ -64,6 +64,7 @@ Findings Diagnose(const ClusterView& view) {
   DiagnoseDrills(view, &findings);
   DiagnoseCertificates(view, &findings);
   DiagnoseClusterSize(view, &findings);
+  DiagnosePlacement(view, &findings);
   DiagnoseVersions(view, &findings);
   std::ranges::stable_sort(findings, std::greater(), &Finding::severity);
   return findings;

@@ -58,6 +58,13 @@ bool UsesAutoJoin(const ClusterView& view) {
       view.members, [](const Member& member) { return member.state && member.state->auto_join; });
 }
 
+bool ReplacesDeadMembers(const ClusterView& view) {
+  return std::ranges::any_of(view.members, [](const Member& member) {
+    return member.state && member.state->replacement &&
+           member.state->replacement->replace_after_milliseconds > 0;
+  });
+}
+
 std::string FailuresText(const std::vector<Failure>& failures) {
   return absl::StrJoin(failures, "; ", [](std::string* out, const Failure& failure) {
     StrAppend(out, failure.endpoint, ": ", failure.cause);
@@ -152,6 +159,12 @@ Finding Unreachable(const ClusterView& view, const Voters& voters, const Member&
     return finding;
   }
   finding.remedy += " If it has just started, it may still be receiving a snapshot.";
+  if (ReplacesDeadMembers(view)) {
+    finding.remedy +=
+        " If its host is gone, a newcomer replaces it after --auto-join-replace-after.";
+    finding.page = "docs/disposable-hosts.md#a-replacement";
+    return finding;
+  }
   const bool auto_join = UsesAutoJoin(view);
   finding.remedy += auto_join ? " If its data is lost, start it with an empty data directory, and "
                                 "--auto-join replaces it."
@@ -227,6 +240,15 @@ void DiagnoseProgress(const ClusterView& view, const Member& member, Findings* f
          .summary = StrCat(subject, " failed a linearizable read: ", state.read_error, "."),
          .remedy = "Check its disk, its connection to the leader, and its server log.",
          .page = "docs/slow-writes.md"});
+  } else if (member.is_learner && state.replacement) {
+    findings->push_back(
+        {.severity = Severity::kNotice,
+         .code = "learner",
+         .members = {member.id},
+         .summary = StrCat(subject, " is a learner, so it does not vote."),
+         .remedy = "If it joined by itself, it is promoted once it has caught up and a voter is "
+                   "dead or missing.",
+         .page = "docs/disposable-hosts.md#a-replacement"});
   } else if (member.is_learner) {
     findings->push_back(
         {.severity = Severity::kNotice,

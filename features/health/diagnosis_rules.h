@@ -14,6 +14,7 @@ namespace kvorum::health {
 void DiagnoseAvailability(const ClusterView& view, Findings* findings);
 void DiagnoseClusterSize(const ClusterView& view, Findings* findings);
 void DiagnoseConditions(const ClusterView& view, Findings* findings);
+void DiagnosePlacement(const ClusterView& view, Findings* findings);
 void DiagnoseSpace(const ClusterView& view, Findings* findings);
 void DiagnoseBackup(const ClusterView& view, Findings* findings);
 void DiagnoseDrills(const ClusterView& view, Findings* findings);

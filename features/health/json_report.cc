@@ -74,7 +74,8 @@ Json StateJson(const Member& member, const MemberState& state, const ClusterView
           {"dbSizeQuota", state.quota_bytes == 0 ? Json() : Json(state.quota_bytes)},
           {"diskFree", OrNull(FreeDiskOf(state))},
           {"certificates", certificates},
-          {"backup", state.backup ? BackupJson(*state.backup) : Json()}};
+          {"backup", state.backup ? BackupJson(*state.backup) : Json()},
+          {"leaderPriority", OrNull(PriorityOf(member))}};
 }
 
 Json MemberJson(const Member& member, const ClusterView& view) {

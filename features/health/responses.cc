@@ -46,6 +46,16 @@ DrillState DrillStateOf(const kvorumpb::RestoreDrill& drill) {
           .error = drill.error()};
 }
 
+ReplacementState ReplacementStateOf(const kvorumpb::Replacement& replacement) {
+  ReplacementState state = {.size = replacement.size(),
+                            .replace_after_milliseconds = replacement.replace_after_milliseconds(),
+                            .successor = MemberId(replacement.successor()),
+                            .newcomers = replacement.newcomers(),
+                            .obstacle = replacement.obstacle()};
+  for (const uint64_t id : replacement.dead_voters()) state.dead_voters.emplace_back(id);
+  return state;
+}
+
 }  // namespace
 
 Member MemberOf(const etcdserverpb::Member& member) {
@@ -101,6 +111,12 @@ void AddDescription(const kvorumpb::DescribeResponse& response, MemberState* sta
   for (const kvorumpb::Disk& disk : response.disks()) {
     state->disk_free_bytes[disk.part()] = disk.free_bytes();
     if (disk.limits_inodes()) state->disk_free_inodes[disk.part()] = disk.free_inodes();
+  }
+  if (response.has_replacement()) state->replacement = ReplacementStateOf(response.replacement());
+  state->replaced_copies = {response.replaced_copies().begin(), response.replaced_copies().end()};
+  if (response.has_leader_priority()) {
+    state->leader_priority = response.leader_priority().priority();
+    state->priority_obstacle = response.leader_priority().obstacle();
   }
   state->audit_strict = response.audit_strict();
   if (response.uptime_milliseconds() > 0) {

@@ -8,6 +8,7 @@
 
 #include "base/strings.h"
 #include "features/join/members.h"
+#include "features/join/replacement.h"
 #include "server/membership/membership.h"
 
 namespace kvorum::join {
@@ -75,16 +76,16 @@ bool LearnerSlotsArePermanent(const server::MemberTable& table) {
          }) >= table.max_learners;
 }
 
-// Returns true if the healthy voters are a quorum after `changed` has left or joined the voters.
-bool KeepsQuorum(const LeaderView& view, MemberId changed) {
-  size_t voters = view.table.members.contains(changed) ? 0 : 1;
-  size_t healthy = 0;
-  for (const auto& [id, member] : view.table.members) {
-    if (member.is_learner != (id == changed)) continue;
-    ++voters;
-    if (id == view.self || view.health.IsHealthy(id)) ++healthy;
+// Waits if the voters and the learners that will be promoted fill --auto-join-size.
+std::optional<Admission> CheckSize(const State& sender, const LeaderView& view) {
+  if (!IsPromotable(sender.id) || HasPlaceForNewcomer(view)) return std::nullopt;
+  const size_t voters = VotersOf(view).size();
+  std::string detail = StrCat("the cluster has ", voters, " voters");
+  if (OpenPlaces(view) > 0) {
+    detail += " and a learner for each open place";
   }
-  return healthy >= Quorum(voters);
+  return Postpone(Reason::kClusterFull,
+                  StrCat(detail, ", and the leader has --auto-join-size=", view.size));
 }
 
 // A successor may skip the learner stage, because the cluster then has as many voters as before the
@@ -93,9 +94,13 @@ Admission Add(const Request& request, const LeaderView& view) {
   const State& sender = request.sender;
   const server::MemberInfo member{
       .id = sender.id, .name = sender.name, .peer_urls = sender.peer_urls};
-  const std::optional<Admission> wait = CheckLearnerLimit(view.table, MemberId(0));
+  const std::optional<Admission> full = CheckSize(sender, view);
+  const std::optional<Admission> wait = full ? full : CheckLearnerLimit(view.table, MemberId(0));
   if (!wait) return {.action = Admission::Action::kAdd, .member = member};
-  if (!view.table.removed.contains(request.former) || !IsPromotable(sender.id) ||
+  if (const server::MemberInfo* const dead = FindDeadLearner(view)) {
+    return {.action = Admission::Action::kRemoveDead, .member = *dead};
+  }
+  if (full || !view.table.removed.contains(request.former) || !IsPromotable(sender.id) ||
       !LearnerSlotsArePermanent(view.table)) {
     return *wait;
   }
@@ -105,13 +110,32 @@ Admission Add(const Request& request, const LeaderView& view) {
   return {.action = Admission::Action::kAddVoter, .member = member};
 }
 
+// A member is removed only if --max-learners lets its successor in, or if a learner waits for its
+// place. In a cluster above its size, the successor then waits like any newcomer.
+std::optional<Admission> CheckSuccession(const LeaderView& view, const server::MemberInfo& former) {
+  if (!former.is_learner && (LearnerSlotsArePermanent(view.table) ||
+                             (view.size != 0 && FindSuccessor(view) != nullptr))) {
+    return std::nullopt;
+  }
+  std::optional<Admission> wait = CheckLearnerLimit(view.table, former.id);
+  const server::MemberInfo* const dead = FindDeadLearner(view);
+  if (!wait || dead == nullptr) return wait;
+  return Admission{.action = Admission::Action::kRemoveDead, .member = *dead};
+}
+
 Admission Replace(const Request& request, const LeaderView& view,
                   const server::MemberInfo& former) {
   const State& sender = request.sender;
   const bool damaged = sender.phase == Phase::kDamaged;
   // A member without client URLs has not published its name yet.
-  if (former.name != sender.name && !former.client_urls.empty()) {
-    return Postpone(Reason::kRefused, StrCat("the peer URL belongs to ", Describe(former)));
+  const bool reuses_url = former.name != sender.name && !former.client_urls.empty();
+  // Two members cannot have one URL, so a dead member must leave before its successor is added.
+  if (reuses_url && (damaged || IsPermanentLearner(former) || !IsDead(view, former.id))) {
+    const bool may_die = !damaged && !IsPermanentLearner(former) && view.dead_samples > 0;
+    return Postpone(
+        Reason::kRefused,
+        StrCat("the peer URL belongs to ", Describe(former),
+               may_die ? ", until it has been unreachable for --auto-join-replace-after" : ""));
   }
   if (!damaged && IsReservedFor(former, sender.peer_urls) && view.health.HasNoEntries(former.id)) {
     return {.action = Admission::Action::kAssign, .member = former};
@@ -125,14 +149,12 @@ Admission Replace(const Request& request, const LeaderView& view,
                     StrCat(Describe(former), " has not been silent for ",
                            FollowerHealth::kSilentTimeouts, " election timeouts"));
   }
-  // A member is removed only if its successor can be added.
-  if (former.is_learner || !LearnerSlotsArePermanent(view.table)) {
-    if (const auto wait = CheckLearnerLimit(view.table, former.id)) return *wait;
-  }
+  if (const std::optional<Admission> first = CheckSuccession(view, former)) return *first;
   if (!former.is_learner && !KeepsQuorum(view, former.id)) {
     return Postpone(Reason::kRefused, "too few of the other voters are healthy");
   }
-  return {.action = Admission::Action::kRemove, .member = former};
+  return {.action = reuses_url ? Admission::Action::kRemoveDead : Admission::Action::kRemove,
+          .member = former};
 }
 
 }  // namespace
@@ -149,7 +171,10 @@ Admission Admit(const Request& request, const LeaderView& view) {
     return Conclude(Verdict::Kind::kRemoved);
   }
   if (const server::MemberInfo* const former = FindFormer(sender, view.table)) {
-    return Replace(request, view, *former);
+    // A dead member with the same name at another URL is replaced like any other.
+    const bool is_namesake = !damaged && !ShareUrl(former->peer_urls, sender.peer_urls) &&
+                             !IsPermanentLearner(*former) && IsDead(view, former->id);
+    if (!is_namesake) return Replace(request, view, *former);
   }
   if (damaged) return Conclude(Verdict::Kind::kNotAMember);
   return Add(request, view);
@@ -172,6 +197,7 @@ Status ReachesSender(const Request& request, const Responses& responses) {
 }
 
 std::optional<server::MemberInfo> NextPromotion(const LeaderView& view) {
+  if (OpenPlaces(view) == 0) return std::nullopt;
   for (const auto& [id, member] : view.table.members) {
     // A learner publishes its name once it knows the leader and can propose.
     if (member.is_learner && IsPromotable(id) && !member.name.empty() && view.health.IsStable(id) &&

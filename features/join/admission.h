@@ -3,28 +3,18 @@
 // promote. They are pure functions; service.h carries out the results.
 
 #include <optional>
-#include <string>
 
-#include "features/join/follower_health.h"
+#include "features/join/leader_view.h"
 #include "features/join/messages.h"
 #include "features/join/survey.h"
-#include "server/membership/member_table.h"
 
 namespace kvorum::join {
 
-struct LeaderView {
-  MemberId self;
-  ClusterId cluster;
-  std::string cluster_version;
-  std::string token_digest;
-  server::MemberTable table;
-  FollowerHealth health;
-};
-
 struct Admission {
-  // Each action requires that the peer URLs of `member` lead to the sender (see ReachesSender).
+  // Each action requires that the peer URLs of `member` lead to the sender (see ReachesSender). The
+  // exception is kRemoveDead, which makes room for the sender and requires that of its own URLs.
   // kAdd adds a learner. kAddVoter gives a removed voter's place back if no learner can be added.
-  enum class Action { kNone, kRemove, kAdd, kAddVoter, kAssign };
+  enum class Action { kNone, kRemove, kRemoveDead, kAdd, kAddVoter, kAssign };
   Action action = Action::kNone;
   server::MemberInfo member;
   Verdict verdict;  // The response if there is no action.

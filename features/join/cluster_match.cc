@@ -34,6 +34,8 @@ bool IsOwnCluster(const View& view, ClusterId cluster,
     // The list may use another name for a member's address.
     const Response* const response = FirstResponse(view.responses, urls);
     const bool responded = response != nullptr && response->sender.cluster == cluster;
+    // The other listed hosts of such a cluster may have been replaced long ago.
+    if (responded && response->sender.size != 0 && view.self.size != 0) return true;
     if (responded) listed.insert(response->sender.id);
     ++(is_member || responded ? inside : outside);
   }

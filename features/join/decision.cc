@@ -3,6 +3,7 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 #include <utility>
@@ -61,9 +62,11 @@ class Decider {
         clusters_[peer.state().cluster].push_back(peer);
       }
     }
+    if (self_.size != 0) IgnoreOtherClusters();
   }
 
   Decision Run() const {
+    if (const std::optional<Decision> removal = CheckRemoval()) return *removal;
     if (const std::optional<Decision> conflict = CheckId()) return *conflict;
     if (self_.phase == Phase::kPrepared) return Prepared();
     if (clusters_.size() > 1) return DifferentClusters();
@@ -81,6 +84,19 @@ class Decider {
 
  private:
   // ---- Helpers ----
+
+  // The addresses of disposable hosts pass to other clusters, while lists and peers still name
+  // them.
+  void IgnoreOtherClusters() {
+    const auto keep_only = [this](const auto& is_kept) {
+      if (std::ranges::any_of(clusters_, is_kept)) std::erase_if(clusters_, std::not_fn(is_kept));
+    };
+    keep_only([this](const auto& cluster) { return cluster.first == view_.known_cluster; });
+    keep_only([](const auto& cluster) {
+      return std::ranges::any_of(cluster.second,
+                                 [](const Responder& peer) { return peer.response->same_token; });
+    });
+  }
 
   const Response* ResponseOf(const std::vector<std::string>& urls) const {
     return FirstResponse(view_.responses, urls);
@@ -164,6 +180,48 @@ class Decider {
     return WaitFor(Reason::kDifferentClusters, absl::StrJoin(parts, ", "));
   }
 
+  // ---- This member may have been removed ----
+
+  std::optional<Decision> CheckRemoval() const {
+    for (const Responder& peer : all_) {
+      if (self_.phase == Phase::kDamaged && peer.state().cluster == view_.known_cluster &&
+          ListsAsReplaced(peer.state(), view_.old_id)) {
+        return Decision{.kind = Kind::kReplaced};
+      }
+      // An ID without a WAL has no data to keep. One with a WAL learns of its removal from Raft.
+      if (self_.phase == Phase::kEmpty && ListsAsReplaced(peer.state(), self_.id)) {
+        return Decision{.kind = Kind::kNewId};
+      }
+    }
+    if (self_.phase != Phase::kDamaged || !view_.was_removed) return std::nullopt;
+    return RemovedByOperator();
+  }
+
+  // Any voter may be the only one that knows of a replacement, so all of them must deny it.
+  Decision RemovedByOperator() const {
+    const auto leader = std::ranges::find_if(all_, [this](const Responder& peer) {
+      return peer.leads() && peer.state().cluster == view_.known_cluster;
+    });
+    const std::string_view question =
+        "this member was removed, and only its cluster knows whether it may join again: ";
+    if (leader == all_.end() || FindMember(leader->state().members, view_.old_id) != nullptr) {
+      // The report may have been wrong, and the cluster may need this member's vote. A member that
+      // really was removed is only rejected again.
+      if (view_.has_listened) return {.kind = Kind::kResume};
+      return WaitFor(Reason::kNoLeader, StrCat(question, "no leader has confirmed the removal"));
+    }
+    for (const server::MemberInfo& member : leader->state().members) {
+      if (member.is_learner) continue;
+      const Response* const response = ResponseOf(member.peer_urls);
+      if (response == nullptr || response->sender.replaying ||
+          FindMember(response->sender.members, view_.old_id) != nullptr) {
+        return WaitFor(Reason::kNoLeader,
+                       StrCat(question, Describe(member), " has not confirmed the removal"));
+      }
+    }
+    return {.kind = Kind::kStayOut};
+  }
+
   // ---- A cluster exists ----
 
   Decision Join(ClusterId cluster, const std::vector<Responder>& peers) const {
@@ -190,7 +248,11 @@ class Decider {
                      StrCat(peer.url, " has a different --initial-cluster-token"));
     }
     if (!IsOwnCluster(view_, cluster, members)) return OtherCluster(cluster, peers.front().url);
-    const auto leader = std::ranges::find_if(peers, &Responder::leads);
+    // A listed name may have several addresses, and lead to another member next time.
+    auto leader = std::ranges::find_if(peers, [](const Responder& peer) {
+      return peer.leads() && ShareUrl({peer.url}, peer.state().peer_urls);
+    });
+    if (leader == peers.end()) leader = std::ranges::find_if(peers, &Responder::leads);
     Decision decision = leader == peers.end() ? WithoutLeader(cluster, members)
                                               : Decision{.kind = Kind::kAskLeader,
                                                          .plan = {.cluster = cluster},
@@ -265,7 +327,16 @@ class Decider {
   // ---- No peer has data ----
 
   Decision Found() const {
+    // A newcomer only ever joins, so what its operator needs is the error of the connection.
+    if (self_.size != 0 && view_.list_has_names && !view_.list.contains(self_.name)) {
+      if (const std::optional<Decision> wait = WaitForListed()) return *wait;
+    }
     if (self_.cluster_exists) return ClusterExists();
+    if (view_.was_removed) {
+      return WaitFor(Reason::kNoLeader,
+                     "no running member of the cluster has responded, and a member that was "
+                     "replaced never founds a cluster");
+    }
     if (const std::optional<Decision> wait = WaitForOthers()) return *wait;
     for (const Responder& peer : all_) {
       const State& state = peer.state();
@@ -440,6 +511,10 @@ class Decider {
 
 Decision Decide(const View& view) { return Decider(view).Run(); }
 
+bool ListsAsReplaced(const State& state, MemberId id) {
+  return std::ranges::find(state.replaced, id) != state.replaced.end();
+}
+
 std::string ListText(const server::InitialCluster& list) {
   std::vector<std::string> members;
   for (const auto& [name, urls] : list) members.push_back(absl::StrJoin(urls, "+"));
@@ -464,6 +539,7 @@ std::string_view NextStep(Reason reason) {
   switch (reason) {
     case Reason::kStarting:
     case Reason::kRestoring:
+    case Reason::kClusterFull:
       return "";
     case Reason::kFormerMemberActive:
       return "if this persists, check whether another running member has this --name";

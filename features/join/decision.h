@@ -40,6 +40,10 @@ struct View {
   ClusterId known_cluster;
   // True if an earlier process drew the ID, so that a copy of the directory may have used it.
   bool id_is_inherited = false;
+  // In kDamaged: the ID in the member's WAL, or 0 if it is unreadable.
+  MemberId old_id;
+  // True if the member knows that `old_id`, or in kEmpty an earlier ID, has been removed.
+  bool was_removed = false;
 };
 
 struct Decision {
@@ -52,6 +56,9 @@ struct Decision {
     kDiscard,      // Delete the WAL, which has no data and whose cluster can never form.
     kCheckBackup,  // Determine View::origin, because no listed member has data.
     kNewId,        // Give up the ID. `detail` is the evidence against it, if there is any.
+    kReplaced,     // The leader has replaced View::old_id. Move its files aside and join again.
+    kStayOut,      // An operator has removed View::old_id.
+    kResume,       // No leader confirms the removal of View::old_id. Start on its files.
   };
   Kind kind = Kind::kWait;
   server::ClusterPlan plan;
@@ -66,6 +73,8 @@ struct Decision {
 
 Decision Decide(const View& view);
 
+// Returns true if the sender of `state` knows that the leader has replaced `id`.
+bool ListsAsReplaced(const State& state, MemberId id);
 // Returns the URLs of `list` in a form that is the same for all members with that list.
 std::string ListText(const server::InitialCluster& list);
 // Returns what a founder confirms: its list, and the origin of the data if there is any.

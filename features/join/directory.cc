@@ -32,10 +32,13 @@
 namespace kvorum::join {
 namespace {
 
-std::string CopyIn(const std::string& dir) { return JoinPath(dir, "damaged"); }
+constexpr char kDamagedCopyName[] = "damaged";
+constexpr char kReplacedCopyPrefix[] = "replaced-";
 
 // Returns false for the entries of a directory that are not among the member's current files.
-bool IsMemberFile(const std::string& name) { return name != "lost+found" && name != "damaged"; }
+bool IsMemberFile(const std::string& name) {
+  return name != "lost+found" && name != kDamagedCopyName && !name.starts_with(kReplacedCopyPrefix);
+}
 
 bool IsSegmentFile(const std::string& name) { return name.ends_with(".wal"); }
 
@@ -50,6 +53,7 @@ std::string FirstSegment() {
 
 constexpr char kClusterAttribute[] = "cluster:";
 constexpr char kLostEntriesAttribute[] = "lost-entries";
+constexpr char kRemovedSelfAttribute[] = "removed-self:";
 
 // Earlier releases ignore a record with an unknown line, but accept any value of `list`. The newer
 // fields are therefore attributes that follow the digest, separated by spaces.
@@ -58,6 +62,9 @@ std::string EncodeList(const Record& record) {
   if (record.cluster != ClusterId(0))
     StrAppend(&text, " ", kClusterAttribute, HexId(record.cluster));
   if (record.lost_entries) StrAppend(&text, " ", kLostEntriesAttribute);
+  if (record.removed_self != MemberId(0)) {
+    StrAppend(&text, " ", kRemovedSelfAttribute, HexId(record.removed_self));
+  }
   return text;
 }
 
@@ -66,10 +73,13 @@ void ParseList(const std::string& text, Record* record) {
   const std::vector<absl::string_view> words = absl::StrSplit(text, ' ');
   record->list_digest = std::string(words.front());
   for (absl::string_view word : words) {
-    uint64_t cluster = 0;
+    uint64_t id = 0;
     if (word == kLostEntriesAttribute) record->lost_entries = true;
-    if (absl::ConsumePrefix(&word, kClusterAttribute) && absl::SimpleHexAtoi(word, &cluster)) {
-      record->cluster = ClusterId(cluster);
+    if (absl::ConsumePrefix(&word, kClusterAttribute) && absl::SimpleHexAtoi(word, &id)) {
+      record->cluster = ClusterId(id);
+    } else if (absl::ConsumePrefix(&word, kRemovedSelfAttribute) &&
+               absl::SimpleHexAtoi(word, &id)) {
+      record->removed_self = MemberId(id);
     }
   }
 }
@@ -140,15 +150,18 @@ Status MoveFiles(Env& env, const std::string& from, const std::string& to,
 // Keeps the files in a subdirectory of `from` if `to` is on another volume. Only a rename can tell,
 // because a bind mount has the device number of its source.
 Status MoveWithinVolume(Env& env, const std::string& from, const std::string& to,
-                        const NameFilter& is_moved) {
+                        const std::string& copy_name, const NameFilter& is_moved) {
   const Status moved = MoveFiles(env, from, to, is_moved);
   if (!ToStd(moved.message()).ends_with(std::strerror(EXDEV))) return moved;
-  return MoveFiles(env, from, CopyIn(from), is_moved);
+  return MoveFiles(env, from, JoinPath(from, copy_name), is_moved);
 }
 
 }  // namespace
 
-std::string Directory::copy_path() const { return CopyIn(paths_.data); }
+std::string CopyNameOf(const Record& record) {
+  if (record.removed_self == MemberId(0)) return kDamagedCopyName;
+  return StrCat(kReplacedCopyPrefix, HexId(record.removed_self));
+}
 
 StatusOr<std::optional<Record>> Directory::ReadRecord() {
   const StatusOr<std::string> text = env_.ReadFile(record_path());
@@ -170,8 +183,8 @@ Status Directory::RemoveRecord() {
   return env_.SyncDir(paths_.member);
 }
 
-ClusterId Directory::ReadClusterId() {
-  return wal::FindMetadata(env_, paths_.wal).value_or(wal::Metadata()).cluster;
+wal::Metadata Directory::ReadIdentity() {
+  return wal::FindMetadata(env_, paths_.wal).value_or(wal::Metadata());
 }
 
 std::optional<BlankLog> Directory::ReadBlankLog() {
@@ -249,7 +262,7 @@ Status Directory::DiscardBlankLog() {
 
 Status Directory::CheckNoDamagedCopy() {
   for (const std::string& dir : {paths_.data, paths_.member, paths_.wal, paths_.snap}) {
-    const std::string path = CopyIn(dir);
+    const std::string path = JoinPath(dir, kDamagedCopyName);
     ASSIGN_OR_RETURN(const bool exists, env_.CheckExists(path));
     if (!exists) continue;
     return absl::FailedPreconditionError(
@@ -260,16 +273,28 @@ Status Directory::CheckNoDamagedCopy() {
   return absl::OkStatus();
 }
 
-Status Directory::MoveDamagedFiles() {
-  const std::string copy = JoinPath(copy_path(), "member");
+std::vector<std::string> Directory::ReplacedCopies() {
+  std::vector<std::string> copies;
+  for (const std::string& dir : {paths_.data, paths_.member, paths_.wal, paths_.snap}) {
+    for (const std::string& name : env_.List(dir).value_or(std::vector<std::string>())) {
+      if (name.starts_with(kReplacedCopyPrefix)) copies.push_back(JoinPath(dir, name));
+    }
+  }
+  return copies;
+}
+
+Status Directory::MoveFilesTo(const std::string& copy_name) {
+  const std::string copy = JoinPath(copy_path(copy_name), "member");
   RETURN_IF_ERROR(CreateDurableDirs(env_, copy));
   // An earlier attempt may have been killed before it synced these.
   RETURN_IF_ERROR(env_.SyncDir(paths_.data));
-  RETURN_IF_ERROR(env_.SyncDir(copy_path()));
-  const std::string wal_copy = HasOwnWalDir() ? CopyIn(paths_.wal) : JoinPath(copy, "wal");
-  RETURN_IF_ERROR(MoveWithinVolume(env_, paths_.wal, wal_copy, IsSegmentFile));
-  RETURN_IF_ERROR(MoveWithinVolume(env_, paths_.snap, JoinPath(copy, "snap"), IsMemberFile));
-  return MoveWithinVolume(env_, paths_.member, copy, [](const std::string& name) {
+  RETURN_IF_ERROR(env_.SyncDir(copy_path(copy_name)));
+  const std::string wal_copy =
+      HasOwnWalDir() ? JoinPath(paths_.wal, copy_name) : JoinPath(copy, "wal");
+  RETURN_IF_ERROR(MoveWithinVolume(env_, paths_.wal, wal_copy, copy_name, IsSegmentFile));
+  RETURN_IF_ERROR(
+      MoveWithinVolume(env_, paths_.snap, JoinPath(copy, "snap"), copy_name, IsMemberFile));
+  return MoveWithinVolume(env_, paths_.member, copy, copy_name, [](const std::string& name) {
     return IsMemberFile(name) && name != "wal" && name != "snap" && name != "LOCK" &&
            !name.starts_with("JOIN");
   });

@@ -5,6 +5,7 @@
 //   damaged/member/    the damaged or outdated files; `damaged` is itself a data directory
 //   <dir>/damaged/     those of --wal-dir, and of member, member/wal or member/snap if that
 //                      directory is on another volume
+//   replaced-ID/       in the same places, the files of member ID after the leader replaced it
 //
 // Every operation is durable when it returns, and can be repeated after a crash.
 // REQUIRES: the data directory is locked.
@@ -35,9 +36,15 @@ struct Record {
   std::vector<std::string> peer_urls;
   ClusterId cluster;          // The cluster of `former`, or 0.
   bool lost_entries = false;  // With `damaged`: the member must not start Raft on its files again.
+  // The ID under which this member has run until its removal, or 0. With `removed`, it is known
+  // that the leader has replaced it, and otherwise an operator may have removed it.
+  MemberId removed_self;
 
   friend bool operator==(const Record&, const Record&) = default;
 };
+
+// Returns the name of the directory that receives the files of the record's member.
+std::string CopyNameOf(const Record& record);
 
 // A WAL that holds at most the entries that founding members write themselves.
 struct BlankLog {
@@ -56,8 +63,8 @@ class Directory {
   Status WriteRecord(const Record& record);
   Status RemoveRecord();
 
-  // Returns the cluster ID in the WAL, or 0 if no segment has a readable header.
-  ClusterId ReadClusterId();
+  // Returns the IDs in the WAL, which are 0 if no segment has a readable header.
+  wal::Metadata ReadIdentity();
   // Returns nullopt if the member may have data, which includes any error. REQUIRES: a WAL exists.
   std::optional<BlankLog> ReadBlankLog();
   // Deletes the WAL and the backend. REQUIRES: ReadBlankLog has returned a value.
@@ -68,12 +75,15 @@ class Directory {
 
   // Returns FailedPrecondition if damaged files have been moved aside before.
   Status CheckNoDamagedCopy();
-  // Moves the member's files, except the record and the lock file, into the damaged copy. The WAL
-  // and snapshot directories stay, because they may be mount points or symbolic links.
-  Status MoveDamagedFiles();
+  // Moves the member's files, except the record and the lock file, into the copy that CopyNameOf
+  // has named. The WAL and snapshot directories stay, because they may be mount points or symbolic
+  // links.
+  Status MoveFilesTo(const std::string& copy_name);
+  // Returns the paths of the copies of replaced members.
+  std::vector<std::string> ReplacedCopies();
 
   std::string record_path() const { return JoinPath(paths_.member, "JOIN"); }
-  std::string copy_path() const;
+  std::string copy_path(const std::string& name) const { return JoinPath(paths_.data, name); }
 
  private:
   std::optional<BlankLog> ReadRestoredLog(const wal::Inspection& log);

@@ -27,7 +27,7 @@ void FollowerHealth::Add(const Sample& sample) {
     const bool silent = !now.connected && !now.responded;
     const bool stable = now.connected && now.responded && now.match >= commits_.front();
     next[id] = {.last = now,
-                .silent_samples = silent ? std::min(before.silent_samples + 1, kSilentSamples) : 0,
+                .silent_samples = silent ? before.silent_samples + 1 : 0,
                 .stable_samples = stable ? std::min(before.stable_samples + 1, kStableSamples) : 0};
   }
   followers_ = std::move(next);
@@ -38,7 +38,7 @@ FollowerHealth::History FollowerHealth::Of(MemberId id) const {
   return found == followers_.end() ? History() : found->second;
 }
 
-bool FollowerHealth::IsSilent(MemberId id) const { return Of(id).silent_samples == kSilentSamples; }
+bool FollowerHealth::IsSilent(MemberId id) const { return SilentSamples(id) >= kSilentSamples; }
 
 bool FollowerHealth::IsHealthy(MemberId id) const {
   const Sample::Follower last = Of(id).last;

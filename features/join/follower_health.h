@@ -5,6 +5,7 @@
 //
 // Not thread-safe.
 
+#include <cstdint>
 #include <deque>
 #include <map>
 
@@ -32,7 +33,9 @@ class FollowerHealth {
   };
   void Add(const Sample& sample);
 
-  // Returns true if the member has been neither connected nor responding for kSilentTimeouts.
+  // Returns the number of latest samples in which the member was neither connected nor responding.
+  int64_t SilentSamples(MemberId id) const { return Of(id).silent_samples; }
+  // Returns true if the member has been silent for kSilentTimeouts.
   bool IsSilent(MemberId id) const;
   // Returns true if the member was connected and responding in the last sample.
   bool IsHealthy(MemberId id) const;
@@ -45,7 +48,7 @@ class FollowerHealth {
  private:
   struct History {
     Sample::Follower last;
-    int silent_samples = 0;
+    int64_t silent_samples = 0;
     int stable_samples = 0;
   };
   History Of(MemberId id) const;

@@ -1,12 +1,13 @@
 #pragma once
-// JoinPort carries the requests of --auto-join   over the peer port. It treats them as
-// bytes. Unlike the rest of the transport, it works before the member has an identity.
+// JoinPort carries the requests of --auto-join over the peer port. It treats them as bytes.
+// Unlike the rest of the transport, it works before the member has an identity.
 //
 // Thread-safe.
 
 #include <cstddef>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -38,6 +39,11 @@ class JoinPort {
   // Unimplemented if a server responded that does not serve join requests.
   virtual void SendJoinRequest(const std::string& url, std::string request, Duration timeout,
                                Done done) = 0;
+  // Like SendJoinRequest, for one of the IP addresses of the URL's host name.
+  virtual void SendToAddress(const std::string& url, const std::string& /*address*/,
+                             std::string request, Duration timeout, Done done) {
+    SendJoinRequest(url, std::move(request), timeout, std::move(done));
+  }
 };
 
 }  // namespace kvorum::join

@@ -14,6 +14,7 @@
 #include "base/strings.h"
 #include "base/threads/notification.h"
 #include "features/join/members.h"
+#include "features/join/replaced_members.h"
 #include "features/join/restored_member.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/nearby_data.h"
@@ -34,10 +35,20 @@ constexpr Duration kLookupInterval = std::chrono::seconds(5);
 constexpr Duration kWaitLogInterval = std::chrono::minutes(1);
 constexpr Duration kRestoreLogInterval = std::chrono::seconds(10);
 constexpr size_t kMaxOtherUrls = 256;
+constexpr size_t kMaxAddressesOfName = 32;
+
+constexpr char kRemovalByOperator[] =
+    "an operator has removed this member from the cluster; move its data directory aside to let it "
+    "join again";
 
 metrics::Gauge& WaitingGauge() {
   return metrics::Default().AddGauge("kvorum_auto_join_waiting",
                                      "1 while the member waits to found or join a cluster.");
+}
+
+metrics::Gauge& SpareGauge() {
+  return metrics::Default().AddGauge("kvorum_auto_join_spare",
+                                     "1 while the member waits only because its cluster is full.");
 }
 
 }  // namespace
@@ -64,6 +75,16 @@ class Joiner::Responder {
         state_.confirmed_list.clear();
       }
     }
+  }
+
+  // Forgets all other peers. A newcomer may wait for months, while the hosts come and go.
+  void KeepOnly(const std::vector<server::MemberInfo>& members) {
+    absl::MutexLock lock(&mutex_);
+    std::erase_if(others_, [&members](const std::string& url) {
+      return std::ranges::none_of(members, [&url](const server::MemberInfo& member) {
+        return ShareUrl(member.peer_urls, {url});
+      });
+    });
   }
 
   std::set<std::string> others() const {
@@ -106,6 +127,7 @@ StatusOr<Outcome> Joiner::Run(const Status& damage) {
     if (!outcome_) Notification().WaitUntil(deps_.clock->Now() + pause);
   }
   WaitingGauge().Set(0);
+  SpareGauge().Set(0);
   return *outcome_;
 }
 
@@ -159,6 +181,13 @@ Status Joiner::LoadDirectory() {
     record_is_deferred_ = config_.cluster_exists;
     return BecomeEmpty({.id = NewMemberId(*deps_.random, true)});
   }
+  if (record && record->removed_self != MemberId(0) && deps_.options.replaces_dead_members() &&
+      !config_.force_new_cluster) {
+    if (const wal::Metadata own = directory_.ReadIdentity(); own.node == record->removed_self) {
+      BecomeRemoved(*record, own);
+      return absl::OkStatus();
+    }
+  }
   if (!damage_.ok()) {
     return BecomeDamaged({.id = NewMemberId(*deps_.random, true), .damaged = true});
   }
@@ -190,14 +219,22 @@ Status Joiner::LoadLog(const std::optional<Record>& record) {
   return absl::OkStatus();
 }
 
+State Joiner::NewState(Phase phase) const {
+  return {.phase = phase,
+          .name = config_.name,
+          .peer_urls = config_.initial_advertise_peer_urls,
+          .has_data = phase == Phase::kDamaged,
+          .cluster_exists = phase != Phase::kDamaged && config_.cluster_exists,
+          .size = deps_.options.size};
+}
+
 // The record is written even if it exists, because a killed process may not have synced it.
 Status Joiner::BecomeEmpty(Record record) {
   record.damaged = false;
   record.removed = false;
   record.lost_entries = false;
-  view_.self = {.name = config_.name,
-                .peer_urls = config_.initial_advertise_peer_urls,
-                .cluster_exists = config_.cluster_exists};
+  view_.self = NewState(Phase::kEmpty);
+  view_.was_removed = record.removed_self != MemberId(0);
   return Save(record);
 }
 
@@ -214,28 +251,32 @@ Status Joiner::BecomeDamaged(const Record& record) {
           : damage_;
   LOG_WARN("auto-join found damaged files; requesting the removal of this member",
            {"error", cause});
-  record_ = record;
-  if (const ClusterId cluster = directory_.ReadClusterId(); cluster != ClusterId(0)) {
-    view_.known_cluster = cluster;
-  }
-  view_.self = {.phase = Phase::kDamaged,
-                .id = record.id,
-                .name = config_.name,
-                .peer_urls = config_.initial_advertise_peer_urls,
-                .has_data = true};
-  responder_->Publish(view_.self, view_.others);
+  ReportUnusableFiles(record, directory_.ReadIdentity());
   return absl::OkStatus();
+}
+
+void Joiner::BecomeRemoved(const Record& record, const wal::Metadata& identity) {
+  LOG_INFO("auto-join is checking whether this removed member may join again",
+           {"removed-member-id", HexId(record.removed_self)});
+  view_.was_removed = true;
+  ReportUnusableFiles(record, identity);
+}
+
+void Joiner::ReportUnusableFiles(const Record& record, const wal::Metadata& identity) {
+  record_ = record;
+  if (identity.cluster != ClusterId(0)) view_.known_cluster = identity.cluster;
+  view_.old_id = identity.node;
+  view_.self = NewState(Phase::kDamaged);
+  view_.self.id = record.id;
+  responder_->Publish(view_.self, view_.others);
 }
 
 void Joiner::BecomePrepared(const BlankLog& log) {
   has_restored_log_ = log.restored;
-  view_.self = {.phase = Phase::kPrepared,
-                .id = log.identity.node,
-                .name = config_.name,
-                .peer_urls = config_.initial_advertise_peer_urls,
-                .cluster = log.identity.cluster,
-                .members = log.founders,
-                .cluster_exists = config_.cluster_exists};
+  view_.self = NewState(Phase::kPrepared);
+  view_.self.id = log.identity.node;
+  view_.self.cluster = log.identity.cluster;
+  view_.self.members = log.founders;
   responder_->Publish(view_.self, view_.others);
 }
 
@@ -277,6 +318,10 @@ Status Joiner::AbandonId(const std::string& evidence) {
 
 // The leader has reported that the ID, or the damaged member, was removed.
 Status Joiner::HandleRemoval(const State& leader) {
+  // A replacement has happened since the survey, and the next survey shows it.
+  if (ListsAsReplaced(leader, view_.self.id) || ListsAsReplaced(leader, view_.old_id)) {
+    return absl::OkStatus();
+  }
   for (const server::MemberInfo& member : leader.members) {
     if (!ShareUrl(member.peer_urls, view_.self.peer_urls)) continue;
     return AbandonId(StrCat("the ID has been replaced by ", Describe(member)));
@@ -291,10 +336,22 @@ Status Joiner::FinishReplacement() {
   Record record = record_;
   record.removed = true;
   RETURN_IF_ERROR(directory_.WriteRecord(record));
-  RETURN_IF_ERROR(directory_.MoveDamagedFiles(), "cannot move the damaged files aside");
-  LOG_WARN("auto-join moved the damaged files aside", {"path", directory_.copy_path()},
-           {"removed-member-id", HexId(record.former)},
-           {"next-step", "check the disk, and delete the copy once this member has rejoined"});
+  const std::string copy = CopyNameOf(record);
+  const bool was_replaced = record.removed_self != MemberId(0);
+  RETURN_IF_ERROR(directory_.MoveFilesTo(copy), was_replaced
+                                                    ? "cannot move the old files aside"
+                                                    : "cannot move the damaged files aside");
+  if (was_replaced) {
+    LOG_WARN("auto-join moved the files of this replaced member aside; it is now a newcomer",
+             {"path", directory_.copy_path(copy)},
+             {"removed-member-id", HexId(record.removed_self)},
+             {"next-step", "delete the copy once you no longer need the old data"});
+  } else {
+    LOG_WARN("auto-join moved the damaged files aside", {"path", directory_.copy_path(copy)},
+             {"removed-member-id", HexId(record.former)},
+             {"next-step", "check the disk, and delete the copy once this member has rejoined"});
+  }
+  view_.old_id = MemberId(0);
   return BecomeEmpty(record);
 }
 
@@ -314,6 +371,7 @@ Status Joiner::CreateLog(const server::ClusterPlan& plan, bool restores) {
       plan.joins ? "auto-join is joining the cluster" : "auto-join is bootstrapping a new cluster",
       {"cluster-id", HexId(plan.cluster)}, {"local-member-id", HexId(plan.self)},
       {"members", members});
+  if (plan.joins) InheritReplacedMembers(plan.cluster);
   if (restores) {
     LOG_INFO("auto-join is starting from the backup", {"origin", restored_file_->origin});
     RETURN_IF_ERROR(CreateRestoredMember(config_, *deps_.env, *deps_.clock, plan, *restored_file_));
@@ -329,6 +387,15 @@ Status Joiner::CreateLog(const server::ClusterPlan& plan, bool restores) {
                   .restored = restores});
   if (plan.joins) outcome_ = {.has_data = false, .peers = plan.members};
   return absl::OkStatus();
+}
+
+void Joiner::InheritReplacedMembers(ClusterId cluster) {
+  ReplacedMembers replaced(deps_.env, server::DataPaths::Of(config_));
+  for (const auto& [url, response] : view_.responses) {
+    if (response.ok() && response->sender.cluster == cluster)
+      replaced.Add(response->sender.replaced);
+  }
+  replaced.Save();
 }
 
 StatusOr<Duration> Joiner::Discard() {
@@ -422,23 +489,45 @@ Status Joiner::RestoreBackup(const std::string& point) {
 
 // A failed lookup keeps the previous list.
 void Joiner::RefreshList() {
-  if (!deps_.hooks.discover || deps_.clock->Now() < next_lookup_) return;
-  const StatusOr<std::string> text = deps_.hooks.discover();
-  StatusOr<server::InitialCluster> list =
-      text.ok() ? server::ParseInitialCluster(*text) : text.status();
-  view_.list_error = std::string(list.status().message());
-  if (list.ok()) view_.list = *std::move(list);
+  if (deps_.clock->Now() < next_lookup_) return;
+  if (deps_.hooks.discover) {
+    const StatusOr<std::string> text = deps_.hooks.discover();
+    StatusOr<server::InitialCluster> list =
+        text.ok() ? server::ParseInitialCluster(*text) : text.status();
+    view_.list_error = std::string(list.status().message());
+    if (list.ok()) view_.list = *std::move(list);
+  }
+  if (deps_.hooks.resolve && deps_.options.size != 0) ResolveList();
   next_lookup_ = deps_.clock->Now() + kLookupInterval;
 }
 
+// The first address of a name may be a dead host's, another newcomer's or this member's own.
+void Joiner::ResolveList() {
+  addresses_.clear();
+  for (const auto& [name, urls] : view_.list) {
+    if (name == config_.name) continue;
+    for (const std::string& text : urls) {
+      const StatusOr<Url> url = ParseUrl(text);
+      if (!url.ok() || url->is_unix()) continue;
+      StatusOr<std::vector<std::string>> found = deps_.hooks.resolve(url->hostname());
+      if (!found.ok() || found->size() < 2) continue;
+      found->resize(std::min(found->size(), kMaxAddressesOfName));
+      addresses_[text] = *std::move(found);
+    }
+  }
+}
+
 Responses Joiner::SurveyAndWait(const std::set<std::string>& urls, const Request& request,
-                                Duration timeout) {
+                                Duration timeout, const Addresses& addresses) {
   Responses result;
   Notification done;
-  Survey(*deps_.port, urls, request, timeout, [&](Responses responses) {
-    result = std::move(responses);
-    done.Notify();
-  });
+  Survey(
+      *deps_.port, urls, request, timeout,
+      [&](Responses responses) {
+        result = std::move(responses);
+        done.Notify();
+      },
+      addresses);
   done.Wait();
   return result;
 }
@@ -457,7 +546,7 @@ bool Joiner::SurveyPeers() {
   for (const std::string& own : view_.self.peer_urls) urls.erase(own);
   view_.responses =
       SurveyAndWait(urls, {.sender = view_.self, .token_digest = responder_->token_digest()},
-                    SurveyTimeout(config_));
+                    SurveyTimeout(config_), addresses_);
   std::erase_if(view_.responses, [this](const auto& entry) {
     // A clone of this directory has the same ID, but other URLs.
     return entry.second.ok() && entry.second->sender.id == view_.self.id &&
@@ -540,6 +629,21 @@ StatusOr<Duration> Joiner::Act(const Decision& decision) {
     case Decision::Kind::kNewId:
       RETURN_IF_ERROR(AbandonId(decision.detail));
       break;
+    case Decision::Kind::kReplaced:
+      record_.removed_self = view_.old_id;
+      record_.cluster = view_.known_cluster;
+      record_.peer_urls.assign(view_.others.begin(), view_.others.end());
+      RETURN_IF_ERROR(FinishReplacement());
+      break;
+    case Decision::Kind::kResume:
+      LOG_WARN(
+          "auto-join found no leader that confirms the removal; starting on the member's files");
+      RETURN_IF_ERROR(directory_.RemoveRecord());
+      outcome_.emplace();
+      break;
+    case Decision::Kind::kStayOut:
+      if (deps_.hooks.on_removed) deps_.hooks.on_removed();
+      return absl::FailedPreconditionError(kRemovalByOperator);
   }
   return Duration::zero();
 }
@@ -564,6 +668,7 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
   Record record = record_;
   switch (verdict.kind) {
     case Verdict::Kind::kWait:
+      if (verdict.reason == Reason::kClusterFull) responder_->KeepOnly(response->sender.members);
       return Wait(verdict.reason, verdict.detail);
     case Verdict::Kind::kConfirmFormer: {
       record.former = verdict.member.id;
@@ -594,13 +699,15 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
 StatusOr<Duration> Joiner::Wait(Reason reason, const std::string& detail) {
   const TimePoint now = deps_.clock->Now();
   if (view_.self.phase == Phase::kDamaged && record_.former == MemberId(0) &&
-      !record_.lost_entries && now - began_ >= kGiveUpTimeouts * election_timeout_) {
+      !record_.lost_entries && !view_.was_removed &&
+      now - began_ >= kGiveUpTimeouts * election_timeout_) {
     if (damage_.ok()) {
       RETURN_IF_ERROR(GiveUpReplacement());
       return Duration::zero();
     }
     if (view_.responses.empty()) return damage_;  // There is no other member.
   }
+  SpareGauge().Set(reason == Reason::kClusterFull ? 1 : 0);
   if (logged_reason_ != reason || now >= next_log_) {
     const std::string_view next_step = NextStep(reason);
     if (next_step.empty()) {
@@ -623,6 +730,18 @@ bool ReportDamagedCopy(const server::Config& config, Env& env) {
                 "1 while the member has a copy of damaged files, which blocks another repair.")
       .Set(exists ? 1 : 0);
   return exists;
+}
+
+bool IsRemovalByOperator(const Status& status) { return status.message() == kRemovalByOperator; }
+
+Status RecordRemoval(const server::Config& config, Env& env, Random& random, MemberId id,
+                     const std::vector<server::MemberInfo>& members) {
+  Record record{.id = NewMemberId(random, true), .removed_self = id};
+  for (const server::MemberInfo& member : members) {
+    record.peer_urls.insert(record.peer_urls.end(), member.peer_urls.begin(),
+                            member.peer_urls.end());
+  }
+  return Directory(&env, server::DataPaths::Of(config)).WriteRecord(record);
 }
 
 Status RecordDamage(const server::Config& config, Env& env, Random& random,

@@ -34,6 +34,8 @@ namespace kvorum::join {
 struct Hooks {
   // Looks up the list of members in DNS. If it is not set, the list is --initial-cluster.
   std::function<StatusOr<std::string>()> discover;
+  // Returns the IP addresses of a host name. If it is not set, a URL is dialed at only one of them.
+  std::function<StatusOr<std::vector<std::string>>(const std::string& host)> resolve;
   // Called after each step that ends in waiting, with the reason as one line.
   std::function<void(const std::string& reason)> on_wait;
   // Called before the start fails because an operator has removed the member.
@@ -81,20 +83,25 @@ class Joiner {
   Status LoadLog(const std::optional<Record>& record);
   Status BecomeEmpty(Record record);
   Status BecomeDamaged(const Record& record);
+  void BecomeRemoved(const Record& record, const wal::Metadata& identity);
+  void ReportUnusableFiles(const Record& record, const wal::Metadata& identity);
+  State NewState(Phase phase) const;
   void BecomePrepared(const BlankLog& log);
   Status Save(const Record& record);
   Status SaveWithNewId(Record record, bool promotable);
   Status FinishReplacement();
 
   void RefreshList();
+  void ResolveList();
   Responses SurveyAndWait(const std::set<std::string>& urls, const Request& request,
-                          Duration timeout);
+                          Duration timeout, const Addresses& addresses = {});
   // Fills in the responses of `view_`. Returns false if more peers were found meanwhile.
   bool SurveyPeers();
   // Returns false if the ID has confirmed another list, and had to be replaced.
   StatusOr<bool> BindToList();
   StatusOr<Duration> Act(const Decision& decision);
   Status CreateLog(const server::ClusterPlan& plan, bool restores = false);
+  void InheritReplacedMembers(ClusterId cluster);
   StatusOr<Duration> Discard();
   Status AbandonId(const std::string& evidence);
   Status HandleRemoval(const State& leader);
@@ -116,6 +123,7 @@ class Joiner {
   bool record_is_deferred_ = false;  // True if `record_` has not been written yet.
   Status damage_;
   View view_;
+  Addresses addresses_;  // Those of the listed URLs.
   TimePoint began_;
   TimePoint next_lookup_;
   std::optional<Reason> logged_reason_;
@@ -131,6 +139,15 @@ class Joiner {
 
 // Updates the metric that shows a copy of damaged files, and returns true if there is one.
 bool ReportDamagedCopy(const server::Config& config, Env& env);
+
+// Returns true for the error with which a start ends after RecordRemoval, if an operator has
+// removed the member.
+bool IsRemovalByOperator(const Status& status);
+
+// Records that the cluster has removed the member, which has stopped. Its next start finds out
+// whether it was replaced, and then joins again as a newcomer.
+Status RecordRemoval(const server::Config& config, Env& env, Random& random, MemberId id,
+                     const std::vector<server::MemberInfo>& members);
 
 // Records that the running member has found damage, so that its next start replaces it.
 Status RecordDamage(const server::Config& config, Env& env, Random& random,

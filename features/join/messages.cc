@@ -23,7 +23,7 @@ constexpr size_t kMaxListItems = 128;
 constexpr std::array<std::string_view, 4> kPhaseNames = {"empty", "prepared", "running", "damaged"};
 constexpr std::array<std::string_view, 5> kVerdictNames = {"wait", "confirm_former", "removed",
                                                            "not_a_member", "assigned"};
-constexpr std::array<std::string_view, 21> kReasonNames = {"starting",
+constexpr std::array<std::string_view, 22> kReasonNames = {"starting",
                                                            "no_list",
                                                            "not_listed",
                                                            "single_member",
@@ -39,6 +39,7 @@ constexpr std::array<std::string_view, 21> kReasonNames = {"starting",
                                                            "learner_limit",
                                                            "url_unverified",
                                                            "refused",
+                                                           "cluster_full",
                                                            "backup_exists",
                                                            "backup_failed",
                                                            "restoring",
@@ -61,6 +62,15 @@ class FieldReader {
     return value != nullptr && value->get<bool>();
   }
   bool OptionalBool(const char* key) const { return object_.contains(key) && Bool(key); }
+  uint64_t OptionalNumber(const char* key) const { return object_.contains(key) ? Number(key) : 0; }
+  std::vector<MemberId> OptionalIds(const char* key) const {
+    std::vector<MemberId> ids;
+    if (!object_.contains(key)) return ids;
+    for (const Json* const item : Items(key)) {
+      item->is_number_unsigned() ? ids.push_back(MemberId(item->get<uint64_t>())) : Fail(key);
+    }
+    return ids;
+  }
   std::string Text(const char* key) const {
     const Json* const value = Find(key, Json::value_t::string);
     return value == nullptr ? "" : value->get<std::string>();
@@ -134,6 +144,8 @@ server::MemberInfo ReadMember(const FieldReader& in) {
 Json JsonOfState(const State& state) {
   Json members = Json::array();
   for (const server::MemberInfo& member : state.members) members.push_back(JsonOfMember(member));
+  Json replaced = Json::array();
+  for (const MemberId id : state.replaced) replaced.push_back(id.value());
   return {{"phase", kPhaseNames.at(static_cast<size_t>(state.phase))},
           {"id", state.id.value()},
           {"name", state.name},
@@ -144,7 +156,9 @@ Json JsonOfState(const State& state) {
           {"members", std::move(members)},
           {"confirmed_list", state.confirmed_list},
           {"replaying", state.replaying},
-          {"cluster_exists", state.cluster_exists}};
+          {"cluster_exists", state.cluster_exists},
+          {"size", state.size},
+          {"replaced", std::move(replaced)}};
 }
 
 // The sender's ID and URLs may enter the Raft log, where invalid ones would crash an etcd member.
@@ -157,7 +171,9 @@ State ReadState(const FieldReader& in) {
               .leader = MemberId(in.Number("leader")),
               .confirmed_list = in.Text("confirmed_list"),
               .replaying = in.OptionalBool("replaying"),
-              .cluster_exists = in.OptionalBool("cluster_exists")};
+              .cluster_exists = in.OptionalBool("cluster_exists"),
+              .size = in.OptionalNumber("size"),
+              .replaced = in.OptionalIds("replaced")};
   // Raft reserves 0 and the two highest IDs.
   if (state.id == MemberId(0) || state.id.value() >= std::numeric_limits<uint64_t>::max() - 1) {
     in.Fail("id");
@@ -200,11 +216,13 @@ std::string Encode(const Request& request) {
 
 std::string Encode(const Response& response) {
   const Verdict& verdict = response.verdict;
+  const bool full = verdict.reason == Reason::kClusterFull;
   return DumpMessage({{"sender", JsonOfState(response.sender)},
                       {"same_token", response.same_token},
                       {"verdict", kVerdictNames.at(static_cast<size_t>(verdict.kind))},
                       {"member", JsonOfMember(verdict.member)},
-                      {"reason", NameOf(verdict.reason)},
+                      {"reason", NameOf(full ? Reason::kRefused : verdict.reason)},
+                      {"cluster_full", full},
                       {"detail", verdict.detail}});
 }
 
@@ -233,6 +251,7 @@ StatusOr<Response> ParseResponse(std::string_view json) {
                                 .member = ReadMember(in.Object("member")),
                                 .reason = in.Choice<Reason>("reason", kReasonNames),
                                 .detail = in.Text("detail")}};
+  if (in.OptionalBool("cluster_full")) response.verdict.reason = Reason::kClusterFull;
   RETURN_IF_ERROR(error);
   return response;
 }

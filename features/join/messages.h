@@ -36,9 +36,11 @@ struct State {
   std::vector<server::MemberInfo> members;
   // In kEmpty: ConfirmationText (decision.h), if the member is willing to found a cluster.
   std::string confirmed_list;
-  // Earlier releases send neither of these.
+  // Earlier releases send none of these.
   bool replaying = false;  // In kRunning: `members` may lack changes that the WAL has committed.
-  bool cluster_exists = false;  // In kEmpty and kPrepared: it has --cluster-exists.
+  bool cluster_exists = false;     // In kEmpty and kPrepared: it has --cluster-exists.
+  uint64_t size = 0;               // --auto-join-size.
+  std::vector<MemberId> replaced;  // In kRunning: see replaced_members.h.
 
   friend bool operator==(const State&, const State&) = default;
 };
@@ -73,6 +75,7 @@ enum class Reason {
   kLearnerLimit,
   kUrlUnverified,
   kRefused,
+  kClusterFull,  // It is sent as kRefused with a further field, which earlier releases ignore.
   // A leader never sends these, because earlier releases would reject them.
   kBackupExists,
   kBackupFailed,

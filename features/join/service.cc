@@ -5,7 +5,10 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/sha256.h"
+#include "features/join/decision.h"
+#include "features/join/replacement.h"
 #include "server/fatal.h"
+#include "server/membership/initial_cluster.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::join {
@@ -13,6 +16,8 @@ namespace {
 
 // A member without data exits after this many election timeouts, if a peer is waiting.
 constexpr int kStalledTimeouts = 10;
+// A member without a leader surveys its list at this interval, in election timeouts.
+constexpr int kLeaderlessTimeouts = 10;
 
 metrics::Counter& ChangesTotal(const char* change) {
   return metrics::Default().AddCounter(
@@ -21,40 +26,57 @@ metrics::Counter& ChangesTotal(const char* change) {
       {{"change", change}});
 }
 
-server::MemberChange::Kind KindOf(Admission::Action action) {
-  if (action == Admission::Action::kRemove) return server::MemberChange::Kind::kRemove;
-  return action == Admission::Action::kAddVoter ? server::MemberChange::Kind::kAdd
-                                                : server::MemberChange::Kind::kAddLearner;
+struct ChangeTraits {
+  server::MemberChange::Kind kind;
+  const char* label;
+  const char* message;
+};
+
+ChangeTraits TraitsOf(ChangeKind change) {
+  using Kind = server::MemberChange::Kind;
+  switch (change) {
+    case ChangeKind::kAddLearner:
+      return {Kind::kAddLearner, "add", "auto-join added a learner"};
+    case ChangeKind::kAddVoter:
+      return {Kind::kAdd, "add",
+              "auto-join added a voter, because permanent learners use up --max-learners"};
+    case ChangeKind::kPromote:
+      return {Kind::kPromote, "promote", "auto-join promoted a learner"};
+    case ChangeKind::kRemoveFormer:
+      return {Kind::kRemove, "remove", "auto-join removed a former member"};
+    case ChangeKind::kRemoveDead:
+      break;
+  }
+  return {Kind::kRemove, "replace", "auto-join removed a dead member"};
 }
 
-void ReportChange(server::MemberChange::Kind kind, const server::MemberInfo& member) {
-  const char* change = "add";
-  const char* message = "auto-join added a learner";
-  if (kind == server::MemberChange::Kind::kAdd) {
-    message = "auto-join added a voter, because permanent learners use up --max-learners";
-  } else if (kind == server::MemberChange::Kind::kRemove) {
-    change = "remove";
-    message = "auto-join removed a former member";
-  } else if (kind == server::MemberChange::Kind::kPromote) {
-    change = "promote";
-    message = "auto-join promoted a learner";
-  }
-  ChangesTotal(change).Add();
-  LOG_INFO(message, {"member-id", HexId(member.id)}, {"member-name", member.name},
-           {"member-peer-urls", member.peer_urls});
+ChangeKind KindOf(Admission::Action action) {
+  if (action == Admission::Action::kRemove) return ChangeKind::kRemoveFormer;
+  if (action == Admission::Action::kRemoveDead) return ChangeKind::kRemoveDead;
+  return action == Admission::Action::kAddVoter ? ChangeKind::kAddVoter : ChangeKind::kAddLearner;
+}
+
+Duration SampleInterval(const server::Config& config) {
+  return ElectionTimeout(config) / FollowerHealth::kSamplesPerTimeout;
+}
+
+// Rounds up, and adds one because n + 1 samples span n intervals.
+int64_t SamplesOf(Duration time, const server::Config& config) {
+  return time == Duration::zero() ? 0 : (time - Duration(1)) / SampleInterval(config) + 2;
 }
 
 }  // namespace
 
-Service::Service(const Deps& deps)
-    : deps_(deps),
-      config_(deps.server->config()),
+Service::Service(Deps deps)
+    : deps_(std::move(deps)),
+      config_(deps_.server->config()),
       token_digest_(HexSha256(config_.initial_cluster_token)),
-      initial_last_index_(deps.raft->node().GetBasicStatus().last_index),
-      initial_commit_(deps.raft->node().committed()),
-      has_data_(deps.has_data),
-      replaying_(deps.raft->node().applied() < initial_commit_) {
+      initial_last_index_(deps_.raft->node().GetBasicStatus().last_index),
+      initial_commit_(deps_.raft->node().committed()),
+      has_data_(deps_.has_data),
+      replaying_(deps_.raft->node().applied() < initial_commit_) {
   for (const char* const change : {"add", "remove", "promote"}) ChangesTotal(change);
+  if (deps_.options.replaces_dead_members()) ChangesTotal("replace");
   deps_.port->ServeJoins({.on_request = std::bind_front(&Service::OnRequest, this)});
 }
 
@@ -69,7 +91,9 @@ State Service::OwnState() const {
           .has_data = has_data_ || leader != raft::kNone,
           .leader = leader,
           .members = deps_.membership->Members(),
-          .replaying = replaying};
+          .replaying = replaying,
+          .size = deps_.options.size,
+          .replaced = deps_.replaced->ids()};
 }
 
 LeaderView Service::View() const {
@@ -77,7 +101,10 @@ LeaderView Service::View() const {
                   .cluster = deps_.server->cluster_id(),
                   .cluster_version = deps_.membership->cluster_version(),
                   .token_digest = token_digest_,
-                  .table = deps_.membership->Table()};
+                  .table = deps_.membership->Table(),
+                  .size = deps_.options.size,
+                  .dead_samples = SamplesOf(deps_.options.replace_after, config_),
+                  .startup_samples = SamplesOf(3 * SurveyTimeout(config_), config_)};
   absl::MutexLock lock(&mutex_);
   view.health = health_;
   return view;
@@ -99,8 +126,13 @@ void Service::OnRequest(const std::string& bytes, const JoinPort::Done& respond)
   // The read index proves that this member still leads a quorum and knows the current membership.
   deps_.server->ReadIndex(
       Deadline(), server::NewInternalWait([this, request = *request, reply](server::Error error) {
-        if (error == server::Error::kOk) return Consider(request, reply);
-        reply({.reason = Reason::kNoLeader, .detail = std::string(server::TextOf(error))});
+        if (error != server::Error::kOk) {
+          return reply({.reason = Reason::kNoLeader, .detail = std::string(server::TextOf(error))});
+        }
+        Consider(request, [this, request, reply](Verdict verdict) {
+          deps_.status->OnResponse(request, verdict);
+          reply(std::move(verdict));
+        });
       }));
 }
 
@@ -112,7 +144,9 @@ void Service::Consider(const Request& request, const Reply& reply) {
 
 // Dials the member's URLs, which also shows that the request is not a delayed one.
 void Service::Verify(const Request& request, const Admission& admission, const Reply& reply) {
-  const std::vector<std::string>& urls = admission.member.peer_urls;
+  const std::vector<std::string>& urls = admission.action == Admission::Action::kRemoveDead
+                                             ? request.sender.peer_urls
+                                             : admission.member.peer_urls;
   Survey(*deps_.port, {urls.begin(), urls.end()},
          {.sender = OwnState(), .token_digest = token_digest_}, SurveyTimeout(config_),
          [this, request, admission, reply](const Responses& responses) {
@@ -120,20 +154,22 @@ void Service::Verify(const Request& request, const Admission& admission, const R
              return reply(
                  {.reason = Reason::kUrlUnverified, .detail = std::string(reached.message())});
            }
-           const Admission now = Admit(request, View());
+           const LeaderView view = View();
+           const Admission now = Admit(request, view);
            if (now.action != admission.action || now.member != admission.member) {
              return reply({.detail = "the membership has changed"});
            }
-           Carry(admission, reply);
+           Carry(admission, view, reply);
          });
 }
 
-void Service::Carry(const Admission& admission, const Reply& reply) {
+void Service::Carry(const Admission& admission, const LeaderView& view, const Reply& reply) {
   if (admission.action == Admission::Action::kAssign) {
     return reply({.kind = Verdict::Kind::kAssigned, .member = admission.member});
   }
-  const bool adds = admission.action != Admission::Action::kRemove;
-  Change(KindOf(admission.action), admission.member, [reply, adds](server::Error error) {
+  const ChangeKind kind = KindOf(admission.action);
+  const bool adds = TraitsOf(kind).kind != server::MemberChange::Kind::kRemove;
+  Change(kind, admission.member, view, [reply, adds](server::Error error) {
     if (error == server::Error::kOk) {
       reply({.detail = adds ? "this member has been added" : "the former member is removed"});
     } else if (error == server::Error::kTooManyRequests) {
@@ -144,18 +180,29 @@ void Service::Carry(const Admission& admission, const Reply& reply) {
   });
 }
 
-void Service::Change(server::MemberChange::Kind kind, const server::MemberInfo& member,
+void Service::Change(ChangeKind kind, const server::MemberInfo& member, const LeaderView& view,
                      std::function<void(server::Error)> done) {
   if (!deps_.raft->is_leader()) return done(server::Error::kNotLeader);
   if (changing_.exchange(true)) return done(server::Error::kTooManyRequests);
-  deps_.server->ChangeMember({.kind = kind, .id = member.id, .peer_urls = member.peer_urls},
-                             Deadline(),
-                             server::NewInternalProposal(
-                                 [this, kind, member, done = std::move(done)](server::Error error) {
-                                   if (error == server::Error::kOk) ReportChange(kind, member);
-                                   changing_ = false;
-                                   done(error);
-                                 }));
+  const ChangeTraits traits = TraitsOf(kind);
+  const auto finish = [this, traits, member, done = std::move(done)](server::Error error) {
+    if (error == server::Error::kOk) {
+      ChangesTotal(traits.label).Add();
+      LOG_INFO(traits.message, {"member-id", HexId(member.id)}, {"member-name", member.name},
+               {"member-peer-urls", member.peer_urls});
+    }
+    changing_ = false;
+    done(error);
+  };
+  // A change that has timed out may still be applied, and make the next one wrong.
+  deps_.server->ChangeMember(
+      {.kind = traits.kind,
+       .id = member.id,
+       .peer_urls = member.peer_urls,
+       .expected_voters = VotersOf(view),
+       .skips_strict_check = kind == ChangeKind::kAddLearner && !DeadVoters(view).empty(),
+       .removal_context = kind == ChangeKind::kRemoveDead ? kReplacedContext : ""},
+      Deadline(), server::NewInternalProposal(finish));
 }
 
 // ---- The periodic job ---------------------------------------------------------------------------
@@ -175,10 +222,37 @@ TimePoint Service::Step(TimePoint now) {
     deps_.raft->Run([this](const raft::RawNode& node) {
       TakeSample(node);
       sampling_ = false;
-      MaybePromote();
+      if (deps_.options.size != 0) deps_.status->Update(View());
+      MaybePromoteOrRemove();
     });
   }
-  return now + ElectionTimeout(config_) / FollowerHealth::kSamplesPerTimeout;
+  if (deps_.options.replaces_dead_members()) CheckForReplacement();
+  return now + SampleInterval(config_);
+}
+
+// A member usually learns of its removal from its peers. If all of them have been replaced too,
+// only its list leads to the cluster.
+void Service::CheckForReplacement() {
+  steps_without_leader_ = deps_.raft->leader() == raft::kNone ? steps_without_leader_ + 1 : 0;
+  if (steps_without_leader_ < kLeaderlessTimeouts * FollowerHealth::kSamplesPerTimeout) return;
+  steps_without_leader_ = 0;
+  const StatusOr<server::InitialCluster> list =
+      server::ParseInitialCluster(config_.initial_cluster);
+  if (!list.ok()) return;
+  std::set<std::string> urls;
+  for (const auto& [name, listed] : *list) {
+    if (name != config_.name) urls.insert(listed.begin(), listed.end());
+  }
+  const State self = OwnState();
+  Survey(*deps_.port, urls, {.sender = self, .token_digest = token_digest_}, SurveyTimeout(config_),
+         [this, id = self.id, cluster = self.cluster](const Responses& responses) {
+           for (const auto& [url, response] : responses) {
+             if (response.ok() && response->sender.cluster == cluster &&
+                 ListsAsReplaced(response->sender, id)) {
+               return deps_.on_replaced();
+             }
+           }
+         });
 }
 
 void Service::TakeSample(const raft::RawNode& node) {
@@ -196,11 +270,20 @@ void Service::TakeSample(const raft::RawNode& node) {
   health_.Add(sample);
 }
 
-// A promotion that fails is logged where it is rejected, and is retried after the next sample.
-void Service::MaybePromote() {
-  if (!deps_.raft->is_leader() || deps_.membership->conf_state().learners_size() == 0) return;
-  if (const std::optional<server::MemberInfo> learner = NextPromotion(View())) {
-    Change(server::MemberChange::Kind::kPromote, *learner, [](server::Error) {});
+// A change that fails is logged where it is rejected, and is retried after the next sample.
+void Service::MaybePromoteOrRemove() {
+  if (!deps_.raft->is_leader()) return;
+  if (deps_.options.size == 0 && deps_.membership->conf_state().learners_size() == 0) return;
+  const LeaderView view = View();
+  if (const std::optional<server::MemberInfo> dead = NextRemoval(view)) {
+    return Change(ChangeKind::kRemoveDead, *dead, view, [](server::Error) {});
+  }
+  if (const std::optional<server::MemberInfo> learner = NextPromotion(view)) {
+    // The removal follows at once, because the quorum depends on the successor until then.
+    Change(ChangeKind::kPromote, *learner, view, [this](server::Error error) {
+      if (error != server::Error::kOk) return;
+      deps_.raft->Run([this](const raft::RawNode&) { MaybePromoteOrRemove(); });
+    });
   }
 }
 

@@ -1,11 +1,12 @@
 #pragma once
 // Service is the part of --auto-join in a running member. It reports the member's state to joiners
-// (joiner.h). On the leader it also removes former members, adds learners and promotes them, by the
-// rules of admission.h.
+// (joiner.h). On the leader it also removes former and dead members, adds learners and promotes
+// them, by the rules of admission.h and replacement.h.
 //
 // It makes one change at a time, through the same path as `etcdctl member`, so
-// --strict-reconfig-check applies too. It needs no user, because the peer port has authorized the
-// request. It keeps no state of a join: the joiner repeats its request until it sees the result.
+// --strict-reconfig-check applies too, except to the learner that succeeds a dead voter. It needs
+// no user, because the peer port has authorized the request. It keeps no state of a join: the
+// joiner repeats its request until it sees the result.
 //
 // Thread-safe. It is a job of the `timers` thread, and never blocks.
 
@@ -19,6 +20,9 @@
 
 #include "features/join/admission.h"
 #include "features/join/join_port.h"
+#include "features/join/options.h"
+#include "features/join/replaced_members.h"
+#include "features/join/replacement_status.h"
 #include "server/membership/membership.h"
 #include "server/peer/peers.h"
 #include "server/server.h"
@@ -31,6 +35,8 @@ namespace kvorum::join {
 inline constexpr std::string_view kBootstrapStalled =
     "auto-join could not complete the bootstrap; exiting so that the next start can repeat it";
 
+enum class ChangeKind { kAddLearner, kAddVoter, kPromote, kRemoveFormer, kRemoveDead };
+
 class Service final : public server::Job {
  public:
   // All pointers must outlive the service, and the peers must be stopped before it is destroyed.
@@ -42,9 +48,14 @@ class Service final : public server::Job {
     JoinPort* port = nullptr;
     server::Server* server = nullptr;
     bool has_data = true;  // See State::has_data.
+    Options options;
+    const ReplacedMembers* replaced = nullptr;
+    ReplacementStatus* status = nullptr;
+    // Called when a listed peer reports that the leader has replaced this member.
+    std::function<void()> on_replaced;
   };
   // Starts serving join requests. REQUIRES: the peers and the stages have not been started.
-  explicit Service(const Deps& deps);
+  explicit Service(Deps deps);
 
   TimePoint Step(TimePoint now) override;
 
@@ -57,11 +68,13 @@ class Service final : public server::Job {
   // These are the steps of one join request. Each ends with a call of `reply`.
   void Consider(const Request& request, const Reply& reply);
   void Verify(const Request& request, const Admission& admission, const Reply& reply);
-  void Carry(const Admission& admission, const Reply& reply);
+  void Carry(const Admission& admission, const LeaderView& view, const Reply& reply);
 
   void TakeSample(const raft::RawNode& node);
-  void MaybePromote();
-  void Change(server::MemberChange::Kind kind, const server::MemberInfo& member,
+  void MaybePromoteOrRemove();
+  void CheckForReplacement();
+  // Proposes a change that was decided on `view`.
+  void Change(ChangeKind kind, const server::MemberInfo& member, const LeaderView& view,
               std::function<void(server::Error)> done);
   TimePoint Deadline() const { return deps_.clock->Now() + config_.request_timeout(); }
 
@@ -75,7 +88,8 @@ class Service final : public server::Job {
   std::atomic<bool> changing_ = false;
   std::atomic<bool> sampling_ = false;
   std::atomic<bool> empty_peer_seen_ = false;  // Since the last Step.
-  int steps_without_data_ = 0;                 // Used only by Step.
+  int steps_without_data_ = 0;                 // Used only by Step, as is the next.
+  int steps_without_leader_ = 0;
 
   mutable absl::Mutex mutex_;
   FollowerHealth health_ ABSL_GUARDED_BY(mutex_);

@@ -4,10 +4,13 @@
 #include <string>
 #include <vector>
 
+#include "base/go/go_duration.h"
 #include "base/go/urls.h"
 #include "base/log/log.h"
 #include "base/net/ip_address.h"
 #include "base/strings.h"
+#include "features/join/follower_health.h"
+#include "features/join/survey.h"
 #include "net/tls/shared_ca.h"
 #include "server/membership/initial_cluster.h"
 
@@ -60,16 +63,39 @@ Status CheckPeerTls(const server::Config& config) {
       "--trusted-ca-file");
 }
 
+Status CheckReplacement(const Options& options, const server::Config& config) {
+  constexpr uint64_t kMinSize = 3;
+  if (options.size != 0 && options.size < kMinSize) {
+    return absl::InvalidArgumentError(
+        "--auto-join-size must be at least 3, because a smaller cluster has no quorum after a "
+        "failure");
+  }
+  if (options.size != 0 && options.expect > options.size) {
+    return absl::InvalidArgumentError("--auto-join-expect must not exceed --auto-join-size");
+  }
+  if (options.replace_after == Duration::zero()) return absl::OkStatus();
+  if (options.size == 0) {
+    return absl::InvalidArgumentError("--auto-join-replace-after requires --auto-join-size");
+  }
+  const Duration minimum = FollowerHealth::kSilentTimeouts * ElectionTimeout(config);
+  if (options.replace_after >= minimum) return absl::OkStatus();
+  return absl::InvalidArgumentError(StrCat("--auto-join-replace-after must be at least ",
+                                           FollowerHealth::kSilentTimeouts, " election timeouts (",
+                                           FormatGoDuration(minimum), ")"));
+}
+
 }  // namespace
 
 Status CheckSettings(const Options& options, const server::Config& config,
                      const server::discovery::Options& discovery) {
   if (!options.enabled) {
-    if (options.insecure || options.bootstrap || options.expect != 0) {
+    if (options.insecure || options.bootstrap || options.expect != 0 || options.size != 0 ||
+        options.replace_after != Duration::zero()) {
       LOG_WARN("the --auto-join-* flags have no effect without --auto-join");
     }
     return absl::OkStatus();
   }
+  RETURN_IF_ERROR(CheckReplacement(options, config));
   if (!discovery.service.endpoints.empty()) {
     return absl::InvalidArgumentError(
         "--auto-join cannot be used with --discovery-endpoints; use --initial-cluster or "

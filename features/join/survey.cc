@@ -1,35 +1,73 @@
 #include "features/join/survey.h"
 
+#include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
 #include <memory>
+#include <tuple>
 #include <utility>
 
 namespace kvorum::join {
 
+namespace {
+
+// Orders the responses from the addresses of one URL. Those of the sender itself come last.
+auto RankOf(const StatusOr<Response>& response, MemberId sender) {
+  const bool is_other = response.ok() && response->sender.id != sender;
+  const bool has_data = is_other && response->sender.has_data;
+  return std::tuple(has_data && response->same_token,
+                    has_data && response->sender.leader != MemberId(0), has_data,
+                    absl::IsUnimplemented(response.status()), is_other, !response.ok());
+}
+
+class SurveyResults {
+ public:
+  SurveyResults(MemberId sender, size_t requests, std::function<void(Responses)> done)
+      : sender_(sender), done_(std::move(done)), missing_(requests) {}
+
+  void Add(const std::string& url, const StatusOr<std::string>& body) {
+    const StatusOr<Response> response = body.ok() ? ParseResponse(*body) : body.status();
+    Responses all;
+    {
+      absl::MutexLock lock(&mutex_);
+      const auto [known, is_first] = responses_.emplace(url, response);
+      if (!is_first && RankOf(response, sender_) > RankOf(known->second, sender_)) {
+        known->second = response;
+      }
+      if (--missing_ > 0) return;
+      all.swap(responses_);
+    }
+    done_(std::move(all));
+  }
+
+ private:
+  const MemberId sender_;
+  const std::function<void(Responses)> done_;
+  absl::Mutex mutex_;
+  size_t missing_ ABSL_GUARDED_BY(mutex_);
+  Responses responses_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
 void Survey(JoinPort& port, const std::set<std::string>& urls, const Request& request,
-            Duration timeout, std::function<void(Responses)> done) {
+            Duration timeout, std::function<void(Responses)> done, const Addresses& addresses) {
   if (urls.empty()) return done({});
-  struct Collected {
-    absl::Mutex mutex;
-    Responses responses;
-    std::function<void(Responses)> done;
-  };
-  const auto collected = std::make_shared<Collected>();
-  collected->done = std::move(done);
-  const std::string bytes = Encode(request);
+  std::vector<std::pair<std::string, std::string>> targets;
   for (const std::string& url : urls) {
-    port.SendJoinRequest(url, bytes, timeout,
-                         [collected, url, count = urls.size()](const StatusOr<std::string>& body) {
-                           StatusOr<Response> response =
-                               body.ok() ? ParseResponse(*body) : body.status();
-                           {
-                             absl::MutexLock lock(&collected->mutex);
-                             collected->responses.emplace(url, std::move(response));
-                             if (collected->responses.size() < count) return;
-                           }
-                           collected->done(std::move(collected->responses));
-                         });
+    const auto several = addresses.find(url);
+    if (several == addresses.end()) {
+      targets.emplace_back(url, "");
+      continue;
+    }
+    for (const std::string& address : several->second) targets.emplace_back(url, address);
+  }
+  const auto results =
+      std::make_shared<SurveyResults>(request.sender.id, targets.size(), std::move(done));
+  const std::string bytes = Encode(request);
+  for (const auto& [url, address] : targets) {
+    port.SendToAddress(url, address, bytes, timeout,
+                       std::bind_front(&SurveyResults::Add, results, url));
   }
 }
 

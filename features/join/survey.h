@@ -16,10 +16,13 @@
 namespace kvorum::join {
 
 using Responses = std::map<std::string, StatusOr<Response>>;  // By URL.
+// The IP addresses of the URLs whose host names have several.
+using Addresses = std::map<std::string, std::vector<std::string>>;
 
-// Calls `done` once, on any thread, when every URL has responded or `timeout` has passed.
+// Calls `done` once, on any thread, when every URL has responded or `timeout` has passed. A URL in
+// `addresses` is surveyed at each of them, and yields the response that says most about a cluster.
 void Survey(JoinPort& port, const std::set<std::string>& urls, const Request& request,
-            Duration timeout, std::function<void(Responses)> done);
+            Duration timeout, std::function<void(Responses)> done, const Addresses& addresses = {});
 
 // The unit of all times in the protocol.
 inline Duration ElectionTimeout(const server::Config& config) {

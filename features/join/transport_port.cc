@@ -17,12 +17,21 @@ void TransportPort::ServeJoins(Handlers handlers) {
 
 void TransportPort::SendJoinRequest(const std::string& url, std::string request, Duration timeout,
                                     Done done) {
-  transport_.PostJson(
-      url, {.path = kJoinPath, .body = std::move(request), .max_reply_bytes = kMaxJoinMessageBytes},
-      timeout, [done = std::move(done)](StatusOr<std::string> response) {
-        if (!absl::IsUnimplemented(response.status())) return done(std::move(response));
-        done(absl::UnimplementedError("the server does not run with --auto-join"));
-      });
+  SendToAddress(url, "", std::move(request), timeout, std::move(done));
+}
+
+void TransportPort::SendToAddress(const std::string& url, const std::string& address,
+                                  std::string request, Duration timeout, Done done) {
+  transport_.PostJson(url,
+                      {.path = kJoinPath,
+                       .body = std::move(request),
+                       .max_reply_bytes = kMaxJoinMessageBytes,
+                       .remote_address = address},
+                      timeout, [done = std::move(done)](StatusOr<std::string> response) {
+                        if (!absl::IsUnimplemented(response.status()))
+                          return done(std::move(response));
+                        done(absl::UnimplementedError("the server does not run with --auto-join"));
+                      });
 }
 
 }  // namespace kvorum::join

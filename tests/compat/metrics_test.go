@@ -41,6 +41,8 @@ var ownMetrics = map[string]string{
 	"kvorum_health_condition":                    "etcd has no conditions",
 	"kvorum_incomplete_backends":                 "etcd does not rebuild its backend",
 	"kvorum_ineffective_settings":                "etcd does not report doubtful settings",
+	"kvorum_leader_priority":                     "etcd has no priorities",
+	"kvorum_leader_priority_transfers_total":     "etcd has no priorities",
 	"kvorum_log_lines_dropped_total":             "lines that no output has taken",
 	"kvorum_memory_allocated_bytes":              "what is in use of the resident memory",
 	"kvorum_client_evictions_total":              "etcd evicts no clients",

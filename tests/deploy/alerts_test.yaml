@@ -227,6 +227,8 @@ tests:
     input_series:
       - {series: 'kvorum_auto_join_waiting{instance="a"}', values: 1x20}
       - {series: 'kvorum_auto_join_waiting{instance="b"}', values: 1x8 0x11}
+      - {series: 'kvorum_auto_join_waiting{instance="spare"}', values: 1x20}
+      - {series: 'kvorum_auto_join_spare{instance="spare"}', values: 1x20}
       - {series: 'kvorum_auto_join_damaged_copy{instance="a"}', values: 0x20}
       - {series: 'kvorum_auto_join_damaged_copy{instance="b"}', values: 0x8 1x11}
     alert_rule_test:
@@ -244,6 +246,52 @@ tests:
             exp_annotations:
               summary: b has replaced itself because its files were damaged
               description: Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md.
+  - name: a replacement that is stuck and one that has ended, and leaders by priority
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_auto_join_dead_voters{instance="a"}', values: 1x70}
+      - {series: 'kvorum_auto_join_dead_voters{instance="b"}', values: 1x5 0x64}
+      - {series: 'kvorum_auto_join_replaced_copies{instance="a"}', values: 0x70}
+      - {series: 'kvorum_auto_join_replaced_copies{instance="b"}', values: 1x70}
+      - {series: 'kvorum_cluster_voters{instance="a"}', values: 3x70}
+      - {series: 'kvorum_cluster_voters{instance="b"}', values: 3x70}
+      - {series: 'kvorum_auto_join_size{instance="a"}', values: 5x70}
+      - {series: 'kvorum_auto_join_size{instance="b"}', values: 3x70}
+      - {series: 'kvorum_leader_priority{instance="a"}', values: 0x70}
+      - {series: 'kvorum_leader_priority{instance="b"}', values: 0x70}
+      - {series: 'kvorum_leader_priority{instance="c"}', values: 1x70}
+      - {series: 'etcd_server_is_leader{instance="a"}', values: 1x70}
+      - {series: 'etcd_server_is_leader{instance="b"}', values: 0x70}
+      - {series: 'etcd_server_is_leader{instance="c"}', values: 1x70}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: kvorumReplacementStuck
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: The leader a has not replaced a dead voter
+              description: kvorumctl status shows whether a newcomer is missing or cannot join. See docs/disposable-hosts.md.
+      - eval_time: 20m
+        alertname: kvorumBelowTargetSize
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: The cluster of a has fewer voters than --auto-join-size
+              description: Start more hosts, or check why the newcomers wait. See docs/disposable-hosts.md.
+      - eval_time: 65m
+        alertname: kvorumReplacedCopy
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: b was replaced while it was unreachable, and keeps its old data
+              description: Delete replaced-ID in its data directory once you no longer need it. See docs/disposable-hosts.md.
+      - eval_time: 20m
+        alertname: kvorumLeaderOfLastResort
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a leads although its priority is 0
+              description: kvorumctl status shows why no other member takes over. See docs/leader-priority.md.
   - name: a rebuilt backend whose former files are kept, and one whose files were deleted
     interval: 1m
     input_series:

@@ -181,14 +181,19 @@ TEST(MonitoringTest, TheDefinitionOfHealthCoversEveryFinding) {
                                   "downgrade",
                                   "endpoint-failed",
                                   "fragmented",
+                                  "leader-not-preferred",
                                   "learner",
                                   "member-error",
                                   "member-incomplete",
                                   "member-relayed",
                                   "members-unknown",
                                   "mixed-versions",
+                                  "newcomer-waiting",
                                   "quota-differs",
-                                  "removed-member"};
+                                  "removed-member",
+                                  "replaced-copy",
+                                  "replacement-settings-differ",
+                                  "size-above-target"};
   for (const HealthRow& row : HealthRows()) listed.insert(row.findings.begin(), row.findings.end());
   std::set<std::string> defined;
   for (const auto& entry :

@@ -9,8 +9,13 @@ kvorum_test(join_test PROGRAM features_tests
     join/admission_test.cc
     join/joiner_test.cc
     join/messages_test.cc
+    join/newcomer_test.cc
+    join/replacement_test.cc
     join/settings_test.cc
   DEPS kvorum_features kvorum_testing)
+kvorum_test(leadership_test PROGRAM features_tests
+  SOURCES leadership/transfer_policy_test.cc
+  DEPS kvorum_features)
 kvorum_test(activity_test SOURCES activity/sample_test.cc DEPS kvorum_features LABELS unit threads)
 # tests/compat/kvorumctl runs both services in real clusters.
 kvorum_test(relay_test PROGRAM features_tests

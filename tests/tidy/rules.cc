@@ -295,10 +295,12 @@ Findings CheckCoreNamesNoFeature(const SourceFile& file) {
       "server/peer/handler.h"};
   // "backup", "usage", "activity" and "health" alone have other meanings in the member.
   static const std::vector<std::string_view> names = {
-      "activityrecorder", "activitysample", "audit",     "autojoin",         "automaintenance",
-      "backup::",         "backupurl",      "console",   "continuousbackup", "diagnos",
-      "features/",        "join::",         "joinport",  "leasekeysservice", "measureusage",
-      "prefixquota",      "relay",          "traffic::", "trafficservice",   "usageservice"};
+      "activityrecorder", "activitysample", "audit",        "autojoin",
+      "automaintenance",  "backup::",       "backupurl",    "console",
+      "continuousbackup", "diagnos",        "features/",    "join::",
+      "joinport",         "leaderpriority", "leadership::", "leasekeysservice",
+      "measureusage",     "prefixquota",    "relay",        "traffic::",
+      "trafficservice",   "usageservice"};
   Findings found;
   if (!IsUnder(file.path, "server") && !IsUnder(file.path, "api")) return found;
   if (IsAnyOf(file.path, exempt)) return found;

@@ -172,6 +172,14 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
       {kClustering, "auto-join-insecure", &settings.join.insecure,
        "kvorum only: allow --auto-join without peer mTLS. Anyone who reaches the peer port can "
        "then join."},
+      {kClustering, "auto-join-size", &settings.join.size,
+       "kvorum only: number of voters, at least 3, beyond which newcomers wait; 0 is unlimited."},
+      {kClustering, "auto-join-replace-after", &settings.join.replace_after,
+       "kvorum only: let a newcomer replace a voter that has been unreachable for this long; 0 "
+       "disables it. Requires --auto-join-size."},
+      {kClustering, "leader-priority", StrictUint32(&settings.leadership.priority),
+       "kvorum only: the healthy voter with the highest priority receives the leadership. A member "
+       "with 0 leads only while no other can."},
       {kClustering, "advertise-client-urls", Urls(&config.advertise_client_urls),
        "Client URLs of this member to advertise to clients."},
       {kClustering, "discovery-token", &discovery.token,

@@ -29,6 +29,7 @@
 #include "features/backup/options.h"
 #include "features/health/doubts.h"
 #include "features/join/options.h"
+#include "features/leadership/options.h"
 #include "features/prefix_quota/options.h"
 #include "server/config.h"
 #include "server/discovery/options.h"
@@ -49,6 +50,7 @@ struct ProcessOptions {
   audit::Options audit;
   backup::Options backup;
   join::Options join;
+  leadership::Options leadership;
   prefix_quota::Quotas prefix_quotas;
   bool profiles = false;  // --enable-pprof
   bool console = false;

@@ -88,6 +88,19 @@ std::string BackupParagraph(const ClusterView& view) {
                 "\n");
 }
 
+// Returns a paragraph about --leader-priority, or nothing if all members have the default.
+std::string PriorityParagraph(const ClusterView& view) {
+  std::vector<std::string> priorities;
+  bool is_set = false;
+  for (const Member& member : view.members) {
+    const std::optional<uint32_t> priority = PriorityOf(member);
+    is_set = is_set || (priority && *priority != health::kDefaultLeaderPriority);
+    priorities.push_back(StrCat(NameOf(member), " ", priority ? StrCat(*priority) : "unknown"));
+  }
+  if (!is_set) return "";
+  return StrCat("Leader priorities: ", cli::Printable(absl::StrJoin(priorities, ", ")), ".\n\n");
+}
+
 // Returns a paragraph about the members that were reached through the relay, or nothing.
 std::string RelayParagraph(const ClusterView& view) {
   std::vector<std::string> names;
@@ -131,7 +144,7 @@ std::string StatusText(const ClusterView& view, const health::Findings& findings
     text = cli::TableText({"name", "ID", "program", "role", "lag", "DB size / quota", "free disk",
                            "alarms", "cert expiry"},
                           rows);
-    StrAppend(&text, "\n", RelayParagraph(view), BackupParagraph(view));
+    StrAppend(&text, "\n", RelayParagraph(view), PriorityParagraph(view), BackupParagraph(view));
   }
   for (const health::Finding& finding : findings) {
     StrAppend(&text, absl::AsciiStrToUpper(SeverityName(finding.severity)), ": ",

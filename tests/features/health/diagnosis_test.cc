@@ -413,6 +413,50 @@ TEST_F(DiagnosisTest, ARestartedMemberDoesNotHideTheBackupAge) {
   EXPECT_EQ(Codes(), "backup-behind!");
 }
 
+TEST_F(DiagnosisTest, EachStepOfAReplacementIsShown) {
+  for (const size_t i : {0, 1, 2})
+    state(i).replacement = {.size = 3, .replace_after_milliseconds = 60'000};
+  ReplacementState& leader = *state(0).replacement;
+  EXPECT_EQ(Codes(), "");
+  leader.newcomers = 1;
+  leader.obstacle = "no place";
+  EXPECT_EQ(Codes(), "newcomer-waiting");
+
+  MakeUnreachable(&view_.members[2]);
+  leader.dead_voters = {view_.members[2].id};
+  ASSERT_EQ(Codes(), "member-unreachable! quorum-at-risk! replacement-waiting!");
+  EXPECT_THAT(findings_[2].summary, HasSubstr("a newcomer waits: no place"));
+  leader.newcomers = 0;
+  ASSERT_EQ(Codes(), "member-unreachable! quorum-at-risk! replacement-waiting!");
+  EXPECT_THAT(findings_[2].summary, HasSubstr("no newcomer"));
+  leader.successor = MemberId(0xa4);
+  EXPECT_EQ(Codes(), "member-unreachable! quorum-at-risk! replacement-running!");
+}
+
+TEST_F(DiagnosisTest, TheSizeDiffersFromItsTargetOrBetweenMembers) {
+  view_ = HealthyView(5);
+  for (const auto& [size, codes] :
+       {std::pair(7U, "size-below-target!"), std::pair(4U, "size-above-target"),
+        std::pair(3U, "size-above-target!"), std::pair(5U, "")}) {
+    for (Member& member : view_.members) member.state->replacement = {.size = size};
+    EXPECT_EQ(Codes(), codes);
+  }
+  state(1).replacement.reset();
+  state(2).replaced_copies = {"/data/replaced-1"};
+  EXPECT_EQ(Codes(), "replacement-settings-differ! replaced-copy");
+}
+
+TEST_F(DiagnosisTest, ALeaderWithALowerPriorityIsANotice) {
+  state(1).leader_priority = 0;
+  EXPECT_EQ(Codes(), "");
+  state(2).leader_priority = 2;
+  state(0).priority_obstacle = "Member m3 has not caught up.";
+  ASSERT_EQ(Codes(), "leader-not-preferred");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("m3 has a higher one. Member m3 has not caught up."));
+  MakeUnreachable(&view_.members[2]);
+  EXPECT_THAT(Codes(), Not(HasSubstr("leader-not-preferred")));
+}
+
 TEST_F(DiagnosisTest, BackupSettingsDiffer) {
   state(0).backup = {.uploading = true, .timeline = "t"};
   state(1).backup.emplace();

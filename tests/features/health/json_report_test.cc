@@ -17,7 +17,7 @@ TEST(JsonReportTest, AHealthyCluster) {
             R"("program":"kvorum","etcdVersion":"3.7.4","kvorumVersion":"1.2.3","leader":"a1",)"
             R"("raftTerm":2,"raftIndex":10000,"raftAppliedIndex":10000,"lag":0,"dbSize":20000000,)"
             R"("dbSizeInUse":10000000,"dbSizeQuota":2000000000,"diskFree":50000000000,)"
-            R"("certificates":[],"backup":null}}],"findings":[]})"
+            R"("certificates":[],"backup":null,"leaderPriority":1}}],"findings":[]})"
             "\n");
 }
 

@@ -74,6 +74,22 @@ TEST_F(JoinPortTest, ReportsAMemberThatDialsItAndNeverLooksActive) {
   EXPECT_FALSE(member_.transport->ActiveSince(MemberId(2)));
 }
 
+TEST_F(JoinPortTest, DialsTheGivenAddressOfAName) {
+  const std::string named = "http://group.invalid" + url().substr(url().rfind(':'));
+  const auto send_to = [&](const char* address) {
+    Status result;
+    Notification done;
+    sending_port_.SendToAddress(named, address, "a", std::chrono::minutes(2), [&](auto response) {
+      result = response.status();
+      done.Notify();
+    });
+    done.Wait();
+    return result;
+  };
+  EXPECT_OK(send_to("127.0.0.1"));
+  EXPECT_CODE(kUnavailable, send_to("127.0.0.2"));  // The first connection is not reused.
+}
+
 TEST_F(JoinPortTest, AMemberWithoutTheFlagServesNoJoinRequests) {
   EXPECT_CODE(kUnimplemented, Send(member_.url(), "a"));
 }

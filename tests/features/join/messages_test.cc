@@ -20,7 +20,9 @@ TEST(JoinMessagesTest, KeepEveryField) {
                     .members = {StartedMember(1), StartedMember(2)},
                     .confirmed_list = "list",
                     .replaying = true,
-                    .cluster_exists = true};
+                    .cluster_exists = true,
+                    .size = 5,
+                    .replaced = {MemberId(7), MemberId(~uint64_t{0})}};
   const Verdict verdict{Verdict::Kind::kAssigned, StartedMember(3), Reason::kRefused, "detail"};
   ASSERT_OK_AND_ASSIGN(const Response response,
                        ParseResponse(Encode(Response{state, true, verdict})));
@@ -41,11 +43,21 @@ TEST(JoinMessagesTest, KeepEveryField) {
 TEST(JoinMessagesTest, AcceptTheStateOfAnEarlierRelease) {
   const Request request = JoinRequestOf(1, MemberId(5));
   std::string json = Encode(request);
-  ASSERT_EQ(
-      absl::StrReplaceAll({{"\"cluster_exists\":false,", ""}, {",\"replaying\":false", ""}}, &json),
-      2);
+  ASSERT_EQ(absl::StrReplaceAll({{"\"cluster_exists\":false,", ""},
+                                 {",\"replaying\":false", ""},
+                                 {",\"replaced\":[]", ""},
+                                 {",\"size\":0", ""}},
+                                &json),
+            4);
   ASSERT_OK_AND_ASSIGN(const Request parsed, ParseRequest(json));
   EXPECT_EQ(parsed.sender, request.sender);
+}
+
+TEST(JoinMessagesTest, AnEarlierReleaseReadsAFullClusterAsARefusal) {
+  const std::string json = Encode(Response{.sender = JoinRequestOf(1, MemberId(5)).sender,
+                                           .verdict = {.reason = Reason::kClusterFull}});
+  EXPECT_NE(json.find(R"("reason":"refused")"), std::string::npos);
+  EXPECT_EQ(ParseResponse(json).value().verdict.reason, Reason::kClusterFull);
 }
 
 TEST(JoinMessagesTest, RejectInvalidInputAndIgnoreUnknownFields) {

@@ -63,6 +63,21 @@ TEST_F(JoinSettingsTest, NeverLetsAClientCertificateJoin) {
   EXPECT_THAT(Problem(), HasSubstr("http://0.0.0.0:2381 has no TLS"));
 }
 
+TEST_F(JoinSettingsTest, AReplacementNeedsASizeAndTenElectionTimeouts) {
+  options_.replace_after = std::chrono::seconds(10);
+  EXPECT_THAT(Problem(), HasSubstr("requires --auto-join-size"));
+  options_.size = 2;
+  EXPECT_THAT(Problem(), HasSubstr("at least 3"));
+  options_.size = 3;
+  EXPECT_EQ(Problem(), "");
+  for (const int seconds : {-10, 9}) {
+    options_.replace_after = std::chrono::seconds(seconds);
+    EXPECT_THAT(Problem(), HasSubstr("at least 10 election timeouts (10s)"));
+  }
+  options_.expect = 5;
+  EXPECT_THAT(Problem(), HasSubstr("must not exceed --auto-join-size"));
+}
+
 TEST_F(JoinSettingsTest, DnsRequiresTheExpectedSize) {
   options_.insecure = true;
   config_.initial_cluster = "";

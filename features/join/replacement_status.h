@@ -1,0 +1,49 @@
+#pragma once
+// ReplacementStatus reports --auto-join-size and the progress of a replacement: in the server log,
+// in metrics and to `kvorumctl status`. Service passes it what the leader observes.
+//
+// Thread-safe.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "features/join/leader_view.h"
+#include "features/join/messages.h"
+#include "features/join/options.h"
+#include "server/extension/extension.h"
+
+namespace kvorum::join {
+
+class ReplacementStatus final : public server::Extension {
+ public:
+  // A newcomer counts as waiting until `request_interval` after its last request. `clock` must
+  // outlive this object.
+  ReplacementStatus(const Options& options, const Clock* clock, Duration request_interval)
+      : options_(options), clock_(*clock), request_interval_(request_interval) {}
+
+  // Called after each sample. The view of a member that does not lead has no dead voters.
+  void Update(const LeaderView& view);
+  // Called with the response to each join request.
+  void OnResponse(const Request& request, const Verdict& verdict);
+
+  void CollectMetrics(metrics::Samples* samples) const override;
+  void Describe(kvorumpb::DescribeResponse* response) const override;
+
+ private:
+  const Options options_;
+  const Clock& clock_;
+  const Duration request_interval_;
+
+  mutable absl::Mutex mutex_;
+  std::vector<MemberId> dead_voters_ ABSL_GUARDED_BY(mutex_);
+  MemberId successor_ ABSL_GUARDED_BY(mutex_);
+  std::map<MemberId, TimePoint> newcomers_ ABSL_GUARDED_BY(mutex_);  // With their last requests.
+  std::string obstacle_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::join

@@ -1,0 +1,211 @@
+#include "features/leadership/transfer_policy.h"
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <tuple>
+#include <vector>
+
+#include "base/go/go_duration.h"
+#include "base/strings.h"
+
+namespace kvorum::leadership {
+namespace {
+
+// A transfer blocks writes until it ends, so a failed one is followed by this pause.
+constexpr int kPauseTimeouts = 2;
+
+using Voter = TransferPolicy::Voter;
+
+// Includes this member, which is not in `others`.
+uint64_t CountVotersThat(const TransferPolicy::Voters& others,
+                         const std::function<bool(const Voter&)>& counts) {
+  return 1 + static_cast<uint64_t>(std::ranges::count_if(
+                 others, counts, &TransferPolicy::Voters::value_type::second));
+}
+
+uint64_t QuorumWith(const TransferPolicy::Voters& others) { return (others.size() + 1) / 2 + 1; }
+
+// Returns true if a failure of the voter stops the writes, whoever leads.
+bool QuorumDependsOn(MemberId id, const TransferPolicy::Voters& others) {
+  return others.contains(id) && others.at(id).connected &&
+         CountVotersThat(others, &Voter::connected) <= QuorumWith(others);
+}
+
+}  // namespace
+
+// ---- Setbacks ----
+
+void TransferPolicy::Observe(TimePoint now, MemberId leader, const Voters& voters) {
+  for (const auto& [id, voter] : voters) {
+    if (!voter.connected) NoteTrouble(now, id);
+  }
+  std::erase_if(setbacks_, [&](const auto& entry) {
+    return now - entry.second.last_trouble > kCalmTimeouts * timeout_ ||
+           (entry.first != self_ && !voters.contains(entry.first));
+  });
+  if (leader == MemberId(0) || leader == last_leader_) return;
+  if (last_leader_ != MemberId(0)) AddSetback(now, last_leader_, leader);
+  if (transferee_ != MemberId(0) && transferee_ != leader)
+    AddSetback(now, transferee_, last_leader_);
+  transferee_ = MemberId(0);
+  last_leader_ = leader;
+  healthy_since_.erase(self_);
+}
+
+void TransferPolicy::AddSetback(TimePoint now, MemberId id, MemberId successor) {
+  ++setbacks_[id].by_successor[successor];
+  NoteTrouble(now, id);
+}
+
+void TransferPolicy::NoteTrouble(TimePoint now, MemberId id) {
+  if (const auto found = setbacks_.find(id); found != setbacks_.end()) {
+    found->second.last_trouble = now;
+  }
+}
+
+uint32_t TransferPolicy::PriorityOf(MemberId id, const Voters& voters) const {
+  if (id == self_) return priority_;
+  const auto found = voters.find(id);
+  return found == voters.end() ? kDefaultPriority : found->second.priority;
+}
+
+// A follower does not know the priorities, so the changes of leader are sorted out only now.
+int TransferPolicy::SetbacksOf(MemberId id, const Voters& voters) const {
+  const auto found = setbacks_.find(id);
+  if (found == setbacks_.end()) return 0;
+  int count = 0;
+  for (const auto& [successor, losses] : found->second.by_successor) {
+    if (PriorityOf(successor, voters) < PriorityOf(id, voters)) count += losses;
+  }
+  return count;
+}
+
+Duration TransferPolicy::RequiredHealthyTime(MemberId id, const Voters& voters) const {
+  const auto setbacks = static_cast<size_t>(SetbacksOf(id, voters));
+  if (priority_ == 0 && (setbacks <= 1 || (!transfer_has_failed_ && QuorumDependsOn(id, voters)))) {
+    // etcd and earlier releases check once per heartbeat whether their own transfer has succeeded.
+    const bool is_mixed = CountVotersThat(voters, &Voter::lacks_reports) > 1;
+    return is_mixed ? timeout_ / 2 : Duration::zero();
+  }
+  return kHealthyTimeouts[std::min(setbacks, std::size(kHealthyTimeouts) - 1)] * timeout_;
+}
+
+// ---- The leader ----
+
+Index TransferPolicy::CommitAt(TimePoint time) const {
+  Index commit = commits_.front().second;
+  for (const auto& [sampled, index] : commits_) {
+    if (sampled <= time) commit = index;
+  }
+  return commit;
+}
+
+std::string TransferPolicy::IllnessOf(TimePoint now, const Voter& voter,
+                                      const Voters& voters) const {
+  if (!voter.connected || !voter.responded) return "does not respond to the leader";
+  if (!voter.report) return "has not reported its state to the leader";
+  if (!voter.report->fault.empty()) return "reports the fault " + voter.report->fault;
+  if (voter.match == Index(0) || voter.match < CommitAt(now - timeout_) ||
+      voter.report->applied < CommitAt(now - 2 * timeout_)) {
+    return "has not caught up";
+  }
+  // The voters that only this leader reaches would lose their leader.
+  const uint64_t reached = CountVotersThat(
+      voters, [](const Voter& other) { return other.connected && other.responded; });
+  if (voter.report->connected_voters < std::max(QuorumWith(voters), priority_ == 0 ? 0 : reached)) {
+    return "is connected to fewer voters than the leader";
+  }
+  return "";
+}
+
+std::string TransferPolicy::ObstacleOf(TimePoint now, MemberId id, const Voters& voters) {
+  const Voter& voter = voters.at(id);
+  if (std::string illness = IllnessOf(now, voter, voters); !illness.empty()) {
+    healthy_since_.erase(id);
+    NoteTrouble(now, id);
+    return illness;
+  }
+  const Duration healthy = now - healthy_since_.try_emplace(id, now).first->second;
+  for (const auto& [other_id, other] : voters) {
+    if (other.connected && other.report && other.report->chosen_leader == self_ &&
+        other.report->chosen_term == term_) {
+      return "must wait, because `etcdctl move-leader` has recently chosen the leader";
+    }
+    // The former leader may be the one that has yet to report such a choice.
+    if (other.connected && other.match != Index(0) && !other.has_been_polled) {
+      return "must wait for the reports of the other voters";
+    }
+  }
+  if (const Duration required = RequiredHealthyTime(id, voters); healthy < required) {
+    const int setbacks = SetbacksOf(id, voters);
+    return StrCat("must stay healthy for ", FormatGoDuration(required),
+                  setbacks < 2 ? ""
+                               : StrCat(", because it has recently lost or failed to take the "
+                                        "leadership ",
+                                        setbacks, " times"));
+  }
+  // Writes wait during a transfer until the target has all entries.
+  if (voter.match < CommitAt(now - timeout_ / kSamplesPerTimeout)) return "has not caught up";
+  return now < pause_until_ ? "must wait, because a transfer has just failed" : "";
+}
+
+TransferPolicy::Decision TransferPolicy::Decide(TimePoint now, Term term, Index commit,
+                                                const Voters& voters) {
+  Observe(now, self_, voters);
+  if (std::exchange(term_, term) != term) {
+    transfer_has_failed_ = false;
+    commits_.clear();
+    healthy_since_.clear();
+  }
+  if (const MemberId failed = std::exchange(transferee_, MemberId(0)); failed != MemberId(0)) {
+    AddSetback(now, failed, self_);
+    transfer_has_failed_ = true;
+    healthy_since_.erase(failed);
+    pause_until_ = now + kPauseTimeouts * timeout_;
+  }
+  commits_.emplace_back(now, commit);
+  while (commits_.size() > 1 && commits_[1].first <= now - 2 * timeout_) commits_.pop_front();
+
+  std::vector<MemberId> candidates;
+  for (const auto& [id, voter] : voters) {
+    if (voter.priority > priority_) candidates.push_back(id);
+  }
+  std::ranges::stable_sort(candidates, std::greater(), [&](MemberId id) {
+    return std::tuple(voters.at(id).priority, -SetbacksOf(id, voters), voters.at(id).match);
+  });
+  Decision decision;
+  for (const MemberId id : candidates) {
+    std::string obstacle = ObstacleOf(now, id, voters);
+    if (obstacle.empty()) return {.target = transferee_ = id};
+    if (id == candidates.front()) decision = {.preferred = id, .obstacle = std::move(obstacle)};
+  }
+  return decision;
+}
+
+// A voter with a higher priority than the leader's may be waiting because it is ill.
+int64_t TransferPolicy::RankSuccessor(MemberId id, const Voters& voters) const {
+  const uint32_t priority = PriorityOf(id, voters);
+  return priority <= priority_ || healthy_since_.contains(id) ? int64_t{priority} : -1;
+}
+
+// ---- A follower of etcd or of an earlier release ----
+
+bool TransferPolicy::Claims(TimePoint now, bool is_healthy, const Voters& voters) {
+  if (now < pause_until_) return false;
+  if (std::exchange(transferee_, MemberId(0)) != MemberId(0)) AddSetback(now, self_, last_leader_);
+  if (!is_healthy || CountVotersThat(voters, &Voter::connected) < QuorumWith(voters)) {
+    healthy_since_.erase(self_);
+    NoteTrouble(now, self_);
+    return false;
+  }
+  const Duration healthy = now - healthy_since_.try_emplace(self_, now).first->second;
+  if (healthy < std::max(kClaimTimeouts * timeout_, RequiredHealthyTime(self_, voters)))
+    return false;
+  transferee_ = self_;
+  healthy_since_.erase(self_);
+  pause_until_ = now + kPauseTimeouts * timeout_;
+  return true;
+}
+
+}  // namespace kvorum::leadership

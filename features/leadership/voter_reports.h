@@ -1,0 +1,62 @@
+#pragma once
+// VoterReports keeps the latest Report of each other voter, and requests new ones.
+//
+// A priority changes only with a restart. A voter is therefore polled once in each term and after
+// each reconnection, and repeatedly only while its report can lead to a transfer or delays one. A
+// cluster with equal priorities has no other traffic.
+//
+// Thread-safe.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "features/leadership/transfer_policy.h"
+#include "server/member.h"
+#include "server/peer/peers.h"
+
+namespace kvorum::leadership {
+
+class VoterReports {
+ public:
+  // All pointers must outlive this object, and the peers must be stopped before it is destroyed.
+  struct Deps {
+    MemberId self;
+    uint32_t priority = kDefaultPriority;
+    Duration election_timeout;
+    const Clock* clock = nullptr;
+    const server::Peers* peers = nullptr;
+    PriorityPort* port = nullptr;
+    std::function<void()> on_first_report;  // Called when a voter's first poll of a term has ended.
+  };
+  explicit VoterReports(Deps deps) : deps_(std::move(deps)) {}
+
+  // Follows the membership and the connections, and returns what is known in `term`.
+  TransferPolicy::Voters Update(const std::vector<server::MemberInfo>& members, Term term);
+  // Requests the report of `id` if one is due.
+  void Poll(MemberId id);
+
+ private:
+  struct Entry {
+    TransferPolicy::Voter voter;
+    std::vector<std::string> urls;
+    size_t next_url = 0;
+    // A report is valid for one term and one connection.
+    std::pair<Term, std::optional<TimePoint>> epoch;
+    bool polling = false;
+    TimePoint next_poll;
+  };
+
+  void OnReport(MemberId id, const decltype(Entry::epoch)& epoch, StatusOr<Report> report);
+
+  const Deps deps_;
+  mutable absl::Mutex mutex_;
+  std::map<MemberId, Entry> entries_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::leadership

@@ -1,0 +1,219 @@
+// Tests Joiner under --auto-join-size and --auto-join-replace-after.
+
+#include "base/files/durable_dirs.h"
+#include "features/join/replaced_members.h"
+#include "tests/features/join/joiner_fixture.h"
+
+namespace kvorum::join {
+namespace {
+
+class NewcomerTest : public JoinerTest {
+ protected:
+  NewcomerTest() { UseDisposableHosts(); }
+
+  // Members 1 to 3 run.
+  void UseDisposableHosts() {
+    for (Host& host : hosts_) {
+      host.options = {.enabled = true, .size = 3, .replace_after = std::chrono::minutes(1)};
+    }
+    cluster_.size = 3;
+    running_ = {{1, {}}, {2, {}}, {3, {}}};
+  }
+  // Member 4 has taken the place of member 3, which has learned of its removal and stopped.
+  void RemoveMember3() {
+    GiveData(3);
+    ASSERT_OK(
+        RecordRemoval(hosts_[3].config, *hosts_[3].env, *random_, MemberId(3), Listing().members));
+    cluster_.table.members.erase(MemberId(3));
+    cluster_.table.removed.insert(MemberId(3));
+    cluster_.table.members[MemberId(4)] = StartedMember(4);
+    running_ = {{1, {}}, {2, {}}, {4, {}}};
+  }
+  void ExpectOldData() {
+    EXPECT_EQ(wal::Inspect(*hosts_[3].env, "/data/replaced-3/member/wal").value().last_index(),
+              Index(1));
+  }
+};
+
+TEST_F(NewcomerTest, OneLiveAddressInAnOutdatedListIsEnough) {
+  hosts_[4].config.initial_cluster = ListOf({1, 5});
+  for (const char* const gone : {"a", "b"}) {
+    StrAppend(&hosts_[4].config.initial_cluster, ",", gone, "=http://", gone, ":2380");
+  }
+  cluster_.size = 5;
+  hosts_[4].options.size = 0;
+  Start(4);
+  Run();
+  ExpectWaiting(4, "different_clusters");
+  hosts_[4].options.size = 3;
+  Start(4);
+  Run();
+  EXPECT_TRUE(hosts_[4].HasWal()) << hosts_[4].reason;
+}
+
+TEST_F(NewcomerTest, IgnoresAnotherClusterThatTakesOverAnAddressWhileItWaits) {
+  hosts_[4].config.initial_cluster = ListOf({1, 5});
+  Start(4);
+  Run();
+  ExpectWaiting(4, "cluster_full");
+  running_[5] = {.cluster = ClusterId(0xc2)};
+  cluster_.size = 5;
+  Run();
+  ExpectJoined(4);
+}
+
+TEST_F(NewcomerTest, InheritsTheReplacedMembersOfAllPeers) {
+  running_[1].replaced = {MemberId(7)};
+  running_[3].replaced = {MemberId(7), MemberId(8)};
+  cluster_.size = 5;
+  Start(4);
+  Run();
+  ExpectJoined(4);
+  EXPECT_THAT(ReplacedMembers(hosts_[4].env.get(), hosts_[4].paths()).ids(),
+              testing::ElementsAre(MemberId(7), MemberId(8)));
+}
+
+TEST_F(NewcomerTest, DrawsANewIdIfItWasReplacedBeforeItStarted) {
+  Start(4);
+  const MemberId id = StateOf(4).id;
+  cluster_.table.removed.insert(id);
+  running_[2].replaced = {id};
+  cluster_.size = 5;
+  Run();
+  EXPECT_NE(ExpectJoined(4), id);
+}
+
+TEST_F(NewcomerTest, AReplacedMemberKeepsItsDataAndRejoinsAfterAnyCrash) {
+  ForEachCrash([this](const auto& arm) {
+    UseDisposableHosts();
+    RemoveMember3();
+    running_[4].replaced = {MemberId(3)};
+    cluster_.size = 5;
+    arm(hosts_[3]);
+    Start(3);
+    Run();
+    const bool crashed = Reboot(3);
+    if (crashed) Start(3);
+    Run();
+    ExpectJoined(3);
+    ExpectOldData();
+    return crashed;
+  });
+}
+
+TEST_F(NewcomerTest, ADamagedMemberThatWasReplacedBecomesANewcomerToo) {
+  RemoveMember3();
+  ASSERT_OK(hosts_[3].env->RemoveFile("/data/member/JOIN"));
+  running_[1].replaced = {MemberId(3)};
+  Start(3, Damage());
+  Run();
+  ExpectWaiting(3, "cluster_full");
+  ExpectOldData();
+}
+
+TEST_F(NewcomerTest, AReplacedMemberNeverFoundsACluster) {
+  RemoveMember3();
+  running_[1].replaced = {MemberId(3)};
+  Start(3);
+  Run();
+  running_.clear();
+  for (const uint64_t n : {1, 2, 3, 4}) Start(n);
+  Run();
+  ExpectWaiting(3, "no_leader");
+  EXPECT_FALSE(hosts_[1].HasWal());
+}
+
+TEST_F(NewcomerTest, ARemovalIsFinalOnceEveryVoterDeniesAReplacement) {
+  RemoveMember3();
+  running_.erase(4);
+  Start(3);
+  Run();
+  EXPECT_THAT(hosts_[3].reason, testing::HasSubstr("(m4) has not confirmed the removal"));
+  EXPECT_FALSE(hosts_[3].started() || hosts_[3].reported_removal);
+  running_[4] = {};
+  Run();
+  EXPECT_TRUE(IsRemovalByOperator(hosts_[3].error)) << hosts_[3].error;
+  EXPECT_TRUE(hosts_[3].reported_removal && hosts_[3].HasWal());
+}
+
+TEST_F(NewcomerTest, AReportOfAnotherClusterMovesNoFiles) {
+  RemoveMember3();
+  for (auto& [n, member] : running_) {
+    member = {.cluster = ClusterId(0xc2), .replaced = {MemberId(3)}};
+  }
+  Start(3);
+  Run();
+  EXPECT_TRUE(hosts_[3].HasWal());
+}
+
+TEST_F(NewcomerTest, AMemberResumesIfNoLeaderConfirmsItsRemoval) {
+  for (const bool has_leader : {false, true}) {
+    Reset();
+    UseDisposableHosts();
+    RemoveMember3();
+    cluster_ = HealthyCluster(3);
+    if (!has_leader) running_.clear();
+    Start(3);
+    Run();
+    ASSERT_TRUE(hosts_[3].started()) << hosts_[3].reason;
+    EXPECT_EQ(hosts_[3].Identity().node, MemberId(3));
+    EXPECT_FALSE(hosts_[3].env->Exists("/data/member/JOIN"));
+  }
+}
+
+TEST_F(NewcomerTest, ReportsWhyItsSeedHasNotResponded) {
+  running_.clear();
+  hosts_[4].config.cluster_exists = true;
+  Start(4);
+  Run();
+  ExpectWaiting(4, "peer_unreachable");
+  EXPECT_THAT(hosts_[4].reason, testing::HasSubstr("connection refused"));
+}
+
+TEST_F(NewcomerTest, ForceNewClusterUsesTheDataOfARemovedMember) {
+  RemoveMember3();
+  hosts_[3].config.force_new_cluster = true;
+  Start(3);
+  EXPECT_TRUE(hosts_[3].started());
+}
+
+TEST(ReplacedMembersTest, RecordsOnlyTheRemovalsOfTheFeatureAndForgetsTheOldest) {
+  const ManualClock clock;
+  FaultEnv env(clock);
+  server::Config config;
+  config.data_dir = "/data";
+  const server::DataPaths paths = server::DataPaths::Of(config);
+  ASSERT_OK(CreateDurableDirs(env, paths.member));
+  ReplacedMembers replaced(&env, paths);
+  const auto remove = [&replaced](uint64_t id, const char* context, server::Error error) {
+    raftpb::ConfChange change;
+    change.set_type(raftpb::ConfChangeRemoveNode);
+    change.set_node_id(id);
+    change.set_context(context);
+    replaced.OnConfChange(change, error);
+  };
+  remove(1, "", server::Error::kOk);
+  remove(1, kReplacedContext, server::Error::kMemberNotFound);
+  EXPECT_THAT(replaced.ids(), testing::IsEmpty());
+  for (uint64_t id = 1; id <= ReplacedMembers::kMaxIds + 1; ++id) {
+    remove(id, kReplacedContext, server::Error::kOk);
+  }
+  ASSERT_TRUE(replaced.Save());
+  const std::vector<MemberId> ids = ReplacedMembers(&env, paths).ids();
+  ASSERT_EQ(ids.size(), ReplacedMembers::kMaxIds);
+  EXPECT_EQ(ids.front(), MemberId(2));
+
+  const std::string path = JoinPath(paths.member, "REPLACED");
+  ASSERT_OK_AND_ASSIGN(
+      std::string text,
+      PosixEnv().ReadFile(KVORUM_SOURCE_DIR "/tests/e2e/formats/replaced-1/member/REPLACED"));
+  ASSERT_OK(env.WriteFile(path, text));
+  EXPECT_THAT(ReplacedMembers(&env, paths).ids(),
+              testing::ElementsAre(MemberId(0xfedcba9876543210), MemberId(0x2a)));
+  text.replace(text.find("2a"), 2, "2b");
+  ASSERT_OK(env.WriteFile(path, text));
+  EXPECT_THAT(ReplacedMembers(&env, paths).ids(), testing::IsEmpty());
+}
+
+}  // namespace
+}  // namespace kvorum::join

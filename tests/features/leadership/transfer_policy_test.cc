@@ -1,0 +1,219 @@
+#include "features/leadership/transfer_policy.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "features/leadership/http_port.h"
+#include "tests/testing/expect_ok.h"
+
+namespace kvorum::leadership {
+namespace {
+
+using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
+using testing::HasSubstr;
+
+// This member has the ID 1. The election timeout is one second, and clients write all the time.
+class TransferPolicyTest : public testing::Test {
+ protected:
+  static constexpr MemberId kSelf{1};
+  static constexpr MemberId kSecond{2};
+  static constexpr MemberId kThird{3};
+  static constexpr Duration kStep = 200ms;
+  static constexpr Duration kNever = 1000s;
+
+  void SetPriorities(uint32_t own, uint32_t second, uint32_t third) {
+    policy_.emplace(kSelf, own, 1s);
+    for (const auto& [id, priority] : {std::pair(kSecond, second), std::pair(kThird, third)}) {
+      voters_[id] = {.connected = true,
+                     .report = Report{.id = id, .priority = priority},
+                     .has_been_polled = true,
+                     .priority = priority,
+                     .responded = true};
+    }
+  }
+  // Leads until a transfer begins or `limit` has passed, and returns that time.
+  Duration Lead(Duration limit = kNever) {
+    Duration time{0};
+    for (; time < limit; time += kStep) {
+      now_ += kStep;
+      commit_ = commit_ + 10;
+      voters_[kThird].match = commit_;
+      voters_[kSecond].match = Index(commit_.value() - lag_of_second_);
+      decision_ = policy_->Decide(now_, term_, commit_, voters_);
+      if (decision_.target != MemberId(0)) break;
+    }
+    return time;
+  }
+  void Elect(MemberId leader) {
+    term_ = term_ + 1;
+    policy_->Observe(now_, leader, voters_);
+  }
+  Duration Follow(bool is_healthy) {
+    Duration time{0};
+    for (; time < kNever && !policy_->Claims(now_, is_healthy, voters_); time += kStep)
+      now_ += kStep;
+    return time;
+  }
+
+  TimePoint now_;
+  Term term_{2};
+  Index commit_{1000};
+  uint64_t lag_of_second_ = 0;
+  TransferPolicy::Voters voters_;
+  std::optional<TransferPolicy> policy_;
+  TransferPolicy::Decision decision_;
+};
+
+TEST_F(TransferPolicyTest, TransfersOnlyUpwardsAndToTheHighestPriority) {
+  for (const uint32_t priority : {0, 1, 7}) {
+    SetPriorities(priority, priority, 0);
+    EXPECT_EQ(Lead(), kNever);
+  }
+  SetPriorities(1, 2, 3);
+  EXPECT_EQ(Lead(), 2s);
+  EXPECT_EQ(decision_.target, kThird);
+}
+
+TEST_F(TransferPolicyTest, PriorityZeroYieldsAtOnceToAnyMemberThatHasCaughtUp) {
+  SetPriorities(0, 2, 1);
+  lag_of_second_ = 500;
+  EXPECT_EQ(Lead(), 0s);
+  EXPECT_EQ(decision_.target, kThird);
+}
+
+TEST_F(TransferPolicyTest, AnUnhealthyMemberGetsNoLeadershipUntilItHasRecovered) {
+  using Voter = TransferPolicy::Voter;
+  const std::pair<const char*, std::function<void(Voter&)>> illnesses[] = {
+      {"does not respond", [](Voter& voter) { voter.connected = false; }},
+      {"does not respond", [](Voter& voter) { voter.responded = false; }},
+      {"has not reported", [](Voter& voter) { voter.report.reset(); }},
+      {"disk_stalled", [](Voter& voter) { voter.report->fault = "disk_stalled"; }},
+      {"caught up", [](Voter& voter) { voter.report->applied = Index(1); }},
+      {"fewer voters", [](Voter& voter) { voter.report->connected_voters = 2; }}};
+  for (const auto& [obstacle, sicken] : illnesses) {
+    SetPriorities(1, 2, 1);
+    const Voter healthy = voters_[kSecond];
+    EXPECT_EQ(Lead(1s), 1s);
+    sicken(voters_[kSecond]);
+    EXPECT_EQ(Lead(), kNever);
+    EXPECT_THAT(decision_.obstacle, HasSubstr(obstacle));
+    voters_[kSecond] = healthy;
+    EXPECT_EQ(Lead(), 2s) << obstacle;
+  }
+}
+
+TEST_F(TransferPolicyTest, ATransferThatWouldBlockWritesWaits) {
+  SetPriorities(1, 2, 1);
+  lag_of_second_ = 30;
+  EXPECT_EQ(Lead(), kNever);
+  lag_of_second_ = 10;
+  EXPECT_EQ(Lead(), 0s);
+}
+
+TEST_F(TransferPolicyTest, EachSetbackLengthensTheWaitUntilTheMemberHasBeenCalm) {
+  SetPriorities(1, 2, 1);
+  for (const Duration wait : {2s, 2s, 30s, 120s, 480s, 480s}) {
+    EXPECT_EQ(Lead(), wait);
+    Elect(kSecond);
+    Elect(kThird);
+    Elect(kSelf);
+  }
+  voters_[kSecond].connected = false;
+  EXPECT_EQ(Lead(), kNever);
+  voters_[kSecond].connected = true;
+  EXPECT_EQ(Lead(), 480s);
+  Elect(kSecond);
+  now_ += 601s;
+  Elect(kSecond);
+  Elect(kSelf);
+  EXPECT_EQ(Lead(), 2s);
+}
+
+TEST_F(TransferPolicyTest, YieldingToAHigherPriorityIsNoSetback) {
+  SetPriorities(0, 1, 2);
+  for (int i = 0; i < 3; ++i) {
+    Elect(kSecond);
+    Elect(kThird);
+  }
+  Elect(kSelf);
+  EXPECT_EQ(Lead(), 0s);
+  EXPECT_EQ(decision_.target, kSecond);
+}
+
+TEST_F(TransferPolicyTest, FailedTransfersBecomeRare) {
+  SetPriorities(0, 1, 0);
+  for (const Duration wait : {0s, 2s, 30s, 120s}) EXPECT_EQ(Lead(), wait);
+}
+
+TEST_F(TransferPolicyTest, PriorityZeroIgnoresTheSetbacksOfAMemberThatTheQuorumNeeds) {
+  SetPriorities(0, 2, 0);
+  for (int i = 0; i < 4; ++i) {
+    Elect(kSecond);
+    Elect(kSelf);
+  }
+  EXPECT_EQ(Lead(10s), 10s);
+  voters_[kThird].connected = false;
+  EXPECT_EQ(Lead(), 0s);
+  EXPECT_EQ(Lead(), 480s);  // That transfer has failed.
+}
+
+TEST_F(TransferPolicyTest, PriorityZeroLetsEtcdSeeThatItsTransferHasSucceeded) {
+  SetPriorities(0, 1, 1);
+  voters_[kThird].lacks_reports = true;
+  EXPECT_EQ(Lead(), 600ms);
+}
+
+TEST_F(TransferPolicyTest, AStoppingLeaderPrefersAHighPriorityUnlessItIsIll) {
+  const auto prefers_second = [this] {
+    Lead(1s);
+    return policy_->RankSuccessor(kSecond, voters_) > policy_->RankSuccessor(kThird, voters_);
+  };
+  SetPriorities(2, 1, 0);
+  EXPECT_TRUE(prefers_second());
+  SetPriorities(1, 2, 1);
+  EXPECT_TRUE(prefers_second());
+  SetPriorities(1, 2, 0);
+  voters_[kSecond].report->fault = "disk_full";
+  EXPECT_FALSE(prefers_second());
+}
+
+TEST_F(TransferPolicyTest, AnOperatorsChoiceHoldsForItsTerm) {
+  SetPriorities(0, 2, 1);
+  voters_[kThird].has_been_polled = false;
+  EXPECT_EQ(Lead(), kNever);
+  voters_[kThird].has_been_polled = true;
+  voters_[kThird].report->chosen_leader = kSelf;
+  voters_[kThird].report->chosen_term = term_;
+  EXPECT_EQ(Lead(), kNever);
+  EXPECT_THAT(decision_.obstacle, HasSubstr("move-leader"));
+  Elect(kSelf);
+  EXPECT_EQ(Lead(), 0s);
+}
+
+TEST_F(TransferPolicyTest, ClaimsTheLeadershipOnlyWhileHealthyAndEverMoreRarely) {
+  SetPriorities(2, 1, 1);
+  Elect(kSecond);
+  EXPECT_EQ(Follow(/*is_healthy=*/false), kNever);
+  // Each refused claim is followed by a pause of 2 s.
+  for (const Duration wait : {10s, 12s, 32s, 122s}) EXPECT_EQ(Follow(/*is_healthy=*/true), wait);
+  voters_[kSecond].connected = voters_[kThird].connected = false;
+  EXPECT_EQ(Follow(/*is_healthy=*/true), kNever);
+}
+
+TEST(PriorityReportTest, KeepsEveryFieldAndRejectsInvalidInput) {
+  const Report report{MemberId(~uint64_t{0}), 7, "disk_full", Index(3), 4, MemberId(5), Term(6)};
+  const std::string json = EncodeReport(report);
+  EXPECT_EQ(ParseReport(json).value_or(Report()), report);
+  const auto with = [&json](const std::string& priority) {
+    return std::string(json).replace(json.find("\"priority\":7") + 11, 1, priority);
+  };
+  EXPECT_OK(ParseReport(with("7,\"new\":[]")));
+  for (const std::string& bad :
+       {std::string(), std::string("[]"), std::string("{}"), json.substr(1), with("-1"),
+        with("4294967296"), with("\"7\""), with("1.5")}) {
+    EXPECT_CODE(kInvalidArgument, ParseReport(bad)) << bad;
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::leadership
