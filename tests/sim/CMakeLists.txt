@@ -23,6 +23,7 @@ kvorum_library(kvorum_sim_cluster
     corruption.cc
     disk.cc
     fault_injector.cc
+    host_faults.cc
     member_probe.cc
     membership_changer.cc
     network.cc
@@ -33,6 +34,7 @@ kvorum_library(kvorum_sim_cluster
     settings.cc
     simulated_cluster.cc
     simulation.cc
+    size_checker.cc
     unsynced_records.cc
     volume_faults.cc
   DEPS kvorum_sim_backend kvorum_sim_check kvorum_sim_clients kvorum_sim_scheduler kvorum_server

@@ -40,6 +40,10 @@ join::JoinPort* Network::JoinPortOf(server::Peers* peers) {
   return static_cast<PeerEndpoint*>(peers);
 }
 
+leadership::PriorityPort* Network::PriorityPortOf(server::Peers* peers) {
+  return static_cast<PeerEndpoint*>(peers);
+}
+
 void Network::Detach(size_t node, bool host_is_up) {
   const PeerEndpoint* const ended = std::exchange(hosts_[node].endpoint, nullptr);
   if (!host_is_up) return;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "features/join/join_port.h"
+#include "features/leadership/priority_port.h"
 #include "tests/sim/draw.h"
 #include "tests/sim/seeded_scheduler.h"
 
@@ -59,6 +60,7 @@ class Network {
   server::Peers* Attach(size_t node, Process* process, Tap tap);
   // `peers` is a result of Attach.
   static join::JoinPort* JoinPortOf(server::Peers* peers);
+  static leadership::PriorityPort* PriorityPortOf(server::Peers* peers);
   // Reports that the process on `node` has ended. If the host is still up, it refuses connections,
   // from which the peers learn of the exit.
   void Detach(size_t node, bool host_is_up);

@@ -10,11 +10,14 @@
 #include "features/backup/upload/attach.h"
 #include "features/join/open_member.h"
 #include "features/join/service.h"
+#include "features/leadership/attach.h"
 #include "features/maintenance/attach.h"
 #include "tests/sim/check/state_checker.h"
 #include "tests/sim/coverage.h"
+#include "tests/sim/size_checker.h"
 #include "wal/inspect.h"
 #include "wal/segment.h"
+#include "wal/wal.h"
 
 namespace kvorum::sim {
 namespace {
@@ -54,6 +57,7 @@ Node::Node(size_t number, Deps deps)
   config_.name = StrCat("n", number);
   config_.initial_advertise_peer_urls = {Network::PeerUrl(number)};
   config_.advertise_client_urls = {StrCat("http://10.0.0.", number + 1, ":2379")};
+  join_options_ = deps_.settings->join;
   join_options_.bootstrap = number == 0 && deps_.settings->founders == 1;
 }
 
@@ -102,19 +106,12 @@ void Node::Start() {
 void Node::RunMember(server::Peers* peers) {
   scheduler_.Trace("starting");
   const server::Config config = config_;  // SetInitialCluster may run while this task is blocked.
-  const auto on_removed = [this] {
-    if (deps_.settings->auto_join())
-      scheduler_.Fail(StrCat("availability: ", name(), " was removed"));
-    removed_member_exited.Hit();
-    Retire();
-    Terminate();
-  };
   Clock* const clock = &process_->clock();
   const server::Dependencies deps{.env = &disk_,
                                   .clock = backup_ ? backup_->ClockFor(*this, clock) : clock,
                                   .new_random = [this] { return scheduler_.NewRandom(); },
                                   .peers = peers,
-                                  .on_end = on_removed};
+                                  .on_end = [this] { OnRemoved(); }};
   const backup::Target* const target = backup_ ? backup_->OnStart(*this) : nullptr;
   auto opened = config.external_bootstrap
                     ? join::OpenMember(config, deps, join_options_, Network::JoinPortOf(peers), {})
@@ -122,6 +119,12 @@ void Node::RunMember(server::Peers* peers) {
   if (!opened.ok()) return OnRefusedToStart(opened.status());
   backup_service_ = backup::Attach((*opened)->host(), target);
   maintenance::Attach((*opened)->host());
+  if (const std::optional<uint32_t> priority = deps_.settings->priorities[number_]) {
+    leadership::Attach((*opened)->host(), {.priority = *priority}, Network::PriorityPortOf(peers));
+  }
+  if (deps_.settings->replaces_hosts()) {
+    AttachSizeChecker((*opened)->host(), join_options_.size, &scheduler_);
+  }
   server_ = opened->release();
   OnOpened();
   server_->Start();
@@ -142,6 +145,18 @@ void Node::OnOpened() {
   if (deps_.settings->auto_join()) damage_reported_ = damage_.has_value();
   deps_.observer->OnOpened(server_->member_id(), volumes_lost_ << 8 | number_);
   deps_.observer->OnStarted(server_->raft_node().GetBasicStatus());
+}
+
+void Node::OnRemoved() {
+  if (deps_.settings->replaces_hosts()) {
+    was_removed_ = true;
+  } else if (deps_.settings->auto_join()) {
+    scheduler_.Fail(StrCat("availability: ", name(), " was removed"));
+  } else {
+    removed_member_exited.Hit();
+    Retire();
+  }
+  Terminate();
 }
 
 // ---- The volume ----
@@ -169,7 +184,14 @@ void Node::SetVolumeAttached(bool attached) {
   config_.data_dir = attached ? deps_.settings->config.data_dir : kTemporaryDataDir;
 }
 
-bool Node::HasWal() { return disk_.Exists(server::DataPaths::Of(config_).wal); }
+bool Node::Lists(const Node& other) const {
+  return config_.initial_cluster.find(Network::PeerUrl(other.number())) != std::string::npos;
+}
+
+bool Node::HasWal() {
+  const std::string dir = server::DataPaths::Of(config_).wal;
+  return disk_.Exists(dir) && wal::Exists(disk_, dir);
+}
 
 bool Node::HasWholeWal() {
   return !damage_ &&
@@ -220,6 +242,9 @@ void Node::Terminate() {
   process_->Post("main", [this] {
     server_->Stop();
     clean_shutdown.Hit();
+    if (was_removed_) {  // After a failure, the next start learns of the removal again.
+      (void)join::RecordRemoval(config_, disk_, *scheduler_.NewRandom(), member_id(), Members());
+    }
     End(Ending::kExit, "stopped");
   });
 }
@@ -245,7 +270,7 @@ void Node::End(Ending ending, std::string_view reason) {
   ending == Ending::kPowerLoss ? disk_.LosePower() : disk_.EndProcess();
   ReportSurvivingWal();
   server_ = nullptr;
-  stopping_ = false;
+  stopping_ = was_removed_ = false;
   paused_until_ = Duration(0);
   scheduler_.world().Post(
       "down", [this, was_serving = std::exchange(serving_, false)] { AfterEnd(was_serving); });
@@ -279,7 +304,7 @@ void Node::OnLogLine(std::string_view msg) {
   if (msg == "the members' states have diverged") {
     scheduler_.Fail(StrCat("digests: ", name(), " reports that the members have diverged"));
   }
-  if (msg.starts_with("auto-join moved the damaged files")) ++volumes_lost_;
+  if (msg.starts_with("auto-join moved the ")) ++volumes_lost_;
   if (backup_ != nullptr) backup_->OnLogLine(*this, msg);
   probe_->OnLogLine(msg);
 }
@@ -303,6 +328,8 @@ MemberId Node::member_id() const { return server_ == nullptr ? MemberId(0) : ser
 bool Node::leads() const {
   return server_ != nullptr && server_->raft_node().role() == raft::Role::kLeader;
 }
+
+Term Node::term() const { return server_ == nullptr ? Term(0) : server_->raft_node().term(); }
 
 Index Node::applied() const { return server_ == nullptr ? Index(0) : server_->applied(); }
 

@@ -112,12 +112,15 @@ class Node {
   bool serving() const { return serving_; }
   bool has_started_raft() const { return has_started_raft_; }
   bool paused() const { return scheduler_.Now() < paused_until_; }
+  // Returns true if --initial-cluster names `other`.
+  bool Lists(const Node& other) const;
   bool HasWal();
   // Returns true if no WAL segment has been purged and no file is corrupt.
   bool HasWholeWal();
   // These return empty values unless the member has opened its data directory.
   MemberId member_id() const;
   bool leads() const;
+  Term term() const;
   Index applied() const;
   Revision revision() const;
   std::shared_ptr<const backup::BackupStatus> backup_status() const;
@@ -130,6 +133,7 @@ class Node {
   void Start();
   void RunMember(server::Peers* peers);
   void OnOpened();
+  void OnRemoved();
   void RemoveDurably(const std::string& dir);
   void OnRefusedToStart(const Status& error);
   void End(Ending ending, std::string_view reason);
@@ -165,6 +169,7 @@ class Node {
   Duration paused_until_{0};
   bool serving_ = false;
   bool stopping_ = false;
+  bool was_removed_ = false;
 };
 
 }  // namespace kvorum::sim

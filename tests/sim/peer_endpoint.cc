@@ -72,7 +72,8 @@ std::optional<TimePoint> Network::PeerEndpoint::ActiveSince(MemberId id) const {
                 network_.hosts_[other->node_].cut_until[node_]});
   const Duration now = network_.scheduler_.Now();
   if (since > now) return std::nullopt;
-  return process_.clock().Now() - (now - since);
+  // The clock drifts, but the result must stay the same for as long as the connection lasts.
+  return local_times_.try_emplace(since, process_.clock().Now() - (now - since)).first->second;
 }
 
 void Network::PeerEndpoint::OnConnectionClosed(const PeerEndpoint& other) {

@@ -19,7 +19,9 @@
 
 namespace kvorum::sim {
 
-class Network::PeerEndpoint final : public server::Peers, public join::JoinPort {
+class Network::PeerEndpoint final : public server::Peers,
+                                    public join::JoinPort,
+                                    public leadership::PriorityPort {
  public:
   template <typename T>
   using Completion = server::peer::Completion<T>;
@@ -80,6 +82,10 @@ class Network::PeerEndpoint final : public server::Peers, public join::JoinPort 
                        Done done) override;
   void DeliverJoinRequest(size_t to, const std::string& request, Duration delay,
                           const Done& respond);
+  void ServeReports(std::function<leadership::Report()> report) override {
+    report_ = std::move(report);
+  }
+  void RequestReport(const std::string& url, Duration timeout, ReportDone done) override;
   // Makes this member known to peers that wait to join, as the dials of its streams do.
   void DialWaitingPeers();
 
@@ -120,7 +126,9 @@ class Network::PeerEndpoint final : public server::Peers, public join::JoinPort 
   ClusterId cluster_;
   server::peer::Handler* handler_ = nullptr;
   Handlers joins_;
-  Duration started_at_{0};  // In true time.
+  std::function<leadership::Report()> report_;
+  Duration started_at_{0};                             // In true time.
+  mutable std::map<Duration, TimePoint> local_times_;  // The results of ActiveSince, by true time.
   bool stopped_ = false;
   std::map<MemberId, size_t> peers_;
   std::map<MemberId, size_t> remotes_;  // Senders, which can be answered before they are peers.

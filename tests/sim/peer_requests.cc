@@ -116,6 +116,23 @@ void Network::PeerEndpoint::QueryServerVersion(const Urls& urls,
       });
 }
 
+void Network::PeerEndpoint::RequestReport(const std::string& url, Duration timeout,
+                                          ReportDone done) {
+  using server::Error;
+  Request<leadership::Report>(
+      network_.NodeAt({url}), timeout,
+      [](PeerEndpoint& receiver, const auto& respond) {
+        receiver.report_ ? respond({.value = receiver.report_()})
+                         : respond({.error = Error::kUnimplemented});
+      },
+      [done = std::move(done)](const Response<leadership::Report>& response) {
+        if (response.error == Error::kOk) return done(response.value);
+        done(response.error == Error::kUnimplemented
+                 ? absl::UnimplementedError("the peer has no reports")
+                 : absl::UnavailableError("the peer did not respond"));
+      });
+}
+
 void Network::PeerEndpoint::QuerySpace(const Urls& urls,
                                        Completion<server::peer::SpaceReport> done) {
   Request<server::peer::SpaceReport>(

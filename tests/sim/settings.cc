@@ -66,6 +66,27 @@ server::Config DrawConfig(Draw& draw) {
   return config;
 }
 
+void DrawReplacement(Draw& draw, Settings* settings) {
+  const Duration timeout = std::chrono::milliseconds(settings->config.election_timeout_ms);
+  settings->join.size = settings->founders;
+  settings->join.replace_after = draw.OneOf<int64_t>({10, 10, 15}) * timeout;
+  settings->spares = 4;
+  settings->volume_faults = draw.OneIn(3);
+  settings->fault_time = std::max<Duration>(settings->fault_time, 50 * timeout);
+  // Each election restarts the time for which a member must be unreachable.
+  settings->fault_interval = draw.OneOf<Duration>({1s, 3s, 10s});
+}
+
+std::vector<std::optional<uint32_t>> DrawPriorities(Draw& draw, size_t nodes) {
+  std::vector<std::optional<uint32_t>> priorities(nodes, 1);
+  if (draw.OneIn(2)) return priorities;
+  for (std::optional<uint32_t>& priority : priorities) {
+    priority = draw.OneOf<uint32_t>({0, 0, 1, 2, 3});
+    if (draw.OneIn(6)) priority.reset();
+  }
+  return priorities;
+}
+
 }  // namespace
 
 Settings Settings::From(Draw& draw) {
@@ -117,6 +138,11 @@ Settings Settings::From(Draw& draw) {
                         .membership_change_one_in = draw.OneOf<uint64_t>({0, 0, 2, 4}),
                         .catch_up_one_in = draw.OneOf<uint64_t>({1, 1, 1, 2})};
   settings.snapshot_stall_one_in = draw.OneOf<uint64_t>({0, 1, 1, 1, 2});
+  settings.join.enabled = settings.volume_faults = settings.auto_join();
+  if (settings.auto_join() && settings.founders >= 3 && draw.OneIn(2)) {
+    DrawReplacement(draw, &settings);
+  }
+  settings.priorities = DrawPriorities(draw, settings.founders + settings.spares);
   return settings;
 }
 
@@ -128,15 +154,18 @@ bool Settings::LimitsReplication() const {
 
 std::string Settings::ToString() const {
   const server::LogBounds& log = config.log_bounds;
+  std::string priority_digits;
+  for (const auto& priority : priorities) priority_digits += priority ? StrCat(*priority) : "-";
   return StrCat("members=", founders, " election-ms=", config.election_timeout_ms,
                 " pre-vote=", config.pre_vote, " snapshot-count=", config.snapshot_count,
                 " catchup=", config.snapshot_catchup_entries, " segment=", log.segment_bytes,
                 " message=", log.message_bytes, " inflight=", log.inflight_bytes,
                 " uncommitted=", log.uncommitted_bytes, " quota=", config.quota_backend_bytes,
                 " auto-join=", config.external_bootstrap,
-                " auto-maintenance=", config.reclaims_space, " drift-ppm=", max_drift_ppm,
-                " delay=", FormatSeconds(delays.max_delay), " stall=1/", delays.stall_one_in,
-                " latency=", FormatSeconds(network_latency),
+                " replace-after=", FormatSeconds(join.replace_after),
+                " priorities=", priority_digits, " auto-maintenance=", config.reclaims_space,
+                " drift-ppm=", max_drift_ppm, " delay=", FormatSeconds(delays.max_delay),
+                " stall=1/", delays.stall_one_in, " latency=", FormatSeconds(network_latency),
                 " sync=", FormatSeconds(disk.sync_time), " faults=", FormatSeconds(fault_time),
                 backup ? " backup=1" : "");
 }

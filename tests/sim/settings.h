@@ -5,9 +5,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
+#include "features/join/options.h"
 #include "server/config.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/draw.h"
@@ -24,11 +27,17 @@ struct Settings {
   // Returns true if the limits are so small that clients can write faster than a member catches up.
   bool LimitsReplication() const;
   bool auto_join() const { return config.external_bootstrap; }
+  bool replaces_hosts() const { return join.replaces_dead_members(); }
+  // Returns the --leader-priority that counts for the node.
+  uint32_t PriorityOf(size_t node) const { return priorities[node].value_or(1); }
 
   size_t founders = 0;  // The members of the initial cluster.
   size_t spares = 0;    // Nodes that can be added later.
   int64_t max_drift_ppm = 0;
   server::Config config;  // Each node adds its name and URLs.
+  join::Options join;
+  // By node. A node without one lacks the feature, like etcd.
+  std::vector<std::optional<uint32_t>> priorities;
   SchedulingDelays delays;
   Duration network_latency{0};  // The maximum one-way latency of a healthy link.
   PacketLoss background_loss;   // Applies to all links while faults are injected.
@@ -38,6 +47,7 @@ struct Settings {
   bool faults_during_bootstrap = false;
   Duration fault_time{0};      // How long faults are injected.
   Duration fault_interval{0};  // The mean time between two faults.
+  bool volume_faults = false;  // See VolumeFaults.
   WalTears wal_tears;          // Applies to all disks while faults are injected.
   // The Raft loop stalls when one in so many snapshots arrives or is installed, or never if 0.
   uint64_t snapshot_stall_one_in = 0;

@@ -115,6 +115,23 @@ std::vector<Node*> SimulatedCluster::ActiveNodes() {
   return active;
 }
 
+bool SimulatedCluster::IsIntact(const server::MemberInfo& member) {
+  const Node& node = NodeOf(member);
+  return node.serving() && node.member_id() == member.id && node.Members() == members_;
+}
+
+bool SimulatedCluster::CanLose(const Node& victim) {
+  size_t voters = 0;
+  size_t intact_voters = 0;
+  for (const server::MemberInfo& member : members_) {
+    const bool intact = IsIntact(member) && &NodeOf(member) != &victim;
+    // The promotion of a lost learner may already be in the log.
+    if (!member.is_learner || !intact) ++voters;
+    if (!member.is_learner && intact) ++intact_voters;
+  }
+  return intact_voters > voters / 2;
+}
+
 std::string SimulatedCluster::Describe() const {
   std::string text;
   for (const auto& node : nodes_) {

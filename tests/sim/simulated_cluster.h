@@ -49,6 +49,10 @@ class SimulatedCluster final : public Cluster {
   Node& NodeOf(const server::MemberInfo& member);
   // Returns the nodes that have been started and not retired.
   std::vector<Node*> ActiveNodes();
+  // Returns true if the member is serving, and agrees on the membership.
+  bool IsIntact(const server::MemberInfo& member);
+  // Returns true if a quorum of the voters is intact without `victim`.
+  bool CanLose(const Node& victim);
   // Returns one line for each node that has been started.
   std::string Describe() const;
 

@@ -7,10 +7,13 @@
 
 #include "base/strings.h"
 #include "base/threads/notification.h"
+#include "features/leadership/attach.h"
+#include "features/leadership/transfer_policy.h"
 #include "tests/sim/backup/simulated_backup.h"
 #include "tests/sim/check/checkers.h"
 #include "tests/sim/clients/workload.h"
 #include "tests/sim/fault_injector.h"
+#include "tests/sim/host_faults.h"
 #include "tests/sim/membership_changer.h"
 #include "tests/sim/settings.h"
 #include "tests/sim/simulated_cluster.h"
@@ -23,6 +26,8 @@ constexpr Duration kAwaitPollInterval = std::chrono::milliseconds(50);
 // The limit for each of the steps after the faults have stopped.
 constexpr Duration kLivenessTimeout = std::chrono::seconds(120);
 constexpr Duration kLivenessPeriod = kLivenessTimeout / 4;
+// In election timeouts, and longer than a member with few setbacks waits for the leadership.
+constexpr int kSettledTimeouts = 15;
 
 class Simulation {
  public:
@@ -62,16 +67,22 @@ class Simulation {
     if (!settings_.faults_during_bootstrap) AwaitAllServing();
     InjectFaults();
     checkers_.OnFaultsStopped();
-    if (settings_.auto_join()) AwaitAllPromoted();
+    if (hosts_) {
+      AwaitReplacements();
+    } else if (settings_.auto_join()) {
+      AwaitAllPromoted();
+    }
     AwaitStableMembership();
     const std::vector<MemberId> voters = FinishClients();
     Await("the members have not reached the same index", [this] { return Converged(); });
     checkers_.Finish(voters, catch_up_time_);
     FailOnViolation();
-    if (!backup_) return;
-    Await("the backup is behind", [this] { return backup_->CaughtUp(); });
-    backup_->CheckRestores();
-    FailOnViolation();
+    if (backup_) {
+      Await("the backup is behind", [this] { return backup_->CaughtUp(); });
+      backup_->CheckRestores();
+      FailOnViolation();
+    }
+    CheckLeadershipSettles();
   }
 
   void InjectFaults() {
@@ -79,11 +90,58 @@ class Simulation {
     if (!settings_.auto_join()) return faults_.Run();
     Notification volumes_done;
     scheduler_.world().Post("volume faults", [&] {
-      VolumeFaults(&settings_, &cluster_).Run();
+      if (settings_.volume_faults) VolumeFaults(&settings_, &cluster_).Run();
       volumes_done.Notify();
+    });
+    Notification hosts_done;
+    scheduler_.world().Post("host faults", [&] {
+      if (settings_.replaces_hosts()) hosts_.emplace(&settings_, &cluster_).Run();
+      hosts_done.Notify();
     });
     faults_.Run();
     volumes_done.Wait();
+    hosts_done.Wait();
+  }
+
+  void AwaitReplacements() {
+    // A change that was decided during the faults may still be on its way.
+    for (std::vector<server::MemberInfo> before;
+         before != cluster_.members() || !hosts_->HasHealed();) {
+      Await("the cluster has not regained its size", [this] { return hosts_->HasHealed(); });
+      before = cluster_.members();
+      scheduler_.Sleep(Network::kMaxMessageDelay);
+    }
+    hosts_->StopNewcomers();
+  }
+
+  // A voter with the highest priority must get the leadership, and then keep it.
+  void CheckLeadershipSettles() {
+    std::vector<Node*> voters;
+    for (const server::MemberInfo& member : cluster_.members()) {
+      if (!member.is_learner) voters.push_back(&cluster_.NodeOf(member));
+    }
+    const auto priority_of = [this](const Node* node) {
+      return settings_.PriorityOf(node->number());
+    };
+    const auto [lowest, highest] = std::ranges::minmax(voters, {}, priority_of);
+    if (priority_of(lowest) == priority_of(highest)) return;
+    const Duration timeout = std::chrono::milliseconds(settings_.config.election_timeout_ms);
+    const Node* leader = nullptr;
+    const auto is_preferred = [&, top = priority_of(highest)] {
+      const auto found = std::ranges::find_if(voters, &Node::leads);
+      leader = found == voters.end() ? nullptr : *found;
+      return leader != nullptr && priority_of(leader) == top;
+    };
+    // The operator's last transfer holds for a while, and then its successor may have to wait.
+    if (!WaitFor(leadership::kChoiceLifetime + leadership::TransferPolicy::kCalmTimeouts * timeout,
+                 is_preferred)) {
+      scheduler_.Fail("leadership: no voter with the highest priority has become the leader");
+    }
+    const Term term = leader->term();
+    scheduler_.Sleep(kSettledTimeouts * timeout);
+    if (!leader->leads() || leader->term() != term) {
+      scheduler_.Fail(StrCat("leadership: ", leader->name(), " has lost it without a fault"));
+    }
   }
 
   void AwaitAllPromoted() {
@@ -209,6 +267,7 @@ class Simulation {
   Workload workload_;
   MembershipChanger membership_;
   FaultInjector faults_;
+  std::optional<HostFaults> hosts_;
   std::optional<SimulatedBackup> backup_;
   Index target_;
   // How long the lag has shrunk under tiny replication limits. The liveness check omits this time.

@@ -58,7 +58,7 @@ void VolumeFaults::InjectOne() {
   if (!has_detached_ && draw_.OneIn(4)) return DetachMajority();
   Node& victim = *draw_.OneOf(cluster_.ActiveNodes());
   // A member that is joining is hit rarely, so that most joins finish.
-  if (!CanLose(victim) || (!victim.serving() && !draw_.OneIn(15))) return;
+  if (!cluster_.CanLose(victim) || (!victim.serving() && !draw_.OneIn(15))) return;
   if (!victim.serving() || draw_.OneIn(4)) {
     volume_wiped.Hit();
     // A joiner may have been removed already, so that no peer dials it. If its list is outdated,
@@ -76,25 +76,9 @@ bool VolumeFaults::InBootstrap() {
   return std::ranges::none_of(cluster_.ActiveNodes(), &Node::has_started_raft);
 }
 
-bool VolumeFaults::IsIntact(const server::MemberInfo& member) {
-  const Node& node = cluster_.NodeOf(member);
-  return node.serving() && node.member_id() == member.id && node.Members() == cluster_.members();
-}
-
-bool VolumeFaults::CanLose(const Node& victim) {
-  size_t voters = 0;
-  size_t intact_voters = 0;
-  for (const server::MemberInfo& member : cluster_.members()) {
-    const bool intact = IsIntact(member) && &cluster_.NodeOf(member) != &victim;
-    // The promotion of a lost learner may already be in the log.
-    if (!member.is_learner || !intact) ++voters;
-    if (!member.is_learner && intact) ++intact_voters;
-  }
-  return intact_voters > voters / 2;
-}
-
 // The list of a spare node leads to one founder or to all, and may or may not name the node itself.
 void VolumeFaults::StartSpare() {
+  if (settings_.replaces_hosts()) return;  // See HostFaults.
   std::vector<Node*> listed;
   const size_t founders = draw_.OneIn(3) ? 1 : settings_.founders;
   for (size_t number = 0; number < founders; ++number) listed.push_back(&cluster_.node(number));
@@ -114,7 +98,7 @@ void VolumeFaults::StartSpare() {
 void VolumeFaults::DetachMajority() {
   const std::vector<server::MemberInfo> members = cluster_.members();
   const auto is_intact_voter = [this](const server::MemberInfo& member) {
-    return !member.is_learner && IsIntact(member);
+    return !member.is_learner && cluster_.IsIntact(member);
   };
   if (members.size() < std::max<size_t>(settings_.founders, 2) ||
       !std::ranges::all_of(members, is_intact_voter)) {

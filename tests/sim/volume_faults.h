@@ -24,8 +24,6 @@ class VolumeFaults {
   bool StrikeBootstrap();
   void InjectOne();
   bool InBootstrap();
-  bool IsIntact(const server::MemberInfo& member);
-  bool CanLose(const Node& victim);
   void StartSpare();
   void DetachMajority();
 
