@@ -97,6 +97,7 @@ tests_outside_share() {
     Storm LeaderKilled LeaderCutFromTheRest FollowerCatchesUpBySnapshot            # cluster
     RollingMigration RollingFromOlderEtcdAndBack                                   # cluster
     ClusterHealsAndGrowsUnderLoad TwoWipedMembersWaitForTheSurvivor                # healing
+    EveryHostIsReplacedUnderLoad LeadershipFollowsThePriorities                    # healing
     OverwritingTenTimesTheQuotaNeedsNoOperator                                     # healing
     BackupRestoresRevisionsAcrossKillsAndOutages                                   # healing
     Lint ChartHasTheVersionOfTheProject AlertsAreTheProjectsForOneRelease          # helm

@@ -1,6 +1,6 @@
-// Package healing tests --auto-join and --auto-maintenance with real processes. The tests act as
-// operators do: they start and kill members, wipe and damage their directories, and observe them
-// through the client API, the server log and the metrics.
+// Package healing tests --auto-join, --auto-maintenance and --leader-priority with real processes.
+// The tests act as operators do: they start and kill members, wipe and damage their directories, and
+// observe them through the client API, the server log and the metrics.
 package healing
 
 import (

@@ -195,6 +195,9 @@ func (s *Server) launch() {
 // AddFlags gives further flags to the next start; of equal ones the last counts.
 func (s *Server) AddFlags(flags ...string) { s.args = append(s.args, flags...) }
 
+// Wrap makes later starts run the server as the last arguments of this command.
+func (s *Server) Wrap(command ...string) { s.enter = slices.Concat(s.enter, command) }
+
 func (s *Server) waitReady() {
 	s.t.Helper()
 	if why := s.readyOrEnded(); why != "" {

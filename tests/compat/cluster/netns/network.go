@@ -15,7 +15,8 @@ import (
 type Network struct {
 	Hosts []*Host
 
-	t testing.TB
+	t      testing.TB
+	bridge string
 }
 
 // Host is a namespace with one address.
@@ -40,8 +41,8 @@ func New(t testing.TB, hosts int) *Network {
 		t.Skipf("this machine lets us make no network: %s", why)
 	}
 	number := networks.Add(1)
-	n := &Network{t: t}
 	bridge := fmt.Sprintf("net%d", number)
+	n := &Network{t: t, bridge: bridge}
 	subnet := fmt.Sprintf("10.%d.%d", 77+number/256, number%256)
 	ip(t, nil, "link add name "+bridge+" type bridge", "link set "+bridge+" up",
 		fmt.Sprintf("addr add %s.254/24 dev %s", subnet, bridge))
