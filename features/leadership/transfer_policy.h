@@ -30,7 +30,7 @@ class TransferPolicy {
   // Observe and Decide should be called this often.
   static constexpr int kSamplesPerTimeout = 5;
 
-  // What this member knows of another voter.
+  // The state of another voter, as far as this member knows it.
   struct Voter {
     bool connected = false;
     // The result of the latest request for a report. It is empty if that request has failed.

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/strings.h"
 #include "server/peer/codec.h"
 #include "server/peer/limits.h"
 #include "server/peer/metrics.h"
