@@ -1,5 +1,7 @@
 #include "tests/sim/node.h"
 
+#include <absl/strings/str_replace.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
@@ -33,6 +35,12 @@ CoveragePoint clean_shutdown("clean shutdown");
 CoveragePoint crash_in_recovery("crash during recovery");
 CoveragePoint removed_member_exited("removed member exited");
 CoveragePoint member_joined("new member served clients");
+
+// A backend shares its table files with the checkpoint from which it was built, as hard links.
+bool NamesDamagedFile(const std::string& reason, const std::string& path) {
+  const std::string link = absl::StrReplaceAll(path, {{"/store-", "/checkpoint-"}});
+  return reason.find(path) != std::string::npos || reason.find(link) != std::string::npos;
+}
 
 }  // namespace
 
@@ -206,7 +214,7 @@ void Node::OnRefusedToStart(const Status& error) {
   const bool lacks_space = disk_.was_full() && absl::IsResourceExhausted(error);
   if (damage_ && reason.find("already holds a damaged copy") != std::string::npos) {
     blocked_by_copy_ = true;
-  } else if (damage_ && reason.find(damage_->path) != std::string::npos) {
+  } else if (damage_ && NamesDamagedFile(reason, damage_->path)) {
     corruption_refused.Hit();
     damage_reported_ = true;
   } else if (!joining && !disk_.had_error() && !lacks_space) {
