@@ -3,6 +3,7 @@ package healing
 import (
 	"crypto/rand"
 	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -143,6 +144,12 @@ func TestAlarmPersistsWhileAMemberCannotReportItsSize(t *testing.T) {
 			first, other := c.members[0], c.members[2]
 			first.AddFlags("--auto-maintenance")
 			c.start()
+			response, err := http.Get(other.PeerURL + "/members/space")
+			must(t, err)
+			must(t, response.Body.Close())
+			if program == peers.FormerKvorumProgram && response.StatusCode == http.StatusOK {
+				t.Skip("this release reports its size")
+			}
 			first.raise(pb.AlarmType_NOSPACE, first.id())
 			peers.Eventually(t, func() string {
 				if line := first.LastLine(alarmPersists); !strings.Contains(line, "does not report its size") {
