@@ -12,7 +12,7 @@ namespace {
 
 constexpr char kDisposableHostsPage[] = "docs/disposable-hosts.md#status";
 
-// Of two members that claim to lead, returns the one with the later term.
+// If two members claim to lead, returns the one with the later term.
 const Member* FindLeader(const ClusterView& view) {
   const Member* leader = nullptr;
   for (const Member& member : view.members) {

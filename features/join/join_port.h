@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <functional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -36,14 +35,10 @@ class JoinPort {
   // are rejected. REQUIRES: Peers::Start has not been called.
   virtual void ServeJoins(Handlers handlers) = 0;
   // Calls `done` once, within `timeout`, on any thread. The request may arrive twice. The error is
-  // Unimplemented if a server responded that does not serve join requests.
-  virtual void SendJoinRequest(const std::string& url, std::string request, Duration timeout,
-                               Done done) = 0;
-  // Like SendJoinRequest, for one of the IP addresses of the URL's host name.
-  virtual void SendToAddress(const std::string& url, const std::string& /*address*/,
-                             std::string request, Duration timeout, Done done) {
-    SendJoinRequest(url, std::move(request), timeout, std::move(done));
-  }
+  // Unimplemented if a server responded that does not serve join requests. Unless `address` is
+  // empty, it selects one of the IP addresses of the URL's host name.
+  virtual void SendJoinRequest(const std::string& url, const std::string& address,
+                               std::string request, Duration timeout, Done done) = 0;
 };
 
 }  // namespace kvorum::join

@@ -68,9 +68,8 @@ void Attach(const server::ExtensionHost& host, const Options& options, JoinPort*
       std::make_unique<ReplacedMembers>(host.deps.env, server::DataPaths::Of(config)));
   host.extensions.Observe(&replaced);
   host.maintenance.Add(replaced);
-  // Between two requests, a joiner may wait for two surveys and a pause.
   auto& status = host.extensions.Add(
-      std::make_unique<ReplacementStatus>(options, host.deps.clock, 3 * SurveyTimeout(config)));
+      std::make_unique<ReplacementStatus>(options, host.deps.clock, MaxJoinerSilence(config)));
   host.peers.AddRemotes(outcome.peers);
   host.timers.Add(std::make_unique<Service>(
       Service::Deps{.clock = host.deps.clock,

@@ -104,7 +104,7 @@ LeaderView Service::View() const {
                   .table = deps_.membership->Table(),
                   .size = deps_.options.size,
                   .dead_samples = SamplesOf(deps_.options.replace_after, config_),
-                  .startup_samples = SamplesOf(3 * SurveyTimeout(config_), config_)};
+                  .startup_samples = SamplesOf(MaxJoinerSilence(config_), config_)};
   absl::MutexLock lock(&mutex_);
   view.health = health_;
   return view;

@@ -66,8 +66,8 @@ void Survey(JoinPort& port, const std::set<std::string>& urls, const Request& re
       std::make_shared<SurveyResults>(request.sender.id, targets.size(), std::move(done));
   const std::string bytes = Encode(request);
   for (const auto& [url, address] : targets) {
-    port.SendToAddress(url, address, bytes, timeout,
-                       std::bind_front(&SurveyResults::Add, results, url));
+    port.SendJoinRequest(url, address, bytes, timeout,
+                         std::bind_front(&SurveyResults::Add, results, url));
   }
 }
 

@@ -32,6 +32,8 @@ inline Duration ElectionTimeout(const server::Config& config) {
 inline Duration SurveyTimeout(const server::Config& config) {
   return std::chrono::seconds(1) + 2 * ElectionTimeout(config);
 }
+// Returns the longest time between two requests of a joiner: two surveys and a pause.
+inline Duration MaxJoinerSilence(const server::Config& config) { return 3 * SurveyTimeout(config); }
 
 // Returns the response of the first of `urls` that has responded, or null.
 const Response* FirstResponse(const Responses& responses, const std::vector<std::string>& urls);

@@ -15,13 +15,8 @@ void TransportPort::ServeJoins(Handlers handlers) {
   transport_.ServeEarly(std::bind_front(&JoinRoute::Reject, route_));
 }
 
-void TransportPort::SendJoinRequest(const std::string& url, std::string request, Duration timeout,
-                                    Done done) {
-  SendToAddress(url, "", std::move(request), timeout, std::move(done));
-}
-
-void TransportPort::SendToAddress(const std::string& url, const std::string& address,
-                                  std::string request, Duration timeout, Done done) {
+void TransportPort::SendJoinRequest(const std::string& url, const std::string& address,
+                                    std::string request, Duration timeout, Done done) {
   transport_.PostJson(url,
                       {.path = kJoinPath,
                        .body = std::move(request),

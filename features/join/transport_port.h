@@ -16,10 +16,8 @@ class TransportPort final : public JoinPort {
   explicit TransportPort(server::peer::Transport* transport);
 
   void ServeJoins(Handlers handlers) override;
-  void SendJoinRequest(const std::string& url, std::string request, Duration timeout,
-                       Done done) override;
-  void SendToAddress(const std::string& url, const std::string& address, std::string request,
-                     Duration timeout, Done done) override;
+  void SendJoinRequest(const std::string& url, const std::string& address, std::string request,
+                       Duration timeout, Done done) override;
 
  private:
   server::peer::Transport& transport_;

@@ -217,7 +217,7 @@ class PriorityService final : public server::Extension,
   mutable absl::Mutex mutex_;
   TransferPolicy policy_ ABSL_GUARDED_BY(mutex_);
   TransferPolicy::Decision decision_ ABSL_GUARDED_BY(mutex_);
-  TransferPolicy::Voters voters_ ABSL_GUARDED_BY(mutex_);  // Of the last Step.
+  TransferPolicy::Voters voters_ ABSL_GUARDED_BY(mutex_);  // As the last Step saw them.
   Choice choice_ ABSL_GUARDED_BY(mutex_);
 };
 

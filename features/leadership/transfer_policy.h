@@ -93,7 +93,8 @@ class TransferPolicy {
   // These start over in each term.
   Term term_;
   bool transfer_has_failed_ = false;
-  std::deque<std::pair<TimePoint, Index>> commits_;  // Of the last two election timeouts.
+  // Samples of the commit index from the last two election timeouts.
+  std::deque<std::pair<TimePoint, Index>> commits_;
   std::map<MemberId, TimePoint> healthy_since_;
 };
 

@@ -78,8 +78,8 @@ class Network::PeerEndpoint final : public server::Peers,
   };
 
   void ServeJoins(Handlers handlers) override { joins_ = std::move(handlers); }
-  void SendJoinRequest(const std::string& url, std::string request, Duration timeout,
-                       Done done) override;
+  void SendJoinRequest(const std::string& url, const std::string& address, std::string request,
+                       Duration timeout, Done done) override;
   void DeliverJoinRequest(size_t to, const std::string& request, Duration delay,
                           const Done& respond);
   void ServeReports(std::function<leadership::Report()> report) override {

@@ -11,8 +11,8 @@ CoveragePoint join_request_duplicated("fault: join request duplicated");
 
 }  // namespace
 
-void Network::PeerEndpoint::SendJoinRequest(const std::string& url, std::string request,
-                                            Duration timeout, Done done) {
+void Network::PeerEndpoint::SendJoinRequest(const std::string& url, const std::string& /*address*/,
+                                            std::string request, Duration timeout, Done done) {
   if (stopped_) return done(absl::CancelledError("canceled"));
   const uint64_t number = ++requests_sent_;
   pending_[number] = [done](server::Error) { done(absl::CancelledError("canceled")); };

@@ -35,7 +35,7 @@ class JoinPortTest : public testing::Test {
   StatusOr<std::string> Send(const std::string& to, const std::string& request) {
     StatusOr<std::string> result;
     Notification done;
-    sending_port_.SendJoinRequest(to, request, std::chrono::minutes(2), [&](auto response) {
+    sending_port_.SendJoinRequest(to, "", request, std::chrono::minutes(2), [&](auto response) {
       result = std::move(response);
       done.Notify();
     });
@@ -79,7 +79,7 @@ TEST_F(JoinPortTest, DialsTheGivenAddressOfAName) {
   const auto send_to = [&](const char* address) {
     Status result;
     Notification done;
-    sending_port_.SendToAddress(named, address, "a", std::chrono::minutes(2), [&](auto response) {
+    sending_port_.SendJoinRequest(named, address, "a", std::chrono::minutes(2), [&](auto response) {
       result = response.status();
       done.Notify();
     });

@@ -30,7 +30,7 @@ class JoinerTest : public testing::Test {
  protected:
   struct Host : JoinPort {
     void ServeJoins(Handlers given) override { handlers = std::move(given); }
-    void SendJoinRequest(const std::string& url, std::string request, Duration,
+    void SendJoinRequest(const std::string& url, const std::string&, std::string request, Duration,
                          Done done) override {
       done(test->Deliver(url, request));
     }
