@@ -1,9 +1,11 @@
 """Runs the steps of release_steps.py, and records each result with its commit.
 
 A result is saved as soon as its step ends, so a stopped run loses only the step in progress.
+Several runs can share the steps: each skips those that another one is running or has run.
 """
 
 import argparse
+import contextlib
 import fcntl
 import json
 import os
@@ -12,6 +14,7 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -63,11 +66,27 @@ class Repository:
         return self.git("merge-base", "--is-ancestor", commit, "HEAD").returncode == 0
 
 
+@contextlib.contextmanager
+def file_lock(path: Path, wait: bool) -> Iterator[bool]:
+    """Yields whether this process holds the lock."""
+    with open(path, "w") as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | (0 if wait else fcntl.LOCK_NB))
+            is_held = True
+        except BlockingIOError:
+            is_held = False
+        yield is_held
+
+
 class Results:
     """The latest result of each step, in a JSON file."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
+        self.load()
+
+    def load(self) -> None:
+        path = self.path
         try:
             stored = json.loads(path.read_text()) if path.exists() else {}
             self.by_name = {name: Result(**fields) for name, fields in stored.items()}
@@ -79,11 +98,13 @@ class Results:
         return result if result is not None and result.command == step.command else None
 
     def record(self, step: Step, result: Result) -> None:
-        self.by_name[step.name] = result
-        temporary = self.path.with_suffix(".tmp")
-        stored = {name: asdict(each) for name, each in self.by_name.items()}
-        temporary.write_text(json.dumps(stored, indent=2) + "\n")
-        temporary.replace(self.path)
+        with file_lock(self.path.with_suffix(".lock"), wait=True):
+            self.load()
+            self.by_name[step.name] = result
+            temporary = self.path.with_suffix(".tmp")
+            stored = {name: asdict(each) for name, each in self.by_name.items()}
+            temporary.write_text(json.dumps(stored, indent=2) + "\n")
+            temporary.replace(self.path)
 
 
 def stop_process_group(process: "subprocess.Popen[bytes]") -> None:
@@ -143,20 +164,25 @@ class ReleaseCheck:
 
     def run(self, steps: list[Step]) -> None:
         """Runs the steps, also after one has failed."""
-        with open(self.directory / "lock", "w") as lock:
-            try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError as error:
-                raise CheckError("another release check is running in this tree") from error
-            for number, step in enumerate(steps, 1):
-                log = self.directory / f"{step.name}.log"
-                shown = log.relative_to(self.repository.root)
-                print(f"[{number}/{len(steps)}] {step.name}, logging to {shown}", flush=True)
-                self.require_unchanged_tree()
-                result = self.run_step(step, log)
-                self.require_unchanged_tree()
-                self.results.record(step, result)
-                print("      passed" if result.passed else "      FAILED", flush=True)
+        at_start = {step: self.results.of(step) for step in steps}
+        for number, step in enumerate(steps, 1):
+            label = f"[{number}/{len(steps)}] {step.name}"
+            with file_lock(self.directory / f"{step.name}.lock", wait=False) as is_held:
+                self.results.load()
+                if is_held and self.results.of(step) == at_start[step]:
+                    self.run_and_record(step, label)
+                else:
+                    print(f"{label} is left to another release check", flush=True)
+        self.results.load()
+
+    def run_and_record(self, step: Step, label: str) -> None:
+        log = self.directory / f"{step.name}.log"
+        print(f"{label}, logging to {log.relative_to(self.repository.root)}", flush=True)
+        self.require_unchanged_tree()
+        result = self.run_step(step, log)
+        self.require_unchanged_tree()
+        self.results.record(step, result)
+        print("      passed" if result.passed else "      FAILED", flush=True)
 
     def require_unchanged_tree(self) -> None:
         if self.repository.head() != self.commit:

@@ -111,14 +111,24 @@ class ReleaseCheckTest(unittest.TestCase):
         self.steps["b"] = "echo b >>build/ran; if [ -e build/pipe ]; then sleep 600 >build/pipe; fi"
         process = self.start()
         with open(pipe) as held_by_the_step:
-            self.assertEqual(self.check()[0], 2)
-            self.assertIn("another release check", self.output)
             process.send_signal(signal.SIGTERM)
             self.assertEqual(held_by_the_step.read(), "")
         self.assertRegex(process.communicate()[0], r"\| a +\| passed .*\n\| b +\| not run ")
         self.assertEqual(process.returncode, 1)
         pipe.unlink()
         self.assertEqual(self.check(), (0, "b"))
+
+    def test_two_runs_share_the_steps(self) -> None:
+        pipe = self.root / "build/pipe"
+        os.mkfifo(pipe)
+        self.steps["a"] = "cat build/pipe"
+        first = self.start()
+        with open(pipe, "w"):
+            self.assertEqual(self.check(), (1, "b"))
+            self.assertIn("a is left to another release check", self.output)
+        self.assertIn("2 of 2 steps have passed", first.communicate()[0])
+        self.assertEqual(first.returncode, 0)
+        self.assertEqual((self.root / "build/ran").read_text(), "b\n")
 
     def test_reports_bad_input(self) -> None:
         self.assertEqual(self.check("c"), (2, ""))

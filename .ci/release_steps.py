@@ -38,10 +38,14 @@ def compat_packages(root: Path) -> list[str]:
 def with_former_release(commit: str, command: str) -> str:
     """Returns a command that builds the server of `commit` and then runs `command` with it."""
     tree = f"build/former/{commit}"
+    server = f"{tree}/build/release/kvorum"
+    build = (
+        f"git archive {commit} | tar -x -C {tree} && "
+        f"cd {tree} && KVORUM_WERROR= ./dev build --target kvorum"
+    )
     return (
-        f"mkdir -p {tree} && git archive {commit} | tar -x -C {tree} && "
-        f"(cd {tree} && KVORUM_WERROR= ./dev build --target kvorum) && "
-        f"export KVORUM_FORMER_BIN=$PWD/{tree}/build/release/kvorum && {command}"
+        f"mkdir -p {tree} && flock {tree}.lock sh -c 'test -x {server} || {{ {build}; }}' && "
+        f"export KVORUM_FORMER_BIN=$PWD/{server} && {command}"
     )
 
 
