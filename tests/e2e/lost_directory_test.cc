@@ -46,6 +46,15 @@ int CountKeys(const std::string& endpoint) {
   return all ? all->kvs_size() : -1;
 }
 
+// Deletes a directory in which a running member may create files at the same time.
+void DeleteUnderMember(const std::string& dir) {
+  EXPECT_TRUE(Comes([&] {
+    std::error_code not_empty;
+    fs::remove_all(dir, not_empty);
+    return !fs::exists(dir);
+  })) << dir;
+}
+
 int Terminate(Process& process) {
   process.Signal(SIGTERM);
   return process.Wait();
@@ -149,7 +158,7 @@ INSTANTIATE_TEST_SUITE_P(Of, DeletionTest,
 TEST_F(LostDirectoryTest, TheBackendKeepsTheWritesOfADeletedWal) {
   Member member({.data_dir = Path("data"), .extra_args = {"--wal-dir=" + Path("wal")}});
   PutKeys(member.endpoint());
-  fs::remove_all(Path("wal"));
+  DeleteUnderMember(Path("wal"));
   ASSERT_TRUE(member.process().WaitForOutput(kFenced)) << member.process().output();
   Terminate(member.process());
   fs::create_directory(Path("wal"));
@@ -169,11 +178,7 @@ TEST_F(LostDirectoryTest, ABusyMemberSurvivesItsFailingWrites) {
   const auto put = [&] { return client.Write({{"key" + std::to_string(acknowledged), {value}}}); };
   while (acknowledged < 5 && put()) ++acknowledged;
   ASSERT_EQ(acknowledged, 5);
-  ASSERT_TRUE(Comes([&] {
-    std::error_code racing_with_a_flush;
-    fs::remove_all(Path("data"), racing_with_a_flush);
-    return !fs::exists(Path("data"));
-  }));
+  DeleteUnderMember(Path("data"));
   client.Defragment();
   while (acknowledged < 200 && put()) ++acknowledged;
   ASSERT_TRUE(member.process().WaitForOutput(kFenced)) << member.process().output();
@@ -191,7 +196,7 @@ TEST_F(LostDirectoryTest, TheRescueWorksWithPasswordsAndAutomaticTls) {
   PutKeys(member.endpoint());
   ASSERT_EQ(member.Etcdctl({"user", "add", "root:secret"}).exit_code, 0);
   ASSERT_EQ(member.Etcdctl({"auth", "enable"}).exit_code, 0);
-  fs::remove_all(Path("data"));
+  DeleteUnderMember(Path("data"));
   ASSERT_TRUE(member.process().WaitForOutput(kFenced)) << member.process().output();
   EXPECT_THAT(member.Etcdctl({"--user=root:wrong", "get", "key0"}).err,
               HasSubstr("authentication failed"));
@@ -207,7 +212,7 @@ TEST_F(LostDirectoryTest, TheLeaderHandsOverAndExitsWhileTheOthersServe) {
                    }});
   cluster.Start();
   const size_t leader = cluster.WaitForLeader();
-  fs::remove_all(wal_dir(leader));
+  DeleteUnderMember(wal_dir(leader));
   ASSERT_TRUE(cluster.member(leader).WaitForOutput(kFenced)) << cluster.member(leader).output();
   PutKeys(cluster.endpoint(cluster.WaitForLeader(/*but=*/leader)), 3);
   ASSERT_TRUE(cluster.member(leader).WaitForOutput(kOthersServe, kWaitTimeout));
@@ -220,7 +225,7 @@ TEST_F(LostDirectoryTest, NoMemberExitsWhenAllLoseTheirData) {
   PutKeys(cluster.endpoint(0));
   // The others still serve when the first member notices its loss.
   for (size_t i = 0; i < cluster.size(); ++i) {
-    fs::remove_all(cluster.data_dir(i));
+    DeleteUnderMember(cluster.data_dir(i));
     ASSERT_TRUE(cluster.member(i).WaitForOutput(kFenced)) << cluster.member(i).output();
   }
   EXPECT_FALSE(cluster.member(2).WaitForOutput(kOthersServe, kStaysUp));
@@ -233,7 +238,7 @@ TEST_F(LostDirectoryTest, AnEmptyClusterWithTheSameIdsIsNoReasonToExit) {
   Cluster cluster({.dir = dir_.path()});
   cluster.Start();
   PutKeys(cluster.endpoint(0));
-  for (size_t i = 0; i < cluster.size(); ++i) fs::remove_all(cluster.data_dir(i));
+  for (size_t i = 0; i < cluster.size(); ++i) DeleteUnderMember(cluster.data_dir(i));
   ASSERT_TRUE(cluster.member(0).WaitForOutput(kFenced)) << cluster.member(0).output();
   // A member refuses to bootstrap while a peer knows it, so the survivor must not respond.
   cluster.member(0).Signal(SIGSTOP);
@@ -259,7 +264,7 @@ TEST_F(LostDirectoryTest, AMemberThatIsNotReadyServesASnapshotUntilTheOthersRetu
   cluster.Stop();
   cluster.StartMember(0, "new");
   ASSERT_TRUE(cluster.member(0).WaitForOutput("starting a new election", kWaitTimeout));
-  fs::remove_all(cluster.data_dir(0));
+  DeleteUnderMember(cluster.data_dir(0));
   ASSERT_TRUE(cluster.member(0).WaitForOutput(kFenced)) << cluster.member(0).output();
   EXPECT_EQ(CountRescuedKeys({"--endpoints=" + cluster.endpoint(0)}), kKeys);
   for (const size_t i : {1, 2}) cluster.StartMember(i, "new");
