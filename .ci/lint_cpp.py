@@ -25,11 +25,8 @@ from pathlib import Path
 
 CACHE = Path(".ci/lint-cache")
 CACHE_HEADER = """\
-# Fingerprints of the logic of C++ files, which `./dev lint` skips. That command maintains this
-# file; commit it with your change. To resolve a merge conflict, keep both sides and run it again.
-#   passed  clang-tidy checked the file and had no finding.
-#   exempt  The logic is unchanged since release a226f61, which predates the rule that every
-#           change is linted. The file may never have been checked. Do not add such entries.
+# Fingerprints of the C++ files that have passed clang-tidy. `./dev lint` maintains this file;
+# commit it with your change. To resolve a merge conflict, keep both sides and run it again.
 """
 
 KEYWORDS = frozenset("""
@@ -84,14 +81,13 @@ def list_cpp_files() -> list[str]:
     return sorted({path for path in listed if os.path.isfile(path)})
 
 
-def load_cache() -> dict[str, str]:
-    """Returns the state, "passed" or "exempt", of each fingerprint in the cache."""
+def load_cache() -> set[str]:
     text = CACHE.read_text() if CACHE.exists() else ""
-    return dict(re.findall(r"^([0-9a-f]{16}) (passed|exempt)$", text, re.MULTILINE))
+    return set(re.findall(r"^([0-9a-f]{16}) passed$", text, re.MULTILINE))
 
 
-def save_cache(cache: dict[str, str]) -> None:
-    text = CACHE_HEADER + "".join(f"{key} {state}\n" for key, state in sorted(cache.items()))
+def save_cache(cache: set[str]) -> None:
+    text = CACHE_HEADER + "".join(f"{key} passed\n" for key in sorted(cache))
     if not CACHE.exists() or CACHE.read_text() != text:
         temporary = CACHE.with_suffix(".tmp")
         temporary.write_text(text)
@@ -153,9 +149,12 @@ def plan_batches(build_dir: Path, files: list[str], pending: set[str]) -> list[B
         source = path
         if path.endswith(".h"):
             includers = find_includers(path, includes)
-            source = nearest(path, (includers & pending) or includers or [path])
+            # Without the header's own source, clang reports its private fields as unused.
+            own = includers & {path.removesuffix(".h") + ".cc"}
+            source = nearest(path, own or (includers & pending) or includers or [path])
         if source not in batch_of:  # Only another configuration builds it.
-            batch_of[source] = Batch(batch_of[nearest(source, built)].flags, [source])
+            similar = [other for other in built if set(includes[other]) & set(includes[source])]
+            batch_of[source] = Batch(batch_of[nearest(source, similar or built)].flags, [source])
         batch_of[source].pending.append(path)
         batch_of[source].needed.add(source)
     return list({id(batch): batch for batch in batch_of.values() if batch.pending}.values())
@@ -203,8 +202,7 @@ def main() -> int:
 
     files = list_cpp_files()
     keys = {path: fingerprint(read(path)) for path in files}
-    current = set(keys.values())
-    cache = {key: state for key, state in load_cache().items() if key in current}
+    cache = load_cache() & set(keys.values())
     pending = {path for path in files if options.all or keys[path] not in cache}
     if options.list:
         sys.stdout.writelines(f"{path}\n" for path in sorted(pending))
@@ -222,9 +220,9 @@ def main() -> int:
             for path in batch.pending:
                 # If the file was edited meanwhile, it is unknown which version was checked.
                 if os.path.isfile(path) and fingerprint(read(path)) == keys[path]:
-                    cache[keys[path]] = "passed"
+                    cache.add(keys[path])
             for path in failed:
-                cache.pop(keys[path], None)
+                cache.discard(keys[path])
             save_cache(cache)  # An interrupted run keeps its progress.
             print(f"lint: finished batch {number} of {len(batches)}", flush=True)
     finally:

@@ -102,10 +102,10 @@ class LintTest(unittest.TestCase):
         self.assertIn("undeclared", self.lint(exit_code=1))
         self.assertEqual(self.pending(), ["wal/a.cc", "wal/a.h", "wal/b.cc"])
 
-    def test_exempt_files_are_linted_only_on_request(self) -> None:
+    def test_cached_files_are_linted_only_on_request(self) -> None:
         header = "#pragma once\nint One();\nstruct bad_struct {};\n"
         self.write("wal/a.h", header)
-        self.write(".ci/lint-cache", f"{fingerprint(header)} exempt\n")
+        self.write(".ci/lint-cache", f"{fingerprint(header)} passed\n")
         self.lint()
         self.assertIn("bad_struct", self.lint("--all", exit_code=1))
 

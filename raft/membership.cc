@@ -46,7 +46,7 @@ ConfState RaftCore::SwitchTo(confchange::Result to) {
   membership_ = std::move(to.config);
   progress_ = std::move(to.progress);
   Trace(TraceLevel::kInfo, " switched to configuration ", membership_.ToString());
-  const ConfState state = membership_.ToConfState();
+  ConfState state = membership_.ToConfState();
   if (!IsLeader()) return state;
 
   const tracker::Progress* self = FindProgress(config_.id);

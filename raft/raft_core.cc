@@ -246,13 +246,13 @@ void RaftCore::Send(Message m) {
 // ---- Acknowledgements ----
 
 void RaftCore::OnAppended(AppendAck ack) {
-  if (ack.snapshot && log_.StableSnapshotTo(ack.snapshot)) {
-    AppliedTo(ack.snapshot->metadata.index);
+  if (ack.snapshot_ && log_.StableSnapshotTo(ack.snapshot_)) {
+    AppliedTo(ack.snapshot_->metadata.index);
   }
   // Ignores the entries of an ack from an older term, because they may have been overwritten and
   // restored since (raft.h, rule 4).
-  if (ack.term == term_ && ack.last.index != Index(0)) log_.StableTo(ack.last);
-  for (Message& m : ack.self_responses) Step(std::move(m));
+  if (ack.term_ == term_ && ack.last_.index != Index(0)) log_.StableTo(ack.last_);
+  for (Message& m : ack.self_responses_) Step(std::move(m));
 }
 
 void RaftCore::OnApplied(Index index) {

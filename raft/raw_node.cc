@@ -154,11 +154,11 @@ Ready RawNode::TakeReady() {
 
 AppendAck RawNode::MakeAppendAck(const Ready& ready) {
   AppendAck ack;
-  ack.term = core_->term();
+  ack.term_ = core_->term();
   // Covers the entries of earlier Readys too, because their acks may have become stale.
-  if (!core_->log().unstable().entries().empty()) ack.last = core_->log().LastEntryId();
-  ack.snapshot = ready.snapshot;
-  ack.self_responses = std::exchange(core_->self_responses(), {});
+  if (!core_->log().unstable().entries().empty()) ack.last_ = core_->log().LastEntryId();
+  ack.snapshot_ = ready.snapshot;
+  ack.self_responses_ = std::exchange(core_->self_responses(), {});
   return ack;
 }
 

@@ -18,10 +18,10 @@ class AppendAck {
  private:
   friend class RawNode;
   friend class RaftCore;
-  Term term;                            // The member's term when the Ready was taken.
-  EntryId last;                         // The last unstable entry then, or index 0 if none.
-  SnapshotPtr snapshot;                 // The Ready's snapshot, or null.
-  std::vector<Message> self_responses;  // The member's own vote and append responses.
+  Term term_;                            // The member's term when the Ready was taken.
+  EntryId last_;                         // The last unstable entry then, or index 0 if none.
+  SnapshotPtr snapshot_;                 // The Ready's snapshot, or null.
+  std::vector<Message> self_responses_;  // The member's own vote and append responses.
 };
 
 // A request to read the evicted entries [first, end) for the follower `to`. They are all applied

@@ -61,7 +61,7 @@ std::optional<std::string> PassForText(Point& point) {
   return std::get<std::string>(*std::move(value));
 }
 
-void PassAside(Point& point, std::function<void()> next) {
+void PassAside(Point& point, const std::function<void()>& next) {
   if (!point.is_on()) return next();
   auto thread = StartThread("failpoint", [&point, next] {
     point.Pass();

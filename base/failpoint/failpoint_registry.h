@@ -57,7 +57,7 @@ template <Name name>
 inline Point& point = Register(name.text);
 
 std::optional<std::string> PassForText(Point& point);
-void PassAside(Point& point, std::function<void()> next);
+void PassAside(Point& point, const std::function<void()>& next);
 
 // ---- For tests ----
 

@@ -30,7 +30,7 @@ bool Take(std::string_view* text, std::string_view part) {
 
 std::string TakeUntil(std::string_view* text, std::string_view ends) {
   const size_t end = std::min(text->find_first_of(ends), text->size());
-  const std::string taken(text->substr(0, end));
+  std::string taken(text->substr(0, end));
   text->remove_prefix(end);
   return taken;
 }

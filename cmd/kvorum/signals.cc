@@ -50,6 +50,7 @@ void StopSignals::Release() {
   if (released_.exchange(true)) return;
   released_.notify_all();
   // Wakes the watcher from sigwait(). It checks `released_` before acting on the signal.
+  // NOLINTNEXTLINE(bugprone-bad-signal-to-kill-thread): the signal is blocked in every thread.
   pthread_kill(watcher_.native_handle(), SIGTERM);
 }
 

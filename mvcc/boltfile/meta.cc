@@ -96,7 +96,7 @@ StatusOr<Meta> ParseMeta(std::string_view bytes) {
 }
 
 StatusOr<Meta> ReadMeta(File& file) {
-  const StatusOr<Meta> first = ReadMetaAt(file, 0);
+  StatusOr<Meta> first = ReadMetaAt(file, 0);
   if (!first.ok() && !absl::IsDataLoss(first.status())) return first;
   StatusOr<Meta> newest = first.ok() ? ReadMetaAt(file, first->page_bytes) : SearchSecondMeta(file);
   if (first.ok() &&

@@ -71,6 +71,7 @@ void WatchStage::SendOrHold(Watcher& watcher, WatchResponse&& response) {
     events_sent_.fetch_add(events, std::memory_order_relaxed);
     return;
   }
+  // NOLINTNEXTLINE(bugprone-use-after-move): TrySend leaves a rejected response intact.
   watcher.held = std::make_unique<WatchResponse>(std::move(response));
   // The response is sent later, so its header must not exceed what this watch has received.
   if (!watcher.held->canceled) watcher.held->revision = watcher.min_revision - 1;

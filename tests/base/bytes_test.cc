@@ -13,7 +13,7 @@ TEST(SharedBytesTest, DefaultAndEmptyAreEqual) {
 
 TEST(SharedBytesTest, CopiesShareTheBytes) {
   const SharedBytes a(std::string("payload\0x", 9));
-  const SharedBytes b = a;
+  const SharedBytes b = a;  // NOLINT(performance-unnecessary-copy-initialization): under test
   EXPECT_EQ(a.view().data(), b.view().data());
   EXPECT_EQ(b.size(), 9u);
   EXPECT_EQ(b, SharedBytes(std::string("payload\0x", 9)));

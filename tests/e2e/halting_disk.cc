@@ -55,7 +55,7 @@ void HaltingDisk::Learn(bool reached) {
 
 std::optional<std::string> HaltingDisk::Await(Process& process, const std::string& end) {
   process.WaitForAnyOutput({kHalted, end}, std::chrono::minutes(2));
-  const std::optional<std::string> halted = HaltedAt(process);
+  std::optional<std::string> halted = HaltedAt(process);
   Disarm();
   Learn(halted.has_value());
   return halted;

@@ -121,7 +121,7 @@ class RestoreCrashTest : public ::testing::Test {
   }
   // Returns the operation before which the process was killed, or nullopt if it finished first.
   std::optional<std::string> KillAtStep(Process* process, const std::string& end) {
-    const auto halted = disk_.Await(*process, end);
+    auto halted = disk_.Await(*process, end);
     process->Signal(SIGKILL);
     process->Wait();
     return halted;

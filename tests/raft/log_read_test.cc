@@ -14,7 +14,7 @@ using testing::NetworkOptions;
 // Member 1 leads. Member 3 lacks entries 2 to 5, which the leader has evicted.
 class LogReadTest : public ::testing::Test {
  protected:
-  explicit LogReadTest(NetworkOptions options = {}) : net_(options) {
+  explicit LogReadTest(const NetworkOptions& options = {}) : net_(options) {
     net_.Elect(1);
     net_.Isolate(3);
     for (const char* data : {"a", "b", "c", "d"}) net_.Propose(1, data);
@@ -40,7 +40,7 @@ class LogReadTest : public ::testing::Test {
     }
     for (Message& m : messages) net_.Deliver(std::move(m));
   }
-  static std::vector<Entry> Entries(std::vector<std::pair<uint64_t, uint64_t>> ids) {
+  static std::vector<Entry> Entries(const std::vector<std::pair<uint64_t, uint64_t>>& ids) {
     std::vector<Entry> entries;
     for (const auto& [index, term] : ids) {
       entries.push_back({.term = Term(term), .index = Index(index)});

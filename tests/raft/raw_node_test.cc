@@ -297,7 +297,7 @@ TEST_F(RawNodeTest, AnEntryLargerThanTheBoundIsStillApplied) {
 // ---- Configuration ----
 
 TEST_F(RawNodeTest, ImpossibleConfigurationsAreRefused) {
-  const auto code = [&](std::function<void(Config*)> change) {
+  const auto code = [&](const std::function<void(Config*)>& change) {
     Config config = MakeConfig(&storage_, random_.get());
     change(&config);
     return RawNode::Create(config).status().code();

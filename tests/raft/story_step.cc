@@ -55,14 +55,14 @@ Status ForEachId(const std::string& word, Add add) {
 class Builder {
  public:
   Status Set(const std::string& key, const std::string& value) {
-    if (key == "context") return Put(&m_.context, value);
+    if (key == "context") return Put(&message.context, value);
     if (key == "read") return SetReadNumber(value);
     if (key == "data") {
-      m_.entries.push_back({.data = SharedBytes(value)});
+      message.entries.push_back({.data = SharedBytes(value)});
       return absl::OkStatus();
     }
     if (key == "entries") {
-      ASSIGN_OR_RETURN(m_.entries, Entries(value));
+      ASSIGN_OR_RETURN(message.entries, Entries(value));
       return absl::OkStatus();
     }
     if (key == "snapshot") {
@@ -76,10 +76,10 @@ class Builder {
     return SetNumber(key, value);
   }
   Message Take() {
-    m_.snapshot = std::move(snapshot_);
-    return std::move(m_);
+    message.snapshot = std::move(snapshot_);
+    return std::move(message);
   }
-  Message m_;
+  Message message;
 
  private:
   static Status Put(SharedBytes* to, const std::string& value) {
@@ -92,7 +92,7 @@ class Builder {
     ASSIGN_OR_RETURN(const uint64_t n, Number(value));
     std::string bytes;
     AppendLittleEndian64(&bytes, n);
-    return Put(&m_.context, bytes);
+    return Put(&message.context, bytes);
   }
 
   Status SetMembers(const std::string& key, const std::string& value) {
@@ -108,15 +108,15 @@ class Builder {
   Status SetNumber(const std::string& key, const std::string& value) {
     ASSIGN_OR_RETURN(const uint64_t n, Number(value));
     if (key == "term") {
-      m_.term = Term(n);
+      message.term = Term(n);
     } else if (key == "log-term") {
-      m_.log_term = Term(n);
+      message.log_term = Term(n);
     } else if (key == "index") {
-      m_.index = Index(n);
+      message.index = Index(n);
     } else if (key == "commit") {
-      m_.commit = Index(n);
+      message.commit = Index(n);
     } else if (key == "hint") {
-      m_.reject_hint = Index(n);
+      message.reject_hint = Index(n);
     } else {
       return Wrong("no key", key);
     }
@@ -134,12 +134,12 @@ StatusOr<Message> ParseMessage(const std::vector<std::string>& words) {
   ASSIGN_OR_RETURN(const uint64_t from, Number(ends.first));
   ASSIGN_OR_RETURN(const uint64_t to, Number(ends.second));
   Builder builder;
-  ASSIGN_OR_RETURN(builder.m_.type, Type(words[1]));
-  builder.m_.from = MemberId(from);
-  builder.m_.to = MemberId(to);
+  ASSIGN_OR_RETURN(builder.message.type, Type(words[1]));
+  builder.message.from = MemberId(from);
+  builder.message.to = MemberId(to);
   for (size_t i = 2; i < words.size(); ++i) {
     if (words[i] == "reject") {
-      builder.m_.reject = true;
+      builder.message.reject = true;
     } else if (i + 1 == words.size()) {
       return Wrong("no value for", words[i]);
     } else {

@@ -29,13 +29,13 @@ class Parser {
 
   Status EndOfBlock() {
     if (!in_output_ && !block_.commands.empty()) return Wrong("commands without output");
-    if (!block_.comments.empty() || !block_.commands.empty()) blocks_.push_back(block_);
+    if (!block_.comments.empty() || !block_.commands.empty()) blocks.push_back(block_);
     block_ = {};
     in_output_ = false;
     return absl::OkStatus();
   }
 
-  std::vector<TranscriptBlock> blocks_;
+  std::vector<TranscriptBlock> blocks;
 
  private:
   Status Wrong(const std::string& what) const {
@@ -54,7 +54,7 @@ StatusOr<std::vector<TranscriptBlock>> ParseTranscript(std::string_view text) {
   const std::vector<std::string> lines = absl::StrSplit(std::string(text), '\n');
   for (const std::string& line : lines) RETURN_IF_ERROR(parser.Line(line));
   RETURN_IF_ERROR(parser.EndOfBlock());
-  return std::move(parser.blocks_);
+  return std::move(parser.blocks);
 }
 
 std::string FormatTranscript(const std::vector<TranscriptBlock>& blocks) {

@@ -17,7 +17,7 @@ class ClusterQuotaTest : public ::testing::Test {
     cluster_.OpenAndWaitReady();
     low_ = cluster_.IdOf(kLower);
   }
-  Error PutAt(size_t i) { return cluster_.Put(i, "k" + std::to_string(puts_++), kValue); }
+  Error PutAt(size_t i) { return cluster_.Put(i, "k" + std::to_string(puts_++), value_); }
   // Writes through a member that is still within its quota.
   void PutUntilRefused() {
     Error error = Error::kOk;
@@ -43,7 +43,7 @@ class ClusterQuotaTest : public ::testing::Test {
     EXPECT_EQ(call.error, Error::kOk);
   }
 
-  const std::string kValue = std::string(4000, 'x');
+  const std::string value_ = std::string(4000, 'x');
   ClusterHarness cluster_{3};
   MemberId low_;
   int puts_ = 0;

@@ -10,23 +10,12 @@
 
 #include "base/files/env.h"
 #include "base/log/log.h"
+#include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 #include "wal/segment.h"
 #include "wal/wal.h"
 
 namespace kvorum::wal {
-
-#define ASSERT_OK(expr)                                               \
-  do {                                                                \
-    /* NOLINTNEXTLINE(performance-unnecessary-copy-initialization) */ \
-    const Status assert_ok_ = (expr);                                 \
-    ASSERT_TRUE(assert_ok_.ok()) << assert_ok_;                       \
-  } while (false)
-#define EXPECT_OK(expr)                         \
-  do {                                          \
-    const Status expect_ok_ = (expr);           \
-    EXPECT_TRUE(expect_ok_.ok()) << expect_ok_; \
-  } while (false)
 
 inline LogEntry Entry(uint64_t term, uint64_t index, std::string data = "") {
   return {.term = Term(term), .index = Index(index), .data = SharedBytes(std::move(data))};

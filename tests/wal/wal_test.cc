@@ -590,7 +590,9 @@ TEST_F(WalTest, ValidSnapshotsAreThoseNotAboveTheLastCommit) {
   auto wal = Create(Small(600));
   for (uint64_t i = 1; i <= 40; ++i) {
     ASSERT_OK(wal->Save(State(1, 1, i), Entries(1, i, i)));
-    if (i % 10 == 0) ASSERT_OK(wal->SaveSnapshot(At(i, 1)));
+    if (i % 10 == 0) {
+      ASSERT_OK(wal->SaveSnapshot(At(i, 1)));
+    }
   }
   ASSERT_OK(wal->SaveSnapshot(At(90, 2)));  // a leader's, whose hard state never arrived
   wal.reset();

@@ -21,7 +21,8 @@
 namespace kvorum::api {
 
 // Responds with the request body, or with "broken" if reading the body fails.
-inline void EchoWhole(const std::shared_ptr<http::Exchange>& exchange, std::string so_far = "") {
+inline void EchoWhole(const std::shared_ptr<http::Exchange>& exchange,
+                      const std::string& so_far = "") {
   exchange->ReadBody([exchange, so_far](const http::BodyChunk& chunk) {
     if (chunk.state == http::BodyChunk::State::kMore) {
       EchoWhole(exchange, so_far + chunk.bytes);

@@ -46,6 +46,7 @@ struct ParsedProfile {
     while (at < bytes.size()) {
       const uintptr_t count = next();
       std::vector<void*> stack(next());
+      // NOLINTNEXTLINE(performance-no-int-to-ptr): a profile stores addresses as integers.
       for (void*& frame : stack) frame = reinterpret_cast<void*>(next());
       if (count == 0) break;
       samples += count;

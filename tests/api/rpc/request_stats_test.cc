@@ -126,8 +126,8 @@ TEST_F(SlowCallTest, IsLogged) {
   for (const char* part :
        {"\"level\":\"warn\"", "\"msg\":\"request stats\"", "\"start time\":\"20",
         "\"time spent\":\"", "\"remote\":\"127.0.0.1:",
-        "\"response type\":\"/etcdserverpb.KV/Put\",\"request count\":1,\"request size\":11,"
-        "\"response count\":0,",
+        ("\"response type\":\"/etcdserverpb.KV/Put\",\"request count\":1,\"request size\":11,"
+         "\"response count\":0,"),
         "\"request content\":\"key:\\\"a\\\" value_size:6\"}"}) {
     EXPECT_NE(line.find(part), std::string::npos) << part << " in " << line;
   }

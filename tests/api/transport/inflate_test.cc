@@ -70,7 +70,7 @@ TEST(InflateTest, ErrorMessagesMatchGo) {
   const struct {
     std::string data;
     const char* text;
-  } kCases[] = {
+  } cases[] = {
       {"", "grpc: failed to decompress the message: EOF"},
       {"no gzip at all", "grpc: failed to decompress the message: gzip: invalid header"},
       {good.substr(0, 5), "grpc: failed to decompress the message: unexpected EOF"},
@@ -81,7 +81,7 @@ TEST(InflateTest, ErrorMessagesMatchGo) {
       {head + "\x07",
        "grpc: failed to read decompressed data: flate: corrupt input before offset 1"},
   };
-  for (const auto& c : kCases) {
+  for (const auto& c : cases) {
     EXPECT_STATUS(InflateAtMost(kMaxInflated, c.data), StatusCode::INTERNAL, c.text);
   }
 }

@@ -70,7 +70,7 @@ class FewDescriptorsTest : public KnownVulnerabilitiesTest {
     const int lowest_free = open("/dev/null", O_RDONLY | O_CLOEXEC);
     close(lowest_free);
     rlimit few = before_;
-    few.rlim_cur = static_cast<rlim_t>(lowest_free + kFew + kReservedDescriptors);
+    few.rlim_cur = static_cast<rlim_t>(lowest_free) + kFew + kReservedDescriptors;
     ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &few), 0);
     KnownVulnerabilitiesTest::SetUp();
   }

@@ -62,8 +62,7 @@ TEST(RowSummariesTest, RoundTrips) {
             (std::vector<std::string>{
                 "5.0 registry/pods/a 5 1 0 4096", "5.1 registry/pods/aa 5 1 0 4096",
                 "7.2 registry/pods/b 3 9223372036854775807 -5 4096", "8.0 registry/pods deleted",
-                "9223372036854775807.0 x "
-                "9223372036854775807 1 0 0"}));
+                "9223372036854775807.0 x 9223372036854775807 1 0 0"}));
   EXPECT_TRUE(reader.complete());
 }
 

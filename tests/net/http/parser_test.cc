@@ -8,6 +8,8 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/error.hpp>
 
+#include "base/strings.h"
+
 namespace kvorum::http {
 namespace {
 
@@ -71,8 +73,8 @@ TEST(Http1ParserTest, AcceptsLongFields) {
   for (const size_t size : kSizes) {
     const std::string large(size, 'x');
     Feeder<true> request;
-    ASSERT_FALSE(
-        request.Feed("GET / HTTP/1.1\r\nHost: x\r\nA: " + large + "\r\n" + large + ": b\r\n\r\n"));
+    ASSERT_FALSE(request.Feed(
+        StrCat("GET / HTTP/1.1\r\nHost: x\r\nA: ", large, "\r\n", large, ": b\r\n\r\n")));
     EXPECT_TRUE(request.parser().is_done());
     EXPECT_EQ(request.parser().headers(), (Headers{{"Host", "x"}, {"A", large}, {large, "b"}}));
     Feeder<false> response;

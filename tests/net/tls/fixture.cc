@@ -30,7 +30,7 @@ TlsTest::TlsTest() {
 }
 
 std::string TlsTest::Write(std::string_view name, const std::string& bytes) {
-  const std::string path = dir_ / name;
+  std::string path = dir_ / name;
   EXPECT_OK(PosixEnv().WriteFile(path, bytes));
   return path;
 }

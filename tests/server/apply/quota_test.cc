@@ -16,7 +16,7 @@ TEST(SpaceCostTest, Table) {
   const struct {
     const char* request;
     int64_t cost;
-  } kCases[] = {
+  } cases[] = {
       {"put { key: 'ab' value: 'cde' }", 256 + 5},
       {"delete_range { key: 'a' }", 0},
       {"compaction { revision: 1 }", 0},
@@ -34,7 +34,7 @@ TEST(SpaceCostTest, Table) {
        " success { request_put { key: 'b' } } }",
        2 * 257},
   };
-  for (const auto& c : kCases) {
+  for (const auto& c : cases) {
     const auto request = Request(c.request);
     EXPECT_EQ(SpaceCost(request, KindOf(request)), c.cost) << c.request;
   }

@@ -33,7 +33,7 @@ TEST_F(RangeTest, SortTable) {
   const struct {
     const char* options;
     const char* keys;
-  } kCases[] = {
+  } cases[] = {
       {"", "abc"},
       {"sort_order: ASCEND", "abc"},
       {"sort_order: DESCEND", "cba"},
@@ -51,7 +51,7 @@ TEST_F(RangeTest, SortTable) {
       {"sort_target: VALUE", "cba"},
       {"sort_target: VALUE limit: 1", "b"},
   };
-  for (const auto& c : kCases) {
+  for (const auto& c : cases) {
     if (c.keys == nullptr) continue;
     EXPECT_EQ(Keys(c.options), c.keys) << c.options;
   }
@@ -61,7 +61,7 @@ TEST_F(RangeTest, FilterTable) {
   const struct {
     const char* options;
     const char* keys;
-  } kCases[] = {
+  } cases[] = {
       {"min_mod_revision: 3", "ac"},
       {"max_mod_revision: 3", "ab"},
       {"min_create_revision: 3", "ac"},
@@ -75,7 +75,7 @@ TEST_F(RangeTest, FilterTable) {
       {"min_mod_revision: 5 limit: 1", "c"},
       {"max_create_revision: 4 sort_order: DESCEND sort_target: CREATE limit: 1", "c"},
   };
-  for (const auto& c : kCases) EXPECT_EQ(Keys(c.options), c.keys) << c.options;
+  for (const auto& c : cases) EXPECT_EQ(Keys(c.options), c.keys) << c.options;
 }
 
 TEST_F(RangeTest, CountIgnoresLimitAndFilters) {

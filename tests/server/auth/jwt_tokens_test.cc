@@ -25,7 +25,7 @@ class JwtTokensTest : public ::testing::Test {
   }
 
   std::string Write(const std::string& name, const std::string& bytes) {
-    const std::string path = dir_ / name;
+    std::string path = dir_ / name;
     std::ofstream(path, std::ios::binary) << bytes;
     return path;
   }
@@ -219,7 +219,7 @@ TEST_F(JwtTokensTest, InvalidOptionsFailStartup) {
         "sign-method=HS256,priv-key=" + file + ",ttl=0s",
         "sign-method=HS256,priv-key=" + file + ",ttl=-1m",
         "sign-method=HS256,priv-key=" + file + ".not",
-        "sign-method=HS256,pub-key=" + file + ".not,priv-key=" + file}) {
+        StrCat("sign-method=HS256,pub-key=", file, ".not,priv-key=", file)}) {
     const auto provider = New(options);
     EXPECT_CODE(kInvalidArgument, provider);
     EXPECT_EQ(provider.status().message(), options == "sign-method=HS256"

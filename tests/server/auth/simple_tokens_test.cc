@@ -61,7 +61,7 @@ TEST_F(SimpleTokensTest, PrefixesAreUniqueAndUniformlyDistributed) {
   // of a byte would give four letters 5000.
   for (const auto& [letter, count] : seen) {
     EXPECT_TRUE(std::isalpha(static_cast<unsigned char>(letter))) << letter;
-    EXPECT_NEAR(count, kCount * 16 / 52, 6 * 78) << letter;
+    EXPECT_NEAR(count, kCount * 16.0 / 52, 6 * 78) << letter;
   }
 }
 

@@ -41,7 +41,7 @@ inline std::string Pkcs1PublicPem(EVP_PKEY* key) {
   unsigned char* der = nullptr;
   const int size = i2d_PublicKey(key, &der);
   CHECK_GT(size, 0);
-  const std::string pem = PemOf(
+  std::string pem = PemOf(
       [&](BIO* bio) { return PEM_write_bio(bio, "RSA PUBLIC KEY", "", der, size) > 0 ? 1 : 0; });
   OPENSSL_free(der);
   return pem;

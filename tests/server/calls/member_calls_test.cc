@@ -11,7 +11,7 @@ using Kind = MemberChange::Kind;
 
 class MemberCallsTest : public ::testing::Test {
  protected:
-  Error Change(MemberChange change) {
+  Error Change(const MemberChange& change) {
     TestCall call;
     member_.server->ChangeMember(change, TimePoint::max(), &call);
     EXPECT_TRUE(member_.StepUntil([&] { return call.done(); }));

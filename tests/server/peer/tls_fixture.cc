@@ -18,7 +18,7 @@ PeerTlsTest::PeerTlsTest() {
 PeerTlsTest::~PeerTlsTest() { CHECK_OK(log::Configure({})); }
 
 std::string PeerTlsTest::Write(const std::string& name, const std::string& bytes) {
-  const std::string path = dir_ / name;
+  std::string path = dir_ / name;
   std::ofstream(path + ".new") << bytes;
   CHECK_EQ(std::rename((path + ".new").c_str(), path.c_str()), 0);
   return path;
