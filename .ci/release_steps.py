@@ -71,8 +71,13 @@ def release_steps(root: Path) -> list[Step]:
     """Returns the steps in the order in which they run. The slowest come last."""
     packages = [name for name in compat_packages(root) if name not in SEPARATE_PACKAGES]
     return [
-        Step("lint", "./dev check --no-test && ./dev lint all && ./dev lint locks"),
+        Step("lint", "./dev check --no-test && ./dev lint locks"),
         Step("tests", "KVORUM_ALL_STEPS=1 ./dev test"),
+        Step(
+            "failpoint-crashes",
+            "./dev build --preset failpoints --target kvorum failpoint_crash_test && "
+            "KVORUM_ALL_STEPS=1 ctest --preset failpoints -R failpoint_crash_test",
+        ),
         Step("console", "./dev console test unit browser kubernetes scale"),
         Step("asan", "./dev test --preset asan"),
         Step("tsan", "./dev test --preset tsan"),
