@@ -105,6 +105,19 @@ IncompleteStore LackOf(const std::string& path, std::string_view condition) {
   return {.file = path, .cause = StrCat(path, " ", condition), .newest_complete = std::nullopt};
 }
 
+// A MANIFEST that has lost the record of a compaction lists the deleted inputs, but not the output.
+IncompleteStore LackOfSst(const StoreListing& listing, const std::string& manifest_path,
+                          const SstSizes& needed, uint64_t missing) {
+  IncompleteStore store = LackOf(listing.SstPath(missing), "is missing");
+  for (const auto& [number, bytes] : listing.sst_sizes) {
+    if (number < missing || needed.contains(number)) continue;
+    store.cause += StrCat(", or ", manifest_path, " is cut short, since it does not list ",
+                          listing.SstPath(number));
+    break;
+  }
+  return store;
+}
+
 // Returns the first file that the current version needs and that is missing or cut short.
 StatusOr<std::optional<IncompleteStore>> FindLackingFile(Env& env, const StoreListing& listing) {
   const std::string current_path = JoinPath(listing.dir, "CURRENT");
@@ -130,7 +143,7 @@ StatusOr<std::optional<IncompleteStore>> FindLackingFile(Env& env, const StoreLi
   }
   for (const auto& [sst, bytes] : needed) {
     const auto found = listing.sst_sizes.find(sst);
-    if (found == listing.sst_sizes.end()) return LackOf(listing.SstPath(sst), "is missing");
+    if (found == listing.sst_sizes.end()) return LackOfSst(listing, path, needed, sst);
     if (found->second < bytes) return LackOf(listing.SstPath(sst), "is cut short");
   }
   return std::nullopt;

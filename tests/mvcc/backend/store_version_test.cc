@@ -153,6 +153,22 @@ TEST_F(StoreVersionTest, ACompactionNeedsEitherItsInputsOrItsOutput) {
   EXPECT_EQ(NewestComplete(), 6);
 }
 
+TEST_F(StoreVersionTest, AManifestThatHasLostACompactionIsNamed) {
+  ASSERT_OK_AND_ASSIGN(backend_, OpenStoreDir(OptionsOn(env_)));
+  for (int i = 0; i < 3; ++i) Flush(10);
+  const std::string manifest = Paths("MANIFEST").back();
+  const size_t bytes_before_compaction = env_.ReadFile(manifest)->size();
+  const std::string first_input = Paths(".sst").front();
+  Flush(10);
+  server::WaitForRocksDbJobs();
+  backend_.reset();
+  const std::vector<std::string> output = Paths(".sst");
+  ASSERT_EQ(output.size(), 1u);
+  CutShort(manifest, bytes_before_compaction);
+  EXPECT_EQ(Inspect()->cause, StrCat(first_input, " is missing, or ", manifest,
+                                     " is cut short, since it does not list ", output[0]));
+}
+
 TEST_F(StoreVersionTest, AnotherManifestReplacesAMissingOne) {
   ASSERT_OK(env_.WriteFile(JoinPath(kStore, "CURRENT"), "MANIFEST-000099\n"));
   EXPECT_EQ(Inspect()->file, JoinPath(kStore, "MANIFEST-000099"));
