@@ -17,18 +17,20 @@
 namespace kvorum::server {
 namespace {
 
-// The snapshot's message was saved as a `.snap` file before the WAL recorded it.
-Status ApplySnapFile(Env& env, const DataPaths& paths, mvcc::boltfile::ImportedStore* imported) {
-  const std::string any_term = wal::snap::SnapName(Term(0), imported->position.index);
+// Returns the message of the snapshot at `index`, which was saved as a `.snap` file before the WAL
+// recorded it. The message is empty if there is no such file.
+StatusOr<raftpb::Snapshot> ReadSnapshotMessage(Env& env, const DataPaths& paths, Index index) {
+  const std::string any_term = wal::snap::SnapName(Term(0), index);
   const std::string suffix = any_term.substr(any_term.find('-'));
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(paths.snap));
   for (const std::string& name : names) {
     if (!name.ends_with(suffix)) continue;
-    ASSIGN_OR_RETURN(const raftpb::Snapshot snapshot,
-                     wal::snap::ReadSnapFile(env, JoinPath(paths.snap, name)));
-    return CorrectMembers(snapshot, imported);
+    const std::string path = JoinPath(paths.snap, name);
+    StatusOr<raftpb::Snapshot> message = wal::snap::ReadSnapFile(env, path);
+    RETURN_IF_ERROR(message.status(), "cannot read " + path);
+    return message;
   }
-  return absl::OkStatus();
+  return raftpb::Snapshot();
 }
 
 // The backend gets links to the checkpoint's files, because a rename would leave neither a
@@ -70,17 +72,19 @@ StatusOr<std::optional<ReceivedSnapshot>> FindReceivedSnapshot(Env& env, const D
   return std::nullopt;
 }
 
-StatusOr<Index> VerifyReceivedSnapshot(Env& env, const ReceivedSnapshot& snapshot,
+StatusOr<Index> VerifyReceivedSnapshot(Env& env, const DataPaths& paths,
+                                       const ReceivedSnapshot& snapshot,
                                        const mvcc::StoreIdentity& identity) {
   if (!snapshot.is_checkpoint) {
-    ASSIGN_OR_RETURN(const mvcc::CommitPosition position,
-                     mvcc::boltfile::CheckDatabase(env, snapshot.path));
-    return position.index;
+    const auto position = mvcc::boltfile::CheckDatabase(env, snapshot.path);
+    RETURN_IF_ERROR(position.status(), "cannot read " + snapshot.path);
+    RETURN_IF_ERROR(ReadSnapshotMessage(env, paths, position->index).status());
+    return position->index;
   }
-  ASSIGN_OR_RETURN(const std::unique_ptr<mvcc::Backend> backend,
-                   mvcc::InspectCheckpoint(env, snapshot.path, identity));
-  ASSIGN_OR_RETURN(const raft::EntryId applied, AppliedTo(*backend));
-  return applied.index;
+  const auto backend = mvcc::InspectCheckpoint(env, snapshot.path, identity);
+  const StatusOr<raft::EntryId> applied = backend.ok() ? AppliedTo(**backend) : backend.status();
+  RETURN_IF_ERROR(applied.status(), "cannot read " + snapshot.path);
+  return applied->index;
 }
 
 Status RemoveReceivedSnapshots(Env& env, const DataPaths& paths,
@@ -106,12 +110,13 @@ StatusOr<std::unique_ptr<mvcc::Backend>> InstallReceivedDatabase(
   ASSIGN_OR_RETURN(const auto received, FindReceivedSnapshot(env, paths, index));
   if (received && received->is_checkpoint) return InstallCheckpoint(env, paths, identity, index);
   ASSIGN_OR_RETURN(std::string path, wal::snap::FindSnapDb(env, paths.snap, index));
+  ASSIGN_OR_RETURN(const raftpb::Snapshot message, ReadSnapshotMessage(env, paths, index));
   mvcc::boltfile::ImportOptions options;
   options.database = std::move(path);
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
   options.number = index.value();
   ASSIGN_OR_RETURN(mvcc::boltfile::ImportedStore imported, mvcc::boltfile::ImportDatabase(options));
-  const Status corrected = ApplySnapFile(env, paths, &imported);
+  const Status corrected = CorrectMembers(message, &imported);
   imported.backend.reset();
   if (imported.position.index != index) {
     (void)mvcc::RemoveStoreDir(env, paths.member, options.number);

@@ -31,8 +31,10 @@ struct ReceivedSnapshot {
 StatusOr<std::optional<ReceivedSnapshot>> FindReceivedSnapshot(Env& env, const DataPaths& paths,
                                                                Index index);
 
-// Reads the whole snapshot without modifying it, and returns its applied index.
-StatusOr<Index> VerifyReceivedSnapshot(Env& env, const ReceivedSnapshot& snapshot,
+// Reads every file that InstallReceivedDatabase needs without modifying it, and returns the
+// snapshot's applied index. An error names the file.
+StatusOr<Index> VerifyReceivedSnapshot(Env& env, const DataPaths& paths,
+                                       const ReceivedSnapshot& snapshot,
                                        const mvcc::StoreIdentity& identity);
 
 // Deletes the snapshots for whose index `unneeded` returns true. A failed deletion is only logged.

@@ -288,9 +288,9 @@ class DirectoryVerifier {
   // The old backend is removed before the new one is built, so its replacement is verified first.
   Status VerifyReceivedDatabase() {
     const wal::Metadata& owner = log_.replay.metadata;
-    const StatusOr<Index> index =
-        VerifyReceivedSnapshot(env_, received_, {.cluster = owner.cluster, .member = owner.node});
-    RETURN_IF_ERROR(index.status(), "cannot read " + received_.path);
+    const StatusOr<Index> index = VerifyReceivedSnapshot(
+        env_, paths_, received_, {.cluster = owner.cluster, .member = owner.node});
+    RETURN_IF_ERROR(index.status());
     const Index expected = missing_ ? missing_->after.index : log_.start.index;
     if (*index == expected) return absl::OkStatus();
     return Inconsistent(StrCat(received_.path, " has applied entry ", index->value(),

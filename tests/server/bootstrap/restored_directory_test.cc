@@ -174,21 +174,39 @@ TEST_F(RestoredDirectoryTest, ADatabaseLeftBesideItsStoreIsRemoved) {
   EXPECT_FALSE(member_.env.Exists(kDatabase));
 }
 
-// The restored database stands in for a snapshot that was received but not installed yet.
+constexpr char kReceivedDatabase[] = "/data/member/snap/0000000000000001.snap.db";
+
+// Makes the restored database a snapshot that was received, but has not replaced the backend yet.
+void LeaveAsReceivedSnapshot(FaultEnv& env) {
+  ASSERT_OK(env.Rename(kDatabase, kReceivedDatabase));
+  ASSERT_OK(mvcc::CreateStoreDir({.env = &env,
+                                  .member_dir = "/data/member",
+                                  .identity = {.cluster = ClusterId(0xcdf818194e3a8c32),
+                                               .member = MemberId(0x8e9e05c52164694d)}},
+                                 0));
+  ASSERT_OK(mvcc::PublishStoreDir(env, "/data/member", 0));
+}
+
+TEST_F(RestoredDirectoryTest, ADamagedMessageOfAReceivedSnapshotIsFoundBeforeAnythingIsDeleted) {
+  Restore(member_, FormerDatabase());
+  LeaveAsReceivedSnapshot(member_.env);
+  const std::string message = "/data/member/snap/0000000000000001-0000000000000001.snap";
+  std::string bytes = member_.env.ReadFile(message).value();
+  bytes.back() ^= 1;
+  ASSERT_OK(member_.env.WriteFile(message, bytes));
+  EXPECT_THAT(std::string(Boot(member_).status().message()),
+              HasSubstr("cannot read " + message + ": snap: crc mismatch"));
+  EXPECT_TRUE(member_.env.Exists("/data/member/store-0/CURRENT"));
+  EXPECT_TRUE(member_.env.Exists(kReceivedDatabase));
+}
+
 TEST_F(RestoredDirectoryTest, AnIoErrorDoesNotDeleteAReceivedSnapshot) {
-  const std::string received = "/data/member/snap/0000000000000001.snap.db";
   for (int64_t nth = 1; nth <= 8; ++nth) {
     SCOPED_TRACE(nth);
     MemberHarness member;
     Restore(member, FormerDatabase());
-    ASSERT_OK(member.env.Rename(kDatabase, received));
-    ASSERT_OK(mvcc::CreateStoreDir({.env = &member.env,
-                                    .member_dir = "/data/member",
-                                    .identity = {.cluster = ClusterId(0xcdf818194e3a8c32),
-                                                 .member = MemberId(0x8e9e05c52164694d)}},
-                                   0));
-    ASSERT_OK(mvcc::PublishStoreDir(member.env, "/data/member", 0));
-    member.env.Inject({.op = FaultEnv::Op::kInspect, .nth = nth, .path_part = received});
+    LeaveAsReceivedSnapshot(member.env);
+    member.env.Inject({.op = FaultEnv::Op::kInspect, .nth = nth, .path_part = kReceivedDatabase});
     Boot(member).IgnoreError();
     member.env.ClearFaults();
     const StatusOr<Recovered> recovered = Boot(member);

@@ -149,7 +149,7 @@ TEST_F(CheckpointInboxTest, ALaterCheckpointReusesTheFilesOfAnInterruptedOne) {
   ASSERT_OK(Send(second));
   EXPECT_THAT(disk_->Checkpoints(), ::testing::ElementsAre("checkpoint-12"));
   const auto received = FindReceivedSnapshot(disk_->env, disk_->paths, Index(12)).value();
-  EXPECT_EQ(VerifyReceivedSnapshot(disk_->env, received.value(), kInboxIdentity).value(),
+  EXPECT_EQ(VerifyReceivedSnapshot(disk_->env, disk_->paths, *received, kInboxIdentity).value(),
             Index(12));
   EXPECT_EQ(KeysAfterStart(Index(12)), "ab");
   EXPECT_THAT(disk_->Checkpoints(), ::testing::IsEmpty());
