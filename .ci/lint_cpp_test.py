@@ -102,6 +102,22 @@ class LintTest(unittest.TestCase):
         self.assertIn("undeclared", self.lint(exit_code=1))
         self.assertEqual(self.pending(), ["wal/a.cc", "wal/a.h", "wal/b.cc"])
 
+    def test_a_header_is_checked_together_with_its_own_source(self) -> None:
+        own = '#include "wal/a.h"\nint One() { return undeclared; }\n'
+        self.write("wal/a.cc", own)
+        self.write("wal/b.cc", '#include "wal/a.h"\n')
+        self.write(".ci/lint-cache", f"{fingerprint(own)} passed\n")
+        self.assertIn("undeclared", self.lint(exit_code=1))
+
+    def test_an_unbuilt_source_gets_the_flags_of_one_with_the_same_include(self) -> None:
+        self.write("raft/user.cc", '#include "wal/a.h"\nint Three() { return One() + TWO; }\n')
+        self.write("raft/other.cc", "int Four() { return 4; }\n")
+        commands = [{"file": str(self.root / path), "command": f"c++ -I{self.root} {flags}"}
+                    for path, flags in [("wal/a.cc", "-DTWO=2"), ("raft/other.cc", "")]]
+        self.write("build/release/compile_commands.json", json.dumps(commands))
+        self.lint()
+        self.assertEqual(self.pending(), [])
+
     def test_cached_files_are_linted_only_on_request(self) -> None:
         header = "#pragma once\nint One();\nstruct bad_struct {};\n"
         self.write("wal/a.h", header)
