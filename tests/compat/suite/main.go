@@ -142,7 +142,7 @@ const (
 	withKvorumutl                  // in place of etcdutl
 	withFailpoints                 // in the server, if there is one that has them
 	firstLeads                     // those, and the member named -0 is a new cluster's first leader
-	lastLeads                      // likewise the one named -2
+	lastLeads                      // likewise the one named -2, and snapshots are sent as bbolt files
 )
 
 // Names a server built with the preset failpoints.
@@ -164,7 +164,8 @@ func binaries(dir string) (map[programs]string, error) {
 		ordinary: kvorum, withKvorumutl: kvorum, withFailpoints: failing,
 		firstLeads: filepath.Join(dir, "first-leads"), lastLeads: filepath.Join(dir, "last-leads"),
 	}
-	err = errors.Join(writeLeader(servers[firstLeads], failing, 0), writeLeader(servers[lastLeads], failing, 2))
+	err = errors.Join(writeLeader(servers[firstLeads], failing, 0, "auto"),
+		writeLeader(servers[lastLeads], failing, 2, "bbolt"))
 	if err != nil {
 		return nil, err
 	}
@@ -190,12 +191,12 @@ func binaries(dir string) (map[programs]string, error) {
 
 // writeLeader makes a program that runs the server, and has the member whose name ends in that number stand
 // for election before any other.
-func writeLeader(path, server string, member int) error {
+func writeLeader(path, server string, member int, snapshotFormat string) error {
 	return os.WriteFile(path, fmt.Appendf(nil, `#!/bin/sh
-export ETCD_INITIAL_ELECTION_TICK_ADVANCE=false ETCD_ELECTION_TIMEOUT=2000
+export ETCD_INITIAL_ELECTION_TICK_ADVANCE=false ETCD_ELECTION_TIMEOUT=2000 ETCD_SNAPSHOT_SEND_FORMAT=%s
 case "$*" in *-test-%d\ *) ETCD_ELECTION_TIMEOUT=1000 ;; esac
 exec '%s' "$@"
-`, member, server), 0o700)
+`, snapshotFormat, member, server), 0o700)
 }
 
 // linkTools puts the original's tools into a directory that does not have them yet.

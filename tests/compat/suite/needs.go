@@ -43,7 +43,7 @@ var needs = []need{
 		inArgs: regexp.MustCompile(`^(gofail )?paused `)},
 	{name: "blocked", what: "expects defragmentation to block clients, or to fail with an injected error"},
 	{name: firstLags, what: "expects the first member to lag while its responses are dropped", met: true},
-	{name: lastLags, what: "expects the last member to lag while its responses are dropped", met: true},
+	{name: lastLags, what: "expects the last member to lag likewise, and to receive a bbolt file", met: true},
 	{name: "bbolt", what: "edits a killed member's bbolt file, which kvorum writes only at shutdown"},
 	{name: "go", what: "requires Go runtime metrics"},
 	{name: "newer", what: "requires a feature that the older etcd release in its cluster lacks"},
