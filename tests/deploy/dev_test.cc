@@ -72,6 +72,16 @@ TEST_F(DevTest, UpAddsTheConsoleAndAnAuditLogUnlessTheUserDecides) {
   EXPECT_THAT(up("--config-file c"), HasSubstr("<--config-file c>"));
 }
 
+TEST_F(DevTest, InstallsABrowserUnlessOnlyTheConsolesUnitTestsRun) {
+  const auto test = [this](const std::string& suites) {
+    return Dev("debian", "12", "console test " + suites);
+  };
+  EXPECT_THAT(test(""), HasSubstr(" chromium "));
+  EXPECT_THAT(test("unit browser"), HasSubstr(" chromium "));
+  EXPECT_THAT(test("unit"), Not(HasSubstr(" chromium ")));
+  EXPECT_THAT(test("unit treemap"), Not(HasSubstr(" chromium ")));
+}
+
 TEST_F(DevTest, NamesPackageThatTheReleaseLacks) {
   EXPECT_THAT(Dev("debian", "13", "fmt"), AllOf(HasSubstr("needs the package clang-format-14"),
                                                 Not(HasSubstr("apt-get install"))));
