@@ -117,12 +117,15 @@ std::optional<int64_t> FirstExpiryOf(const MemberState& state, int64_t now) {
 
 // A member that has no leader or is far behind does not know of the latest writes. Of the others,
 // one that uploads has current figures, and one write needs only one successful upload. A member
-// that has not found its timeline may report no age only because it has just restarted.
+// that has not found its timeline knows of no upload, and a restart may have reset its age. Among
+// such members, the highest age is therefore the best.
 const Member* BackupReporterOf(const ClusterView& view) {
   const auto rank = [&view](const MemberState& state) {
     const bool outdated = state.leader == MemberId() || LagOf(state, view) > kLagEntriesMax;
-    return std::tuple(outdated, !state.backup->uploading, state.backup->timeline.empty(),
-                      state.backup->age_milliseconds);
+    const bool lacks_timeline = state.backup->timeline.empty();
+    const int64_t age = state.backup->age_milliseconds;
+    return std::tuple(outdated, !state.backup->uploading, lacks_timeline,
+                      lacks_timeline ? -age : age);
   };
   const Member* best = nullptr;
   for (const Member& member : view.members) {

@@ -400,8 +400,9 @@ TEST_F(DiagnosisTest, ARestoreDrillThatFailedOrIsOld) {
 }
 
 TEST_F(DiagnosisTest, AnIsolatedMemberDoesNotHideTheBackupAge) {
-  state(0).backup = {.uploading = true, .age_milliseconds = 90'000};
-  state(1).backup = state(2).backup = {.uploading = true, .age_milliseconds = 90'000};
+  for (size_t i = 0; i < 3; ++i) {
+    state(i).backup = {.uploading = true, .timeline = "t", .age_milliseconds = 90'000};
+  }
   state(2).backup->age_milliseconds = 0;
   state(2).leader = MemberId();
   EXPECT_THAT(Codes(), HasSubstr("backup-behind!"));
@@ -411,6 +412,15 @@ TEST_F(DiagnosisTest, ARestartedMemberDoesNotHideTheBackupAge) {
   state(0).backup = BackupState();
   state(1).backup = state(2).backup = {.timeline = "t", .age_milliseconds = 90'000};
   EXPECT_EQ(Codes(), "backup-behind!");
+}
+
+TEST_F(DiagnosisTest, ARestartOfAllMembersInAnOutageDoesNotHideTheBackupAge) {
+  for (size_t remembers = 0; remembers < 3; ++remembers) {
+    for (size_t i = 0; i < 3; ++i) {
+      state(i).backup = {.age_milliseconds = i == remembers ? 90'000 : 1000};
+    }
+    EXPECT_EQ(Codes(), "backup-behind!") << remembers;
+  }
 }
 
 TEST_F(DiagnosisTest, EachStepOfAReplacementIsShown) {
