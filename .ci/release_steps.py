@@ -96,7 +96,10 @@ def release_steps(root: Path) -> list[Step]:
         Step("kubeadm", "./dev compat kubeadm"),
         Step("control-plane", "./dev compat control-plane"),
         Step("accidents", "./dev compat accidents"),
-        Step("backup-accidents", "./dev compat backup-accidents"),
+        Step(
+            "backup-accidents",
+            with_former_release(RELEASED_COMMITS[-1], "./dev compat backup-accidents"),
+        ),
         Step("planted-bugs", "./dev build --target kvorum_sim && tests/sim/planted/run"),
         *map(simulation_step, range(1, SIMULATION_SEEDS, SEEDS_PER_STEP)),
         Step("kubernetes-side-by-side", "./dev compat kubernetes side-by-side"),
