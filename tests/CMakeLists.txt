@@ -41,6 +41,7 @@ kvorum_test(usage_test
     mvcc/usage/prefix_counters_test.cc
     mvcc/usage/usage_report_test.cc
     features/prefix_quota/prefix_quotas_test.cc
+    features/usage/measure_usage_test.cc
     cmd/kvorumutl/commands/usage_command_test.cc
     cmd/kvorumutl/database/file_usage_test.cc
   DEPS kvorum_features kvorum_utl kvorum_testing)

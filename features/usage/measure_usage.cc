@@ -3,11 +3,23 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <thread>
 
+#include "base/clock.h"
 #include "mvcc/store/usage_scan.h"
 #include "mvcc/usage/usage_report.h"
 
 namespace kvorum::usage {
+namespace {
+
+// Linux can leave a thread that it wakes on a busy CPU waiting until the next timer tick, which is
+// up to 4 ms away at 250 Hz. A write wakes several threads, so the scan leaves its CPU regularly.
+// Sleeping does that more reliably than sched_yield. A lower priority would cause priority
+// inversion on the store's lock.
+constexpr Duration kScanBurst = std::chrono::microseconds(250);
+constexpr Duration kScanPause = std::chrono::microseconds(10);
+
+}  // namespace
 
 server::Error MeasureStoreUsage(const mvcc::Store& store, const prefix_quota::Quotas& quotas,
                                 const kvorumpb::UsageRequest& request,
@@ -15,7 +27,12 @@ server::Error MeasureStoreUsage(const mvcc::Store& store, const prefix_quota::Qu
                                 kvorumpb::UsageResponse* response) {
   mvcc::UsageReport report(request);
   mvcc::UsageScan scan(store, request.prefix());
+  TimePoint pause_at = SystemClock().Now() + kScanBurst;
   while (!scan.done()) {
+    if (SystemClock().Now() >= pause_at) {
+      std::this_thread::sleep_for(kScanPause);
+      pause_at = SystemClock().Now() + kScanBurst;
+    }
     if (const server::Error error = interrupted(); error != server::Error::kOk) return error;
     scan.Step([&](std::string_view key, const mvcc::KeyFootprint& footprint) {
       report.Add(key, footprint);
