@@ -43,12 +43,12 @@ StatusOr<raft::EntryId> AppliedTo(mvcc::Backend& backend) {
 
 namespace {
 
-// Opens the current backend. `received` says whether the leader's snapshot at `log_start` is on
-// disk. If it is, returns null when the backend must be rebuilt from it, because the backend is
+// Opens the current backend. `received` is the leader's snapshot at `log_start`, if it is on
+// disk. In that case, returns null when the backend must be rebuilt from it, because the backend is
 // older or cannot be opened.
-StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrent(Env& env, const DataPaths& paths,
-                                                     const mvcc::StoreDirOptions& options,
-                                                     Index log_start, bool received) {
+StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrent(
+    Env& env, const DataPaths& paths, const mvcc::StoreDirOptions& options, Index log_start,
+    const std::optional<ReceivedSnapshot>& received) {
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
   // With a received snapshot, a backend that fails to open is removed, which frees disk space.
   if (!received) {
@@ -60,6 +60,10 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrent(Env& env, const DataPaths& 
   if (!backend.ok()) {
     // The backend belongs to another member or is in use.
     if (absl::IsFailedPrecondition(backend.status())) return backend.status();
+    // VerifyDataDirectory skips the snapshot if it can read an up-to-date backend. The snapshot may
+    // then be partly deleted, and the backend is this member's only copy.
+    const StatusOr<Index> index = VerifyReceivedSnapshot(env, paths, *received, options.identity);
+    if (!index.ok() || *index != log_start) return backend.status();
     LOG_WARN("failed to open the RocksDB backend; rebuilding it from the received snapshot",
              {"error", backend.status()});
     return nullptr;
@@ -82,8 +86,8 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(
   RETURN_IF_ERROR(
       RemoveReceivedSnapshots(env, paths, [&start](Index index) { return index != start.index; }));
   // If the WAL begins with a snapshot from the leader, its backend may not have been built yet.
-  ASSIGN_OR_RETURN(const auto snapshot, FindReceivedSnapshot(env, paths, start.index));
-  const bool received = snapshot && start.index > Index(0);
+  ASSIGN_OR_RETURN(auto received, FindReceivedSnapshot(env, paths, start.index));
+  if (start.index == Index(0)) received.reset();
   RETURN_IF_ERROR(FinishMovingAside(env, paths));
   ASSIGN_OR_RETURN(const bool exists, HasStore(env, paths));
   if (exists) {

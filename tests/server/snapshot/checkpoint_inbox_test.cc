@@ -139,6 +139,32 @@ class CheckpointInboxTest : public ::testing::Test {
   std::unique_ptr<CheckpointInbox> inbox_;
 };
 
+TEST_F(CheckpointInboxTest, ABackendThatFailsToOpenIsNotReplacedByAPartlyDeletedCheckpoint) {
+  const OfferedFiles files = Take();
+  for (const std::string_view deleted : {"CURRENT", "MANIFEST", ".sst"}) {
+    SCOPED_TRACE(deleted);
+    NewRecipient();
+    FaultEnv& env = disk_->env;
+    const std::string checkpoint = disk_->paths.received_checkpoint(files.index());
+    ASSERT_OK(Send(files));
+    env.Inject({.op = FaultEnv::Op::kRemove, .and_all_after = true, .path_part = checkpoint});
+    ASSERT_EQ(KeysAfterStart(files.index()), "a");
+    env.ClearFaults();
+    ASSERT_OK_AND_ASSIGN(const std::vector<std::string> names, env.List(checkpoint));
+    for (const std::string& name : names) {
+      if (name.find(deleted) == std::string::npos) continue;
+      ASSERT_OK(env.RemoveFile(JoinPath(checkpoint, name)));
+    }
+
+    env.Inject({.op = FaultEnv::Op::kWrite, .and_all_after = true, .path_part = "/store-"});
+    EXPECT_THAT(KeysAfterStart(files.index()), ::testing::HasSubstr("injected fault"));
+    env.ClearFaults();
+
+    EXPECT_EQ(KeysAfterStart(files.index()), "a");
+    EXPECT_THAT(disk_->Checkpoints(), ::testing::IsEmpty());
+  }
+}
+
 TEST_F(CheckpointInboxTest, ALaterCheckpointReusesTheFilesOfAnInterruptedOne) {
   const OfferedFiles first = Take();
   const size_t part = first.contents[0].size() + 100;
