@@ -51,6 +51,13 @@ Status Inconsistent(const std::string& text, const DataPaths& paths) {
   return Advise(absl::FailedPreconditionError(text), RecoverySteps(paths));
 }
 
+// Joins the error of a backend and that of its recovery. An I/O error in either determines the
+// code, because it must not be mistaken for damage.
+Status WithFailedRecovery(const Status& backend, std::string_view link, const Status& recovery) {
+  return Status(absl::IsInternal(recovery) ? recovery.code() : backend.code(),
+                StrCat(ToStd(backend.message()), "; ", link, ToStd(recovery.message())));
+}
+
 // Names the backend together with the files that select its contents, since damage to any of them
 // can make it look missing or old.
 std::string DescribeBackend(Env& env, const DataPaths& paths, const std::string& dir) {
@@ -163,19 +170,16 @@ class DirectoryVerifier {
                     StrCat("Check that --data-dir and --wal-dir (", paths_.wal,
                            ") belong to the same member"));
     }
+    backend_error_ = WithContext(applied.status(), "cannot read " + backend);
     if (applied.ok()) {
       readable_backend_ = dir;
       RETURN_IF_ERROR(FindEarlierReceivedDatabase(applied->index));
     } else if (has_received_ && absl::IsInternal(applied.status())) {
       // An I/O error that also hides the SST files leaves no proof that the backend is obsolete.
-      if (absl::IsInternal(mvcc::HighestIndexInSstFiles(env_, dir).status())) {
-        return WithContext(applied.status(), "cannot read " + backend);
-      }
+      if (absl::IsInternal(mvcc::HighestIndexInSstFiles(env_, dir).status())) return backend_error_;
     }
     if (has_received_ && (!applied.ok() || applied->index < log_.start.index)) return std::nullopt;
-    if (!applied.ok()) {
-      return VerifyUnreadableBackend(dir, WithContext(applied.status(), "cannot read " + backend));
-    }
+    if (!applied.ok()) return VerifyUnreadableBackend(dir, backend_error_);
     const StatusOr<bool> replaced = DatabaseReplacesStore(
         env_, paths_, log_.replay.metadata.node, *applied, log_.start, log_.replay.entries);
     // Disk space is for the start to check, after it has removed temporary files.
@@ -198,10 +202,7 @@ class DirectoryVerifier {
     if (plan.ok() && !plan->has_value()) return unreadable;
     const Status continued = plan.ok() ? VerifyRollback(**plan) : plan.status();
     if (!continued.ok()) {
-      // An I/O error must not be mistaken for damage.
-      return Status(absl::IsInternal(continued) ? continued.code() : unreadable.code(),
-                    StrCat(ToStd(unreadable.message()), "; the backend cannot be rebuilt, because ",
-                           ToStd(continued.message())));
+      return WithFailedRecovery(unreadable, "the backend cannot be rebuilt, because ", continued);
     }
     rollback_ = *std::move(plan);
     if (has_received_) return std::nullopt;
@@ -290,6 +291,11 @@ class DirectoryVerifier {
     const wal::Metadata& owner = log_.replay.metadata;
     const StatusOr<Index> index = VerifyReceivedSnapshot(
         env_, paths_, received_, {.cluster = owner.cluster, .member = owner.node});
+    // The snapshot may be only the remains of one that was installed and partly deleted.
+    if (!index.ok() && !backend_error_.ok()) {
+      return WithFailedRecovery(backend_error_,
+                                "the received snapshot cannot replace it: ", index.status());
+    }
     RETURN_IF_ERROR(index.status());
     const Index expected = missing_ ? missing_->after.index : log_.start.index;
     if (*index == expected) return absl::OkStatus();
@@ -350,6 +356,7 @@ class DirectoryVerifier {
   const wal::Inspection& log_;
   ReceivedSnapshot received_;     // If none exists, it names the bbolt file for messages.
   std::string readable_backend_;  // Empty unless the backend that STORE names could be opened.
+  Status backend_error_;          // Why that backend could not be opened.
   bool has_received_ = false;
   bool has_etcd_database_ = false;
   bool takes_over_ = false;

@@ -200,6 +200,21 @@ TEST_F(RestoredDirectoryTest, ADamagedMessageOfAReceivedSnapshotIsFoundBeforeAny
   EXPECT_TRUE(member_.env.Exists(kReceivedDatabase));
 }
 
+TEST_F(RestoredDirectoryTest, APartlyDeletedCheckpointDoesNotHideTheErrorOfTheBackend) {
+  Restore(member_, FormerDatabase());
+  ASSERT_OK(Boot(member_));
+  ASSERT_OK(member_.env.CreateDir("/data/member/checkpoint-1"));
+  ASSERT_OK(member_.env.WriteFile("/data/member/checkpoint-1/CURRENT", "MANIFEST-000005\n"));
+  member_.env.Inject({.op = FaultEnv::Op::kRead, .and_all_after = true, .path_part = "/MANIFEST"});
+  const Status refusal = Boot(member_).status();
+  EXPECT_TRUE(absl::IsInternal(refusal)) << refusal;
+  EXPECT_THAT(refusal.ToString(),
+              HasSubstr("cannot read the RocksDB backend /data/member/store-1"));
+  EXPECT_THAT(refusal.ToString(), HasSubstr("cannot read /data/member/checkpoint-1"));
+  member_.env.ClearFaults();
+  EXPECT_OK(Boot(member_));
+}
+
 TEST_F(RestoredDirectoryTest, AnIoErrorDoesNotDeleteAReceivedSnapshot) {
   for (int64_t nth = 1; nth <= 8; ++nth) {
     SCOPED_TRACE(nth);
