@@ -64,7 +64,8 @@ def upgrade_step(commit: str) -> Step:
 
 
 def simulation_step(first_seed: int) -> Step:
-    return Step(f"sim-{first_seed}", f"./dev sim {first_seed} --seeds {SEEDS_PER_STEP}")
+    command = f"./dev sim {first_seed} --seeds {SEEDS_PER_STEP} --keep-going"
+    return Step(f"sim-{first_seed}", command)
 
 
 def release_steps(root: Path) -> list[Step]:
