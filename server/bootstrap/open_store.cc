@@ -63,7 +63,8 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrent(
     // VerifyDataDirectory skips the snapshot if it can read an up-to-date backend. The snapshot may
     // then be partly deleted, and the backend is this member's only copy.
     const StatusOr<Index> index = VerifyReceivedSnapshot(env, paths, *received, options.identity);
-    if (!index.ok() || *index != log_start) return backend.status();
+    if (!index.ok()) return WithBackendError(index.status(), backend.status());
+    if (*index != log_start) return backend.status();
     LOG_WARN("failed to open the RocksDB backend; rebuilding it from the received snapshot",
              {"error", backend.status()});
     return nullptr;

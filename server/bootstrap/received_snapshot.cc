@@ -87,6 +87,15 @@ StatusOr<Index> VerifyReceivedSnapshot(Env& env, const DataPaths& paths,
   return applied->index;
 }
 
+Status WithBackendError(const Status& snapshot, const Status& backend) {
+  if (backend.ok()) return snapshot;
+  const bool backend_is_lost = absl::IsDataLoss(backend) || absl::IsNotFound(backend);
+  const bool snapshot_decides = backend_is_lost && !absl::IsNotFound(snapshot);
+  // The backend's text comes last, because it may end with a next step.
+  return Status(snapshot_decides ? snapshot.code() : backend.code(),
+                StrCat(snapshot.message(), "; the backend is unusable too: ", backend.message()));
+}
+
 Status RemoveReceivedSnapshots(Env& env, const DataPaths& paths,
                                const std::function<bool(Index)>& unneeded) {
   RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(env, paths.snap, unneeded));

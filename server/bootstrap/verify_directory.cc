@@ -51,13 +51,6 @@ Status Inconsistent(const std::string& text, const DataPaths& paths) {
   return Advise(absl::FailedPreconditionError(text), RecoverySteps(paths));
 }
 
-// Joins the error of a backend and that of its recovery. An I/O error in either determines the
-// code, because it must not be mistaken for damage.
-Status WithFailedRecovery(const Status& backend, std::string_view link, const Status& recovery) {
-  return Status(absl::IsInternal(recovery) ? recovery.code() : backend.code(),
-                StrCat(ToStd(backend.message()), "; ", link, ToStd(recovery.message())));
-}
-
 // Names the backend together with the files that select its contents, since damage to any of them
 // can make it look missing or old.
 std::string DescribeBackend(Env& env, const DataPaths& paths, const std::string& dir) {
@@ -202,7 +195,10 @@ class DirectoryVerifier {
     if (plan.ok() && !plan->has_value()) return unreadable;
     const Status continued = plan.ok() ? VerifyRollback(**plan) : plan.status();
     if (!continued.ok()) {
-      return WithFailedRecovery(unreadable, "the backend cannot be rebuilt, because ", continued);
+      // An I/O error must not be mistaken for damage.
+      return Status(absl::IsInternal(continued) ? continued.code() : unreadable.code(),
+                    StrCat(ToStd(unreadable.message()), "; the backend cannot be rebuilt, because ",
+                           ToStd(continued.message())));
     }
     rollback_ = *std::move(plan);
     if (has_received_) return std::nullopt;
@@ -291,12 +287,7 @@ class DirectoryVerifier {
     const wal::Metadata& owner = log_.replay.metadata;
     const StatusOr<Index> index = VerifyReceivedSnapshot(
         env_, paths_, received_, {.cluster = owner.cluster, .member = owner.node});
-    // The snapshot may be only the remains of one that was installed and partly deleted.
-    if (!index.ok() && !backend_error_.ok()) {
-      return WithFailedRecovery(backend_error_,
-                                "the received snapshot cannot replace it: ", index.status());
-    }
-    RETURN_IF_ERROR(index.status());
+    if (!index.ok()) return WithBackendError(index.status(), backend_error_);
     const Index expected = missing_ ? missing_->after.index : log_.start.index;
     if (*index == expected) return absl::OkStatus();
     return Inconsistent(StrCat(received_.path, " has applied entry ", index->value(),

@@ -100,6 +100,7 @@ kvorum_test(server_threads_test
 kvorum_test(restored_directory_test PROGRAM server_tests
   SOURCES
     bootstrap/etcd_directory_test.cc
+    bootstrap/received_snapshot_test.cc
     bootstrap/restored_directory_test.cc
     bootstrap/returned_directory_test.cc
     bootstrap/takeover_plan_test.cc
