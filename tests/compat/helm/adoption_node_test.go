@@ -197,7 +197,7 @@ func (a *adoption) expectArmedHookToRemove() {
 	a.t.Helper()
 	a.kubectl("exec", "old-etcd-2", "--", "rmdir", "/bitnami/etcd/member_removal.log")
 	for range 3 {
-		a.kubectl("delete", "pod/old-etcd-2")
+		a.deleteRecreated("pod/old-etcd-2")
 		var list string
 		a.waitUntil(func() string {
 			var err error
@@ -234,7 +234,7 @@ func TestOnNodeAdoptionThatFailsCanBeUndone(t *testing.T) {
 			return ""
 		})
 		a.follow("Go back", 1)
-		a.kubectl("delete", "pod/old-etcd-2")
+		a.deleteRecreated("pod/old-etcd-2")
 		a.follow("Go back", 2, 4)
 	})
 }

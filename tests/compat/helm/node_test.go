@@ -141,9 +141,39 @@ func (r *nodeRelease) scale(from, to int) {
 	r.resize(from, to, func() { check(r.t, r.upgrade(replicas(to))) })
 }
 
+// deleteRecreated deletes objects that the StatefulSet recreates, and waits until the old ones are
+// gone. kubectl 1.34 can mistake a new object for the old one, and then waits forever.
+func (r *nodeRelease) deleteRecreated(objects ...string) {
+	r.t.Helper()
+	r.awaitDeletion(objects, func() { r.kubectl(append([]string{"delete", "--wait=false"}, objects...)...) })
+}
+
+// restoreBackup follows the manual, and waits until the old pods are gone.
+func (r *nodeRelease) restoreBackup() {
+	r.t.Helper()
+	r.awaitDeletion([]string{"pods", "--selector", r.selector}, func() { r.follow("Restore a backup") })
+}
+
+// awaitDeletion runs `remove`, and waits until the objects that existed before it are gone.
+func (r *nodeRelease) awaitDeletion(objects []string, remove func()) {
+	r.t.Helper()
+	getUIDs := append([]string{"get", "--ignore-not-found", "--no-headers", "--output=custom-columns=UID:.metadata.uid"}, objects...)
+	old := strings.Fields(r.kubectl(getUIDs...))
+	remove()
+	r.waitUntil(func() string {
+		current := r.kubectl(getUIDs...)
+		for _, uid := range old {
+			if strings.Contains(current, uid) {
+				return "the object " + uid + " still exists"
+			}
+		}
+		return ""
+	})
+}
+
 func (r *nodeRelease) loseVolume(pod string) {
 	r.addVolumes(1)
-	r.kubectl("delete", "pvc/data-"+pod, "pod/"+pod)
+	r.deleteRecreated("pvc/data-"+pod, "pod/"+pod)
 }
 
 // step runs `change` while it writes new keys. It then checks that every pod has all keys in
@@ -315,19 +345,19 @@ func TestOnNodeRecovery(t *testing.T) {
 
 	r.loseVolume("kvorum-0")
 	r.waitForLog("kvorum-0", "single_member")
-	r.follow("Restore a backup")
+	r.restoreBackup()
 	r.waitForSize(1)
 	r.step("growth after a restore", &keys, func() { r.scale(1, 3) })
 
 	r.follow("Back up")
 	_, err = r.client.Delete(peers.WithTimeout(t), "saved")
 	check(t, err)
-	r.follow("Restore a backup")
+	r.restoreBackup()
 	r.waitForSize(3)
 	r.expectKeys(keys)
 
 	r.addVolumes(2)
-	r.kubectl("delete", "pvc/data-kvorum-0", "pvc/data-kvorum-1", "pod/kvorum-0", "pod/kvorum-1")
+	r.deleteRecreated("pvc/data-kvorum-0", "pvc/data-kvorum-1", "pod/kvorum-0", "pod/kvorum-1")
 	r.waitForLog("kvorum-0", "quorum_lost")
 	expectError(t, r.upgrade(replicas(1), impatient), "The scale-down is refused")
 	steps := peers.CodeBlocks(t, "helm.md", "Recover from quorum loss")
