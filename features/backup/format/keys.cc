@@ -9,6 +9,8 @@
 #include <optional>
 #include <utility>
 
+#include <boost/algorithm/hex.hpp>
+
 #include "base/strings.h"
 #include "features/backup/format/cipher.h"
 
@@ -21,7 +23,7 @@ constexpr size_t kMaxKeyFileBytes = 1 << 20;
 std::optional<std::string> DecodeSecret(absl::string_view text) {
   std::string secret;
   if (text.size() == 2 * kKeyBytes && std::ranges::all_of(text, absl::ascii_isxdigit)) {
-    return absl::HexStringToBytes(text);
+    return boost::algorithm::unhex(std::string(text));
   }
   // Encoding it again rejects the lenient forms, so that a passphrase is not taken for a key.
   if (absl::Base64Unescape(text, &secret) && secret.size() == kKeyBytes &&

@@ -6,6 +6,8 @@
 
 #include <vector>
 
+#include <boost/algorithm/hex.hpp>
+
 #include "base/random.h"
 #include "base/strings.h"
 #include "tests/features/backup/format/forged_object.h"
@@ -14,7 +16,6 @@
 namespace kvorum::backup {
 namespace {
 
-using absl::HexStringToBytes;
 using absl::StatusCode;
 
 constexpr size_t kMiB = 1 << 20;
@@ -205,7 +206,7 @@ TEST(EnvelopeFormat, MatchesTheGoldenObjects) {
   const std::string plain = header +
                             "0c000000d21901c528b52ffd200319000068656cc1ea0cce"
                             "0b000080609af75e28b52ffd20021100006c6f780b4e5d";
-  EXPECT_EQ(ReadStored({}, HexStringToBytes(plain)).value(), "hello");
+  EXPECT_EQ(ReadStored({}, boost::algorithm::unhex<std::string>(plain)).value(), "hello");
 
   const KeyRing keys = KeyRing::Parse("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=").value();
   const std::string encrypted =
@@ -213,7 +214,7 @@ TEST(EnvelopeFormat, MatchesTheGoldenObjects) {
       "a0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf76312f78ceee71da"
       "0c000000d21901c553160a9d233fcfef4e6390b5424fd89d333fabb0cd08514ff28797a6"
       "0b000080609af75e703585345668686c5966c5438b48f37dc07d8af8af018d29688def";
-  EXPECT_EQ(ReadStored(keys, HexStringToBytes(encrypted)).value(), "hello");
+  EXPECT_EQ(ReadStored(keys, boost::algorithm::unhex<std::string>(encrypted)).value(), "hello");
 }
 
 TEST(EnvelopeFormat, NamesANewerLayout) {
@@ -225,7 +226,9 @@ TEST(EnvelopeFormat, RejectsHostileObjectsWithValidChecksums) {
   const auto expect = [](const ForgedObject& object, const std::string& text) {
     ExpectFailure(ReadStored({}, object.bytes()), StatusCode::kDataLoss, text);
   };
-  const auto zstd = [](const std::string& hex) { return HexStringToBytes("28b52ffd" + hex); };
+  const auto zstd = [](const std::string& hex) {
+    return boost::algorithm::unhex<std::string>("28b52ffd" + hex);
+  };
   const auto named = [] { return ForgedObject::Named(kPath); };
   expect(ForgedObject(""), "header is malformed");
   expect(ForgedObject("\x10short"), "header is malformed");

@@ -6,6 +6,8 @@
 
 #include <vector>
 
+#include <boost/algorithm/hex.hpp>
+
 #include "base/random.h"
 #include "base/varint.h"
 #include "features/backup/format/envelope.h"
@@ -93,7 +95,7 @@ TEST(BackupSegment, MustMatchItsName) {
 
 TEST(BackupSegment, RejectsBadEntriesAndSkipsUnknownFields) {
   const auto read = [](const std::string& hex, uint64_t last = 1) {
-    return StoreAndRead(absl::HexStringToBytes("0801" + hex), 1, last);
+    return StoreAndRead(boost::algorithm::unhex<std::string>("0801" + hex), 1, last);
   };
   EXPECT_OK(read("7a01611202780178ff01"));
   ExpectInvalid(read("12021002"), "unsupported type 2");
@@ -133,10 +135,12 @@ TEST(BackupSegment, ManyEntriesAndUnknownFieldsCountAgainstTheLimit) {
     entries.emplace_back(model).entry.index = Index(index);
   }
   ExpectInvalid(StoreAndRead(EncodeSegment(entries), 1, 18, 7), "exceeds 16777216 bytes");
-  ExpectInvalid(StoreAndRead(absl::HexStringToBytes("080112007a80808010"), 1, 1), "exceeds");
+  ExpectInvalid(StoreAndRead(boost::algorithm::unhex<std::string>("080112007a80808010"), 1, 1),
+                "exceeds");
   // The last entry announces data of 1 GiB and one byte.
-  ExpectInvalid(StoreAndRead(absl::HexStringToBytes("08011287808080041a8180808004"), 1, 1),
-                "entry 1 exceeds 1073741824 bytes");
+  ExpectInvalid(
+      StoreAndRead(boost::algorithm::unhex<std::string>("08011287808080041a8180808004"), 1, 1),
+      "entry 1 exceeds 1073741824 bytes");
 }
 
 TEST(BackupSegment, LoadsALargeEntryOnlyAfterCheckingTheWholeObject) {
@@ -191,7 +195,8 @@ TEST(BackupSegment, RecordsSettingsWhereTheyChange) {
   EXPECT_EQ(parsed.entries(3).settings().max_learners(), 1);
   ASSERT_OK_AND_ASSIGN(const auto read, StoreAndRead(EncodeSegment(entries), 1, 5));
   for (size_t i = 0; i < read.size(); ++i) EXPECT_EQ(read[i].settings, entries[i].settings) << i;
-  ExpectInvalid(StoreAndRead(absl::HexStringToBytes("080112032a0108"), 1, 1), "malformed");
+  ExpectInvalid(StoreAndRead(boost::algorithm::unhex<std::string>("080112032a0108"), 1, 1),
+                "malformed");
 }
 
 }  // namespace

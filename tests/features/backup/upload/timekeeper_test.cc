@@ -1,7 +1,8 @@
 #include "features/backup/upload/timekeeper.h"
 
-#include <absl/strings/escaping.h>
 #include <gtest/gtest.h>
+
+#include <boost/algorithm/hex.hpp>
 
 #include "tests/features/backup/upload/upload_fixture.h"
 
@@ -134,7 +135,7 @@ TEST_F(TimekeeperTest, ANewUploaderWhoseClockIsAheadRecordsTheSkew) {
 
 TEST_F(TimekeeperTest, ReadsFormatOneAndIgnoresOthers) {
   // Saved at 2024-01-01T00:00:00Z, when entry 11 had waited for 5 s.
-  const std::string record = absl::HexStringToBytes(
+  const std::string record = boost::algorithm::unhex<std::string>(
       "08011080e8c792cc31208827"
       "2a0e080b100b18f8c0c792cc31208827"
       "3209080b10f8c0c792cc31");
