@@ -38,6 +38,15 @@ function(kvorum_sources target)
   kvorum_unity_batches(${target} ${batch})
 endfunction()
 
+# Coroutines need tail calls to keep the stack flat.
+set(KVORUM_COLD_OPTIONS -O1 -foptimize-sibling-calls)
+# On x86, -O2 of g++ 14 implies two options without which it rejects the precompiled headers.
+include(CheckCXXCompilerFlag)
+check_cxx_compiler_flag(-munroll-only-small-loops KVORUM_HAS_UNROLL_ONLY_SMALL_LOOPS)
+if(KVORUM_HAS_UNROLL_ONLY_SMALL_LOOPS)
+  list(APPEND KVORUM_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
+endif()
+
 # kvorum_cold_sources(<target> <file>...) adds sources that are not on the path of a client request.
 # They get batches of their own, and -O1, which compiles in a quarter less time than -O2. A lower
 # level would slow down the other code, because the linker keeps only one copy of each template.
@@ -47,8 +56,7 @@ function(kvorum_cold_sources target)
   get_target_property(units ${target} SOURCES)
   list(REMOVE_ITEM units ${before})
   if(CMAKE_BUILD_TYPE STREQUAL "Release")
-    # Coroutines need tail calls to keep the stack flat.
-    set_source_files_properties(${units} PROPERTIES COMPILE_OPTIONS "-O1;-foptimize-sibling-calls")
+    set_source_files_properties(${units} PROPERTIES COMPILE_OPTIONS "${KVORUM_COLD_OPTIONS}")
   endif()
 endfunction()
 
