@@ -318,6 +318,18 @@ func TestSingleMemberBootstrapsOnce(t *testing.T) {
 	r.waitForLog(0, "single_member")
 }
 
+// A probe leaves the role behind if it times out, or if another pod's probe deletes its user.
+func TestAuthenticationIsEnabledIfTheRootRoleExists(t *testing.T) {
+	t.Parallel()
+	r := installLocally(t, 1, withPassword)
+	r.start(0)
+	r.etcdctl(0, "role", "add", "root")
+	_, err := output(r.script(r.member(), 0, "startupProbe", "exec"))
+	check(t, err)
+	r.enableAuthentication(0)
+	r.etcdctl(0, "put", "key", "value")
+}
+
 // wrapEtcdctl makes the pods' etcdctl run shell commands first.
 func (r *localRelease) wrapEtcdctl(commands string) {
 	path := filepath.Join(r.dir, "etcdctl")

@@ -19,4 +19,7 @@ case ${ROOT_PASSWORD:?the root password is empty} in
   *[!!-~]*) etcdctl user add root --new-user-password="$ROOT_PASSWORD" ;;
   *) printf '%s\n' "$ROOT_PASSWORD" | etcdctl user add root --interactive=false ;;
 esac
+# "auth enable" would create and grant the role, but fails if an earlier attempt has created it.
+etcdctl role add root >/dev/null 2>&1 || true
+etcdctl user grant-role root root
 etcdctl auth enable
