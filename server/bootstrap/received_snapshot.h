@@ -38,8 +38,8 @@ StatusOr<Index> VerifyReceivedSnapshot(Env& env, const DataPaths& paths,
                                        const mvcc::StoreIdentity& identity);
 
 // Adds the error of the backend, if any, to that of the snapshot that was to replace it. The
-// snapshot may be only the remains of an installed one, so its error alone would mislead. The result
-// is DataLoss only if neither error can be temporary.
+// snapshot may be only the remains of an installed one, so its error alone would mislead. The
+// result is DataLoss only if neither error can be temporary.
 Status WithBackendError(const Status& snapshot, const Status& backend);
 
 // Deletes the snapshots for whose index `unneeded` returns true. A failed deletion is only logged.
