@@ -1,17 +1,42 @@
 #include "api/services/maintenance_service.h"
 
+#include <algorithm>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "api/services/downgrade_target.h"
 #include "api/services/snapshot_stream.h"
+#include "base/clock.h"
 #include "base/log/log.h"
 #include "server/version.h"
 
 namespace kvorum::api {
 
 using server::Error;
+
+namespace {
+
+constexpr Duration kCatchUpTimeout = std::chrono::seconds(3);
+
+// Waits until this member has applied what any member has acknowledged, such as the compaction
+// before a defragmentation. The callers must also work without a quorum, so they continue after a
+// failure, and at least half of the time until `deadline` remains for them.
+Task<Error> CatchUp(server::Server& server, EventLoop& loop, TimePoint deadline) {
+  if (!server.has_leader()) co_return Error::kNoLeader;
+  const TimePoint now = SystemClock().Now();
+  const Duration timeout = std::min<Duration>(kCatchUpTimeout, (deadline - now) / 2);
+  co_return co_await WaitLinearizable(server, loop, now + timeout);
+}
+
+void WarnUnlessCaughtUp(const char* method, Error error) {
+  if (error == Error::kOk) return;
+  LOG_WARN("serving a request from local state that may lack recent writes", {"method", method},
+           {"error", ToStatus(error).error_message()});
+}
+
+}  // namespace
 
 MaintenanceService::MaintenanceService(const ServiceContext& context,
                                        std::function<void(bool)> set_serving)
@@ -117,6 +142,8 @@ Task<Reply> MaintenanceService::Hash(UnaryCall& call) {
 
 // Like MoveLeader's, this response has no header.
 Task<Reply> MaintenanceService::Defragment(UnaryCall& call) {
+  const Error caught_up = co_await CatchUp(server(), call.loop(), call.deadline());
+  WarnUnlessCaughtUp("Defragment", caught_up);
   DefragmentStarted();
   const Error error = co_await WaitDefragmented(call);
   DefragmentEnded();
@@ -249,6 +276,8 @@ Task<grpc::Status> MaintenanceService::Snapshot(StreamCall& call) {
     if (snapshots_ == kMaxSnapshots) co_return ToStatus(Error::kTooManyRequests);
     ++snapshots_;
   }
+  const Error caught_up = co_await CatchUp(server(), call.loop(), call.deadline());
+  WarnUnlessCaughtUp("Snapshot", caught_up);
   SnapshotStream snapshot(&server(), &authenticator(), &call);
   const grpc::Status status = co_await snapshot.Run();
   absl::MutexLock lock(&mutex_);

@@ -116,6 +116,18 @@ TEST_F(MaintenanceServiceTest, DefragmentRespondsOnCompletionWithoutAHeader) {
   stopper.join();
 }
 
+// The error would fail the RPC if the held request were the defragmentation itself.
+TEST_F(MaintenanceServiceTest, DefragmentWaitsForAReadIndexButDoesNotRequireOne) {
+  server_.read_index_now = false;
+  server_.hold = true;
+  const std::jthread releaser([this] {
+    server_.AwaitHeld(1);
+    server_.Release(Error::kTimeout);
+  });
+  etcdserverpb::DefragmentResponse response;
+  EXPECT_TRUE(maintenance_->Defragment(&context_, {}, &response).ok());
+}
+
 TEST_F(MaintenanceServiceTest, ClientDisconnectAbandonsItsDefragmentation) {
   server_.hold = true;
   for (int i = 0; i < 50; ++i) {

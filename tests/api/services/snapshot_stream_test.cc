@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "api/services/maintenance_service.h"
@@ -82,6 +83,33 @@ TEST_F(SnapshotStreamTest, SendsManyBatchesIntactAfterManyPlanningSteps) {
 TEST_F(SnapshotStreamTest, LearnersServeSnapshots) {
   server_.learner = true;
   server_.database_bytes = 4096;
+  EXPECT_EQ(RemainingAndSize().size(), 2u);
+}
+
+TEST_F(SnapshotStreamTest, IncludesTheWritesThatALaggingMemberHasYetToApply) {
+  server_.database_bytes = 4096;
+  server_.read_index_now = false;
+  server_.hold = true;
+  const std::jthread applier([this] {
+    server_.AwaitHeld(1);
+    server_.database_bytes = 8192;
+    server_.Release();
+  });
+  EXPECT_EQ(RemainingAndSize().front().second, 8192u);
+}
+
+TEST_F(SnapshotStreamTest, DoesNotRequireAQuorum) {
+  server_.database_bytes = 4096;
+  server_.read_index_now = false;
+  server_.hold = true;
+  const std::jthread timer([this] {
+    server_.AwaitHeld(1);
+    server_.Release(Error::kTimeout);
+  });
+  EXPECT_EQ(RemainingAndSize().size(), 2u);
+
+  server_.leader = false;
+  server_.hold = true;  // A read index would now never complete.
   EXPECT_EQ(RemainingAndSize().size(), 2u);
 }
 
