@@ -127,6 +127,7 @@ func TestMixedDivergenceFromEtcdRaisesAnAlarm(t *testing.T) {
 func TestMixedReplayKeepsWhatTheFormerReleaseAcknowledged(t *testing.T) {
 	t.Parallel()
 	c := startMixed(t, peers.FormerKvorumProgram)
+	c.skipWithoutAuth()
 	m := c.members[0]
 	c.must(m, reversedRangeSetup()...)
 	if perform(reversedRangeWrite(), m).Error != "" {
@@ -144,6 +145,7 @@ func TestMixedReplayKeepsWhatTheFormerReleaseAcknowledged(t *testing.T) {
 func TestMixedOversizedNamesStayDeletable(t *testing.T) {
 	t.Parallel()
 	c := startMixed(t, peers.FormerKvorumProgram)
+	c.skipWithoutAuth()
 	m := c.members[0]
 	if perform(addUser(oversizedName), m).Error != "" {
 		t.Skip("the former release rejects oversized names")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,9 +46,10 @@ func forEachMixedRun(t *testing.T, programs []peers.Program, test func(*mixedRun
 			t.Parallel()
 			r := &mixedRun{mixedCluster: startMixed(t, programs...), hazards: hazards, requests: int(requests),
 				g: newGenerator(run{kind: withUsers, seed: seed}), results: tally{}}
-			r.must(r.members[0], addUser(passwordUser), addRole(wideRole), grantRole(userNames[0], wideRole))
-			for i, role := range roleNames {
-				r.must(r.members[0], addRole(role), grantRole(userNames[i], role), grantRole(userNames[i+1], role))
+			if r.noAuth {
+				r.skip = func(c call) bool { return strings.HasPrefix(c.method, "etcdserverpb.Auth/") }
+			} else {
+				r.addRoles()
 			}
 			test(r)
 			t.Log(r.results)
@@ -58,6 +60,13 @@ func forEachMixedRun(t *testing.T, programs []peers.Program, test func(*mixedRun
 		for _, h := range hazards {
 			start(h.name, h)
 		}
+	}
+}
+
+func (r *mixedRun) addRoles() {
+	r.must(r.members[0], addUser(passwordUser), addRole(wideRole), grantRole(userNames[0], wideRole))
+	for i, role := range roleNames {
+		r.must(r.members[0], addRole(role), grantRole(userNames[i], role), grantRole(userNames[i+1], role))
 	}
 }
 
