@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -197,6 +198,8 @@ func (a *adoption) expectArmedHookToRemove() {
 	a.t.Helper()
 	a.kubectl("exec", "old-etcd-2", "--", "rmdir", "/bitnami/etcd/member_removal.log")
 	for range 3 {
+		// A peer counts for etcd's quorum check only after 5 s of connection, and each attempt resets that time.
+		time.Sleep(10 * time.Second)
 		a.deleteRecreated("pod/old-etcd-2")
 		var list string
 		a.waitUntil(func() string {
