@@ -134,7 +134,9 @@ etcds_tests() {
 kubernetes_tests() {
   local pins=$PWD/kubernetes/upstream build=$root/build/kubernetes storage=k8s.io/apiserver/pkg/storage
   echo "compat: building kube-apiserver"
-  go -C "$pins" build -o "$build/" k8s.io/kubernetes/cmd/kube-apiserver ||
+  # The other suites compile Kubernetes with the same settings, so they share Go's build cache.
+  local no_dwarf=-gcflags=all=-dwarf=false
+  CGO_ENABLED=0 go -C "$pins" build "$no_dwarf" -ldflags=-s -o "$build/" k8s.io/kubernetes/cmd/kube-apiserver ||
     fail "cannot build kube-apiserver"
   rm -rf "$build/apiserver"
   cp -r --no-preserve=mode "$(go -C "$pins" list -m -f '{{.Dir}}' k8s.io/apiserver)" "$build/apiserver"
@@ -143,7 +145,7 @@ kubernetes_tests() {
   go mod edit -replace "k8s.io/apiserver=$build/apiserver" "$build/go.mod"
   echo "compat: running the Kubernetes storage tests"
   cd "$pins"
-  go_tests -modfile "$build/go.mod" $storage/etcd3/... $storage/cacher/... \
+  CGO_ENABLED=0 go_tests "$no_dwarf" -modfile "$build/go.mod" $storage/etcd3/... $storage/cacher/... \
     $storage/storagebackend/... k8s.io/apiserver/pkg/registry/generic/registry
   cd "$OLDPWD"
   export KUBE_APISERVER_BIN=$build/kube-apiserver
