@@ -34,6 +34,27 @@ using absl::Mutex;
 void Acquire(Mutex* mutex) { __tsan_acquire(mutex); }
 void Release(Mutex* mutex) { __tsan_release(mutex); }
 
+// Abseil evaluates a Condition under the lock, but on any thread and after that thread's Release.
+// This wrapper annotates each evaluation as a critical section of its own.
+class AnnotatedCondition {
+ public:
+  AnnotatedCondition(Mutex* mutex, const Condition* inner) : mutex_(mutex), inner_(inner) {}
+  Condition Get() { return {&Evaluate, static_cast<void*>(this)}; }
+
+ private:
+  // Not instrumented, because it must read `mutex_` before it can acquire it.
+  [[gnu::no_sanitize_thread]] static bool Evaluate(void* argument) {
+    const auto* self = static_cast<const AnnotatedCondition*>(argument);
+    Acquire(self->mutex_);
+    const bool satisfied = self->inner_->Eval();
+    Release(self->mutex_);
+    return satisfied;
+  }
+
+  Mutex* const mutex_;
+  const Condition* const inner_;
+};
+
 }  // namespace
 
 // Calls member functions as free functions whose first argument is `this`. The mangled name
@@ -79,19 +100,22 @@ bool Mutex::ReaderTryLock() {
   return locked;
 }
 
-// Waiting releases and reacquires the lock inside Abseil. The unlocking thread evaluates a
-// Condition after the Release annotation, which looks like a race. Code that is tested under
-// ThreadSanitizer should wait on a CondVar instead.
+// Waiting releases and reacquires the lock inside Abseil.
 #if ABSL_LTS_RELEASE_VERSION >= 20240722  // The public functions are inline wrappers of these.
 using synchronization_internal::KernelTimeout;
 bool Mutex::AwaitCommon(const Condition& condition, KernelTimeout timeout) {
   KVORUM_ORIGINAL(bool(Mutex*, const Condition&, KernelTimeout), "_ZN",
                   "5Mutex11AwaitCommonERKNS0_9ConditionENS0_24synchronization_internal"
                   "13KernelTimeoutE");
+  AnnotatedCondition annotated(this, &condition);
   Release(this);
-  const bool satisfied = original(this, condition, timeout);
+  const bool satisfied = original(this, annotated.Get(), timeout);
   Acquire(this);
   return satisfied;
+}
+bool Mutex::LockWhenCommon(const Condition& condition, KernelTimeout timeout, bool write) {
+  write ? Lock() : ReaderLock();
+  return AwaitCommon(condition, timeout);
 }
 bool CondVar::WaitCommon(Mutex* mutex, KernelTimeout timeout) {
   KVORUM_ORIGINAL(
@@ -105,9 +129,23 @@ bool CondVar::WaitCommon(Mutex* mutex, KernelTimeout timeout) {
 #else
 void Mutex::Await(const Condition& condition) {
   KVORUM_ORIGINAL(void(Mutex*, const Condition&), "_ZN", "5Mutex5AwaitERKNS0_9ConditionE");
+  AnnotatedCondition annotated(this, &condition);
   Release(this);
-  original(this, condition);
+  original(this, annotated.Get());
   Acquire(this);
+}
+bool Mutex::AwaitWithTimeout(const Condition& condition, absl::Duration timeout) {
+  KVORUM_ORIGINAL(bool(Mutex*, const Condition&, absl::Duration), "_ZN",
+                  "5Mutex16AwaitWithTimeoutERKNS0_9ConditionENS0_8DurationE");
+  AnnotatedCondition annotated(this, &condition);
+  Release(this);
+  const bool satisfied = original(this, annotated.Get(), timeout);
+  Acquire(this);
+  return satisfied;
+}
+void Mutex::LockWhen(const Condition& condition) {
+  Lock();
+  Await(condition);
 }
 void CondVar::Wait(Mutex* mutex) {
   KVORUM_ORIGINAL(void(CondVar*, Mutex*), "_ZN", "7CondVar4WaitEPNS0_5MutexE");

@@ -48,6 +48,10 @@ kvorum_test(base_test
     varint_test.cc
   DEPS kvorum_base kvorum_testing nlohmann_json::nlohmann_json
     kvorum_spdlog ZLIB::ZLIB)
+kvorum_test(tsan_absl_mutex_test
+  SOURCES threads/tsan_absl_mutex_test.cc
+  DEPS kvorum_base
+  LABELS unit threads)
 kvorum_test(sharded_test
   SOURCES sharded_test.cc
   DEPS kvorum_base
