@@ -262,6 +262,9 @@ void ExpectLittleWorkOnTheEventLoop(const std::function<void()>& request) {
   const int64_t loop_before = CpuTicksOfThreads("loop-");
   const int64_t all_before = CpuTicksOfThreads("");
   while (CpuTicksOfThreads("") - all_before < kSampleTicks) request();
+#ifdef __SANITIZE_THREAD__
+  GTEST_SKIP() << "instrumentation slows our code but not the libraries, which distorts the shares";
+#endif
   EXPECT_LT(CpuTicksOfThreads("loop-") - loop_before, (CpuTicksOfThreads("") - all_before) / 3);
 }
 
