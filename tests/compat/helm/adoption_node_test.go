@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -192,14 +191,30 @@ func (a *adoption) goBack() {
 	expectEqual(a.t, "containers after an upgrade of the old release", a.containers(a.count), before)
 }
 
+// waitUntilReconfigurable waits until the pod's etcd accepts membership changes, which requires 5 s of
+// connection to its peers. Only then does it get far enough to reject a duplicate member.
+func (a *adoption) waitUntilReconfigurable(pod string) {
+	a.t.Helper()
+	peerURL := "http://" + pod + ".old-etcd-headless." + a.namespace.name + ".svc.cluster.local:2380"
+	a.waitUntil(func() string {
+		_, err := a.etcdctl(pod, "member", "add", "duplicate", "--peer-urls="+peerURL)
+		if err == nil {
+			a.t.Fatal("etcd has added a second member at", peerURL)
+		}
+		if strings.Contains(err.Error(), "Peer URLs already exists") {
+			return ""
+		}
+		return problem(err)
+	})
+}
+
 // expectArmedHookToRemove shows that the members survived only because the hook was disarmed. The hook
 // sends its request only once, and etcd can refuse it soon after a restart, so it gets several attempts.
 func (a *adoption) expectArmedHookToRemove() {
 	a.t.Helper()
 	a.kubectl("exec", "old-etcd-2", "--", "rmdir", "/bitnami/etcd/member_removal.log")
 	for range 3 {
-		// A peer counts for etcd's quorum check only after 5 s of connection, and each attempt resets that time.
-		time.Sleep(10 * time.Second)
+		a.waitUntilReconfigurable("old-etcd-2")
 		a.deleteRecreated("pod/old-etcd-2")
 		var list string
 		a.waitUntil(func() string {
