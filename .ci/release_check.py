@@ -24,6 +24,7 @@ from release_steps import Step, release_steps
 LINT_CACHE = ".ci/lint-cache"
 # How long a stopped step may take to end its servers and remove its mounts.
 STOP_TIMEOUT_SECONDS = 60
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 # The closing lines of ctest, and of ./dev compat and ./dev console test.
 COUNTS = re.compile(
     r"^(?:\d+% tests passed, \d+ tests failed out of \d+|\d+ passed, \d+ failed, \d+ retried)$",
@@ -105,6 +106,22 @@ class Results:
             stored = {name: asdict(each) for name, each in self.by_name.items()}
             temporary.write_text(json.dumps(stored, indent=2) + "\n")
             temporary.replace(self.path)
+
+
+@contextlib.contextmanager
+def stops_deferred() -> Iterator[None]:
+    """Delays a stop until the block ends. A signal mask would be inherited by new processes."""
+    received: list[int] = []
+    handled = [n for n in STOP_SIGNALS if signal.getsignal(n) == signal.default_int_handler]
+    for number in handled:
+        signal.signal(number, lambda n, _: received.append(n))
+    try:
+        yield
+    finally:
+        for number in handled:
+            signal.signal(number, signal.default_int_handler)
+    if received:
+        raise KeyboardInterrupt
 
 
 def stop_process_group(process: "subprocess.Popen[bytes]") -> None:
@@ -192,20 +209,19 @@ class ReleaseCheck:
 
     def run_step(self, step: Step, log: Path) -> Result:
         start = time.monotonic()
-        with open(log, "wb") as output:
-            process = subprocess.Popen(
-                ["bash", "-o", "pipefail", "-c", step.command],
-                cwd=self.repository.root,
-                env=step_environment(),
-                stdin=subprocess.DEVNULL,
-                stdout=output,
-                stderr=subprocess.STDOUT,
-                start_new_session=True,
-            )
-            try:
-                passed = process.wait() == 0
-            finally:
-                stop_process_group(process)
+        with open(log, "wb") as output, contextlib.ExitStack() as cleanup:
+            with stops_deferred():
+                process = subprocess.Popen(
+                    ["bash", "-o", "pipefail", "-c", step.command],
+                    cwd=self.repository.root,
+                    env=step_environment(),
+                    stdin=subprocess.DEVNULL,
+                    stdout=output,
+                    stderr=subprocess.STDOUT,
+                    start_new_session=True,
+                )
+                cleanup.callback(stop_process_group, process)
+            passed = process.wait() == 0
         counts = "; ".join(COUNTS.findall(log.read_text(errors="replace")))
         return Result(passed, self.commit, step.command, round(time.monotonic() - start), counts)
 
@@ -250,7 +266,7 @@ def main(root: Path, steps: list[Step], arguments: list[str]) -> int:
     """Returns 0 if the chosen steps have passed, 1 if not, and 2 if the check cannot run."""
     options = parse_arguments(arguments, [step.name for step in steps])
     chosen = [step for step in steps if step.name in options.steps]
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+    for number in STOP_SIGNALS:
         # Under nohup, SIGHUP stays ignored.
         if signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, signal.default_int_handler)
