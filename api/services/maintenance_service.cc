@@ -24,10 +24,14 @@ constexpr Duration kCatchUpTimeout = std::chrono::seconds(3);
 // before a defragmentation. The callers must also work without a quorum, so they continue after a
 // failure, and at least half of the time until `deadline` remains for them.
 Task<Error> CatchUp(server::Server& server, EventLoop& loop, TimePoint deadline) {
-  if (!server.has_leader()) co_return Error::kNoLeader;
   const TimePoint now = SystemClock().Now();
   const Duration timeout = std::min<Duration>(kCatchUpTimeout, (deadline - now) / 2);
-  co_return co_await WaitLinearizable(server, loop, now + timeout);
+  // Without a leader, the read waits. It fails when one is elected, and must then be repeated.
+  Error error = Error::kLeaderChanged;
+  while (error == Error::kLeaderChanged) {
+    error = co_await WaitLinearizable(server, loop, now + timeout);
+  }
+  co_return error;
 }
 
 void WarnUnlessCaughtUp(const char* method, Error error) {
@@ -143,6 +147,7 @@ Task<Reply> MaintenanceService::Hash(UnaryCall& call) {
 // Like MoveLeader's, this response has no header.
 Task<Reply> MaintenanceService::Defragment(UnaryCall& call) {
   const Error caught_up = co_await CatchUp(server(), call.loop(), call.deadline());
+  if (const Error gone = call.client->reason(); gone != Error::kOk) co_return gone;
   WarnUnlessCaughtUp("Defragment", caught_up);
   DefragmentStarted();
   const Error error = co_await WaitDefragmented(call);
@@ -151,7 +156,7 @@ Task<Reply> MaintenanceService::Defragment(UnaryCall& call) {
   co_return etcdserverpb::DefragmentResponse();
 }
 
-// The defragmentation continues if the client cancels.
+// A defragmentation that has begun continues if the client cancels.
 Task<Error> MaintenanceService::WaitDefragmented(UnaryCall& call) {
   const auto start = [this](server::Waiter* waiter) { server().Defragment(waiter); };
   const auto abandon = [this](server::Waiter* waiter) {

@@ -107,10 +107,21 @@ TEST_F(SnapshotStreamTest, DoesNotRequireAQuorum) {
     server_.Release(Error::kTimeout);
   });
   EXPECT_EQ(RemainingAndSize().size(), 2u);
+}
 
+TEST_F(SnapshotStreamTest, CatchesUpAfterAnElection) {
+  server_.database_bytes = 4096;
+  server_.read_index_now = false;
   server_.leader = false;
-  server_.hold = true;  // A read index would now never complete.
+  server_.hold = true;
+  const std::jthread election([this] {
+    server_.AwaitHeld(1);
+    server_.Release(Error::kLeaderChanged);
+  });
+  testing::internal::CaptureStderr();
   EXPECT_EQ(RemainingAndSize().size(), 2u);
+  EXPECT_THAT(testing::internal::GetCapturedStderr(),
+              testing::Not(testing::HasSubstr("may lack recent writes")));
 }
 
 TEST_F(SnapshotStreamTest, LogsTheTransfer) {
