@@ -133,7 +133,7 @@ class PriorityService final : public server::Extension,
     for (const auto& alarm : host_.state.alarms().Get(etcdserverpb::CORRUPT)) {
       if (MemberId(alarm.memberid()) == self_) return "corrupt";
     }
-    if (host_.apply.disk_full()) return "disk_full";
+    if (host_.lacks_space()) return "disk_full";
     return host_.ready() && !host_.raft.fenced() ? "" : "not_ready";
   }
 

@@ -104,7 +104,7 @@ Index TransferPolicy::CommitAt(TimePoint time) const {
 std::string TransferPolicy::IllnessOf(TimePoint now, const Voter& voter,
                                       const Voters& voters) const {
   if (!voter.connected || !voter.responded) return "does not respond to the leader";
-  if (!voter.report) return "has not reported its state to the leader";
+  if (!voter.report) return "has not responded to the leader's request for /kvorum/priority";
   if (!voter.report->fault.empty()) return "reports the fault " + voter.report->fault;
   if (voter.match == Index(0) || voter.match < CommitAt(now - timeout_) ||
       voter.report->applied < CommitAt(now - 2 * timeout_)) {
@@ -194,7 +194,8 @@ int64_t TransferPolicy::RankSuccessor(MemberId id, const Voters& voters) const {
 bool TransferPolicy::Claims(TimePoint now, bool is_healthy, const Voters& voters) {
   if (now < pause_until_) return false;
   if (std::exchange(transferee_, MemberId(0)) != MemberId(0)) AddSetback(now, self_, last_leader_);
-  if (!is_healthy || CountVotersThat(voters, &Voter::connected) < QuorumWith(voters)) {
+  // A follower cannot tell a dead voter from one that only the leader reaches.
+  if (!is_healthy || CountVotersThat(voters, &Voter::connected) < voters.size() + 1) {
     healthy_since_.erase(self_);
     NoteTrouble(now, self_);
     return false;

@@ -215,7 +215,12 @@ ExtensionHost EtcdServer::host() {
           .conditions = conditions_,
           .compactor = compactor_,
           .recovered_commit = recovered_commit_,
-          .ready = [this] { return ready(); }};
+          .ready = [this] { return ready(); },
+          .lacks_space =
+              [this] {
+                return !space_guard_.Shortage().empty() || apply_.disk_full() ||
+                       wal_.waits_for_space();
+              }};
 }
 
 void EtcdServer::EndCalls() {

@@ -42,6 +42,8 @@ struct ExtensionHost {
   const AutoCompactor* compactor;  // Null if auto-compaction is off.
   Index recovered_commit;          // The commit index that the data directory held at startup.
   std::function<bool()> ready;     // Returns true once Server::WaitReady would.
+  // Returns true while writes are rejected or wait for lack of disk space. It does not block.
+  std::function<bool()> lacks_space;
 };
 
 }  // namespace kvorum::server

@@ -114,5 +114,23 @@ std::vector<int> Sizes() {
 }
 INSTANTIATE_TEST_SUITE_P(MegabytesLeft, FullDiskTest, ::testing::ValuesIn(Sizes()));
 
+// The disk holds one WAL segment, but not the space that is reserved for a compaction.
+TEST(LowDiskTest, MemberThatRejectsWritesDeclinesTheLeadership) {
+  const ScratchDir dir;
+  SmallDisk disk(dir.path() + "/disk", 300 * kMegabyte);
+  if (!disk.mounted()) GTEST_SKIP() << "may not mount a tmpfs here: run it as root";
+  disk.LeaveFree(68 * kMegabyte);
+  const Member member({.data_dir = dir.path() + "/disk/data"});
+  const std::string url =
+      "http://127.0.0.1:" + std::to_string(member.options().peer_port) + "/kvorum/priority";
+  const auto reports = [&url](const std::string& text) {
+    return RunCommand({"curl", "-s", "-m", "20", "-X", "POST", url}).out.find(text) !=
+           std::string::npos;
+  };
+  EXPECT_TRUE(Comes([&] { return reports(R"("fault":"disk_full")"); }, std::chrono::seconds(20)));
+  disk.Clear();
+  EXPECT_TRUE(Comes([&] { return reports(R"("fault":"")"); }, std::chrono::seconds(20)));
+}
+
 }  // namespace
 }  // namespace kvorum::e2e::full_disk

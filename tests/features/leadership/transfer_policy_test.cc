@@ -86,7 +86,7 @@ TEST_F(TransferPolicyTest, AnUnhealthyMemberGetsNoLeadershipUntilItHasRecovered)
   const std::pair<const char*, std::function<void(Voter&)>> illnesses[] = {
       {"does not respond", [](Voter& voter) { voter.connected = false; }},
       {"does not respond", [](Voter& voter) { voter.responded = false; }},
-      {"has not reported", [](Voter& voter) { voter.report.reset(); }},
+      {"/kvorum/priority", [](Voter& voter) { voter.report.reset(); }},
       {"disk_stalled", [](Voter& voter) { voter.report->fault = "disk_stalled"; }},
       {"caught up", [](Voter& voter) { voter.report->applied = Index(1); }},
       {"fewer voters", [](Voter& voter) { voter.report->connected_voters = 2; }}};
@@ -198,6 +198,15 @@ TEST_F(TransferPolicyTest, ClaimsTheLeadershipOnlyWhileHealthyAndEverMoreRarely)
   for (const Duration wait : {10s, 12s, 32s, 122s}) EXPECT_EQ(Follow(/*is_healthy=*/true), wait);
   voters_[kSecond].connected = voters_[kThird].connected = false;
   EXPECT_EQ(Follow(/*is_healthy=*/true), kNever);
+}
+
+TEST_F(TransferPolicyTest, DoesNotClaimTheLeadershipIfThatCouldCutOffAVoter) {
+  SetPriorities(2, 1, 1);
+  Elect(kSecond);
+  voters_[kThird].connected = false;
+  EXPECT_EQ(Follow(/*is_healthy=*/true), kNever);
+  voters_[kThird].connected = true;
+  EXPECT_EQ(Follow(/*is_healthy=*/true), 10s);
 }
 
 TEST(PriorityReportTest, KeepsEveryFieldAndRejectsInvalidInput) {
