@@ -45,8 +45,9 @@ void DiagnoseDeadVoters(const ClusterView& view, const ReplacementState& state,
     finding.code = "replacement-waiting";
     finding.summary += ", and no newcomer is waiting to take over.";
     finding.remedy =
-        "Start a new host with the same settings. If one is running, its server log says why it "
-        "has not reached the leader.";
+        "If the member is still running, repair its connection to the leader. Otherwise, start a "
+        "new host with the same settings. If a new host is running, its server log says why it has "
+        "not reached the leader.";
   }
   findings->push_back(std::move(finding));
 }
