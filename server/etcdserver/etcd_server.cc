@@ -216,11 +216,7 @@ ExtensionHost EtcdServer::host() {
           .compactor = compactor_,
           .recovered_commit = recovered_commit_,
           .ready = [this] { return ready(); },
-          .lacks_space =
-              [this] {
-                return !space_guard_.Shortage().empty() || apply_.disk_full() ||
-                       wal_.waits_for_space();
-              }};
+          .lacks_space = [this] { return !SpaceShortage().empty(); }};
 }
 
 void EtcdServer::EndCalls() {

@@ -227,6 +227,8 @@ class EtcdServer final : public Server {
   // Called when this member has been removed from the cluster.
   void OnRemoved();
   std::optional<MemberId> ChooseSuccessor() const;
+  // Returns the error text if this member lacks disk space for writes, or else an empty string.
+  std::string SpaceShortage() const;
   // Returns true if a quorum of voters has not been connected continuously since `since`.
   bool QuorumMayHaveRestarted(TimePoint since) const;
   // Returns true if `other` has the same hash at this member's revision. Blocks.

@@ -211,16 +211,21 @@ ServerStatus EtcdServer::status() {
   }
   // A member with threads refreshes this in the background, so that no disk can block its status.
   if (!health_.started()) space_guard_.Refresh();
-  std::string shortage = space_guard_.Shortage();
-  if (shortage.empty() && (apply_.disk_full() || wal_.waits_for_space())) {
-    shortage = "etcdserver: no space left on the disk";
-  }
+  std::string shortage = SpaceShortage();
   if (!shortage.empty()) status.errors.push_back(std::move(shortage));
   status.disk_free_bytes = space_guard_.usage().free_bytes();
   status.disk_free_inodes = space_guard_.usage().free_inodes();
   status.storage_version = downgrade_files_.storage_version();
   status.downgrade_target = state_->membership().downgrade().target_version;
   return status;
+}
+
+std::string EtcdServer::SpaceShortage() const {
+  std::string shortage = space_guard_.Shortage();
+  if (shortage.empty() && (apply_.disk_full() || wal_.waits_for_space())) {
+    return "etcdserver: no space left on the disk";
+  }
+  return shortage;
 }
 
 }  // namespace kvorum::server
