@@ -117,8 +117,7 @@ TEST_F(StaticProgramTest, RunsJemallocWithoutExecutableStacks) {
 
 TEST_F(StaticProgramTest, CrashReportHasFunctionNames) {
   ASSERT_TRUE(Start("127.0.0.1")) << server_->output();
-  // kill() may pick another thread, whose stack does not contain main().
-  ASSERT_EQ(tgkill(server_->pid(), server_->pid(), SIGABRT), 0);
+  ASSERT_TRUE(server_->SignalIdleMainThread(SIGABRT));
   EXPECT_TRUE(server_->WaitForOutput("libc_start")) << server_->output();
   EXPECT_EQ(server_->Wait(), 128 + SIGABRT);
 }

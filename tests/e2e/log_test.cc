@@ -271,8 +271,7 @@ TEST(CrashReportTest, FatalSignalIsLoggedToTheJournal) {
                  {});
   ASSERT_NE(journal.ReadUntil("successfully notified init daemon"), "");
   journal.Restart();
-  // kill() may pick another thread, whose stack does not contain main().
-  ASSERT_EQ(tgkill(server.pid(), server.pid(), SIGABRT), 0);
+  ASSERT_TRUE(server.SignalIdleMainThread(SIGABRT));
   const std::string message = journal.ReadUntil("received a fatal signal");
   EXPECT_THAT(message, ::testing::ContainsRegex(
                            R"("signal":"SIGABRT".*"kvorum-version":"[0-9].*"stacktrace":".*main)"));

@@ -219,6 +219,20 @@ void Process::Signal(int signal) {
   if (!reaped_) kill(pid_, signal);
 }
 
+bool Process::SignalIdleMainThread(int signal) {
+  constexpr int kIdleSamples = 20;  // A single sample could see a short wait for a mutex.
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  for (int idle = 0; idle < kIdleSamples;) {
+    std::unique_lock lock(mutex_);
+    const bool exited = more_.wait_for(lock, milliseconds(10), [&] { return ended_; });
+    if (exited || std::chrono::steady_clock::now() > deadline) return false;
+    std::string stat;
+    std::getline(std::ifstream("/proc/" + std::to_string(pid_) + "/stat"), stat);
+    idle = stat.find(") S ") == std::string::npos ? 0 : idle + 1;
+  }
+  return tgkill(pid_, pid_, signal) == 0;
+}
+
 int Process::Wait() {
   if (reaped_) return exit_code_;
   int status = 0;

@@ -52,6 +52,10 @@ class Process {
 
   pid_t pid() const { return pid_; }
   void Signal(int signal);
+  // Signals the main thread once it is idle, so that a stack trace reaches main(). A running thread
+  // may be in a PLT stub, for which mold writes no unwind information. Returns false on a timeout
+  // or if the process has exited.
+  bool SignalIdleMainThread(int signal);
   // Waits for the process to exit. Returns the exit code, or 128 + signal if it was killed.
   int Wait();
   // Returns true if `text` appears on stdout or stderr before the timeout or the process's exit.
