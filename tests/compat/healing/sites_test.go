@@ -88,9 +88,13 @@ func runSiteTrial(t *testing.T) []time.Duration {
 	results := make([]time.Duration, len(sites))
 	for i, lost := range slices.Backward(h.members) {
 		survivors := slices.Delete(slices.Clone(h.members), i, i+1)
+		term := h.members[1].header().RaftTerm
 		results[i] = outageAround(t, survivors, func() { h.cutPower(lost) })
 		if lost == preferred {
 			h.members[1].awaitLeading()
+			// A term beyond the first is a transfer or follows a split vote.
+			t.Logf("outage %v, terms %d, transfers by the third site %v", results[i].Round(time.Millisecond),
+				h.members[1].header().RaftTerm-term, h.members[2].metric("kvorum_leader_priority_transfers_total"))
 		}
 		line.Connect(sites...)
 		lost.Launch()
