@@ -22,6 +22,8 @@ const char* ConditionName(ConditionType type) {
       return "peer_unreachable";
     case ConditionType::kSnapshotFailing:
       return "snapshot_failing";
+    case ConditionType::kPeerRequestsFailing:
+      return "peer_requests_failing";
   }
   return "";
 }

@@ -40,6 +40,8 @@ enum class ConditionType {
   kPeerUnreachable,
   // This leader repeatedly fails to send a snapshot. The subject is the recipient's ID in hex.
   kSnapshotFailing,
+  // Raft reaches a peer, but requests for /kvorum/* do not. The subject is the peer's ID in hex.
+  kPeerRequestsFailing,
 };
 
 inline constexpr ConditionType kConditionTypes[] = {
@@ -47,7 +49,7 @@ inline constexpr ConditionType kConditionTypes[] = {
     ConditionType::kDiskStalled,     ConditionType::kStateDiverged,
     ConditionType::kDuplicateMember, ConditionType::kAuditFailing,
     ConditionType::kDiskFailing,     ConditionType::kPeerUnreachable,
-    ConditionType::kSnapshotFailing};
+    ConditionType::kSnapshotFailing, ConditionType::kPeerRequestsFailing};
 
 // The conditions that fail /readyz and /health. A failed probe takes the member out of service, so
 // these are only the faults that another member's clients do not share.

@@ -316,6 +316,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot send a snapshot to a member that needs one"
           description: "Run kvorumctl status to find the member. See docs/catch-up.md."
+      - alert: kvorumPeerRequestsFailing
+        expr: kvorum_health_condition{condition="peer_requests_failing"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The requests of {{ $labels.instance }} for /kvorum/* do not reach a connected peer"
+          description: "Run kvorumctl status to find the member. See docs/cluster.md."
       - alert: kvorumAuditFailing
         expr: kvorum_health_condition{condition="audit_failing"} == 1
         for: 1m

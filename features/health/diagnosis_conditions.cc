@@ -94,6 +94,15 @@ constexpr ConditionRule kConditionRules[] = {
      .remedy = "Check that member's free disk space and its link to the leader. The server logs of "
                "both give the error. The leader retries by itself.",
      .page = "docs/catch-up.md#failures"},
+    {.type = "peer_requests_failing",
+     .code = "peer-requests-failing",
+     .severity = Severity::kWarning,
+     .before = "Raft messages reach ",
+     .after = ", but requests for /kvorum/* do not. Leader priorities and --auto-join need them.",
+     .anonymous = nullptr,
+     .remedy = "If a proxy is in front of that member's peer port, let it forward every path. "
+               "Otherwise, check that the port accepts new connections.",
+     .page = "docs/cluster.md#peers-behind-a-proxy"},
     {.type = "audit_failing",
      .code = "audit-failing",
      .severity = Severity::kWarning,

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <functional>
 #include <memory>
 
 #include "base/log/log.h"
@@ -13,6 +14,7 @@
 #include "features/leadership/voter_reports.h"
 #include "proto/kvorum.pb.h"
 #include "server/bootstrap/replicated_state.h"
+#include "server/peer/peers.h"
 #include "server/stages/apply_stage.h"
 #include "server/stages/job_stage.h"
 #include "server/stages/raft_loop.h"
@@ -46,7 +48,8 @@ class PriorityService final : public server::Extension,
                   .priority = priority_,
                   .election_timeout = timeout_,
                   .clock = &clock_,
-                  .peers = host.deps.peers,
+                  .active_since = std::bind_front(&server::Peers::ActiveSince, host.deps.peers),
+                  .conditions = &host.conditions,
                   .port = port,
                   .on_first_report = [this] { RunSoon(); }}),
         policy_(self_, priority_, timeout_) {

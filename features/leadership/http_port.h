@@ -24,6 +24,7 @@ class HttpPort final : public PriorityPort {
 
   void ServeReports(std::function<Report()> report) override;
   void RequestReport(const std::string& url, Duration timeout, ReportDone done) override;
+  bool SupportsReports(MemberId id) const override { return transport_.HasIncarnation(id); }
 
  private:
   class Route;

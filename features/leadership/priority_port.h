@@ -42,6 +42,9 @@ class PriorityPort {
   // Calls `done` once, within `timeout`, on any thread, and not after Peers::Stop has returned. The
   // error is Unimplemented if the server responds that it has no reports.
   virtual void RequestReport(const std::string& url, Duration timeout, ReportDone done) = 0;
+  // Returns true if the peer is known to run a release with reports. The error Unimplemented then
+  // comes from a proxy.
+  virtual bool SupportsReports(MemberId /*id*/) const { return false; }
 };
 
 }  // namespace kvorum::leadership

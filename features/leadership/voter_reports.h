@@ -5,6 +5,9 @@
 // each reconnection, and repeatedly only while its report can lead to a transfer or delays one. A
 // cluster with equal priorities has no other traffic.
 //
+// If Raft reaches a voter but the requests keep failing, as behind a proxy that forwards only
+// etcd's paths, it raises ConditionType::kPeerRequestsFailing.
+//
 // Thread-safe.
 
 #include <absl/base/thread_annotations.h>
@@ -17,20 +20,23 @@
 #include <vector>
 
 #include "features/leadership/transfer_policy.h"
+#include "server/conditions.h"
 #include "server/member.h"
-#include "server/peer/peers.h"
 
 namespace kvorum::leadership {
 
 class VoterReports {
  public:
+  static constexpr int kFailuresToReport = 10;
+
   // All pointers must outlive this object, and the peers must be stopped before it is destroyed.
   struct Deps {
     MemberId self;
     uint32_t priority = kDefaultPriority;
     Duration election_timeout;
     const Clock* clock = nullptr;
-    const server::Peers* peers = nullptr;
+    std::function<std::optional<TimePoint>(MemberId)> active_since;  // See Peers::ActiveSince.
+    server::Conditions* conditions = nullptr;
     PriorityPort* port = nullptr;
     std::function<void()> on_first_report;  // Called when a voter's first poll of a term has ended.
   };
@@ -50,9 +56,12 @@ class VoterReports {
     std::pair<Term, std::optional<TimePoint>> epoch;
     bool polling = false;
     TimePoint next_poll;
+    int failures = 0;  // Consecutive failed polls of a voter that supports reports.
   };
 
   void OnReport(MemberId id, const decltype(Entry::epoch)& epoch, StatusOr<Report> report);
+  void CountFailure(MemberId id, Entry& entry, const Status& error) const;
+  void ClearFailures(MemberId id, Entry& entry) const;
 
   const Deps deps_;
   mutable absl::Mutex mutex_;

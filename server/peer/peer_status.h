@@ -7,6 +7,7 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <optional>
 #include <string_view>
 
@@ -27,10 +28,14 @@ class PeerStatus {
   std::optional<TimePoint> active_since() const;
   bool active() const { return active_since().has_value(); }
   PeerMetrics& metrics() { return metrics_; }
+  // Whether the latest stream from the peer had an incarnation (identity.h).
+  bool has_incarnation() const { return has_incarnation_; }
+  void set_has_incarnation(bool value) { has_incarnation_ = value; }
 
  private:
   const MemberId remote_;
   PeerMetrics metrics_;
+  std::atomic<bool> has_incarnation_ = false;
   mutable absl::Mutex mutex_;
   std::optional<TimePoint> active_since_ ABSL_GUARDED_BY(mutex_);
 };

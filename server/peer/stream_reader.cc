@@ -112,6 +112,7 @@ void StreamReader::OnHead(const Status& status) {
   }
   was_connected_ = true;
   source_ = context_->identity.IncarnationOf(from_, connection_->headers());
+  status_->set_has_incarnation(!source_.empty());
   status_->Activate();
   LOG_INFO("established TCP streaming connection with remote peer",
            {"stream-reader-type", StreamName(kind_)}, {"local-member-id", HexId(context_->self())},

@@ -345,6 +345,11 @@ std::optional<TimePoint> Transport::ActiveSince(MemberId id) const {
   return peer == nullptr ? std::nullopt : peer->status()->active_since();
 }
 
+bool Transport::HasIncarnation(MemberId id) const {
+  const std::shared_ptr<Peer> peer = Find(id);
+  return peer != nullptr && peer->status()->has_incarnation();
+}
+
 // ---- Requests -----------------------------------------------------------------------------------
 
 StatusOr<Peers::Cluster> Transport::QueryMembers(const Urls& urls, Duration timeout,

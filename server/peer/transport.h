@@ -138,6 +138,8 @@ class Transport final : public Peers, private PeerRegistry {
   void SendCheckpoint(MemberId to, std::unique_ptr<CheckpointSource> source,
                       const CheckpointDone& done) override;
   std::optional<TimePoint> ActiveSince(MemberId id) const override;
+  // Returns true if the peer's latest stream had an incarnation, as from kvorum 0.3 or later.
+  bool HasIncarnation(MemberId id) const;
 
   void QueryServerVersion(const Urls& urls,
                           std::function<void(StatusOr<std::string>)> done) override;

@@ -14,7 +14,7 @@ kvorum_test(join_test PROGRAM features_tests
     join/settings_test.cc
   DEPS kvorum_features kvorum_testing)
 kvorum_test(leadership_test PROGRAM features_tests
-  SOURCES leadership/transfer_policy_test.cc
+  SOURCES leadership/transfer_policy_test.cc leadership/voter_reports_test.cc
   DEPS kvorum_features)
 kvorum_test(activity_test SOURCES activity/sample_test.cc DEPS kvorum_features LABELS unit threads)
 # tests/compat/kvorumctl runs both services in real clusters.

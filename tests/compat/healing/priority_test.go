@@ -2,7 +2,12 @@ package healing
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -136,4 +141,42 @@ func TestPrioritiesWorkBesideOtherPrograms(t *testing.T) {
 			consistently(t, silence, first.notLeading)
 		})
 	}
+}
+
+func TestProxyThatForwardsOnlyThePathsOfEtcdIsReported(t *testing.T) {
+	t.Parallel()
+	c := newClusterAt(t, plainSite, kvorums(3)).withPriorities(2, 2, 2)
+	var repaired atomic.Bool
+	var founders []string
+	for _, m := range c.members {
+		target, err := url.Parse(m.PeerURL)
+		must(t, err)
+		forward := httputil.NewSingleHostReverseProxy(target)
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.HasPrefix(r.URL.Path, "/kvorum/") && !repaired.Load() {
+				http.NotFound(w, r)
+				return
+			}
+			forward.ServeHTTP(w, r)
+		}))
+		// proxy.Close would wait for the end of the Raft streams.
+		t.Cleanup(func() { must(t, proxy.Config.Close()) })
+		m.PeerURL = proxy.URL
+		founders = append(founders, m.Name+"="+m.PeerURL)
+	}
+	for _, m := range c.members {
+		m.AddFlags("--initial-advertise-peer-urls="+m.PeerURL, "--initial-cluster="+strings.Join(founders, ","))
+	}
+	first := c.start().members[0]
+	first.awaitFinding("peer-requests-failing")
+	consistently(t, silence, func() string {
+		for _, m := range c.members {
+			if m.metric("kvorum_leader_priority_transfers_total") > 0 {
+				return m.Name + " has requested the leadership from a member with the same priority"
+			}
+		}
+		return ""
+	})
+	repaired.Store(true)
+	first.awaitStatusText("/kvorum/*", false)
 }
