@@ -240,7 +240,9 @@ class Decider {
       const server::MemberInfo* const reserved = empty ? ReservedLearner(peers) : nullptr;
       if (reserved != nullptr) return enter(reserved->id);
       return WaitFor(Reason::kUnsupportedMember,
-                     StrCat(peer.url, " runs etcd, or kvorum without --auto-join"));
+                     StrCat(peer.url,
+                            " runs etcd, or kvorum without --auto-join, or a proxy blocks its path "
+                            "/kvorum/join"));
     }
     for (const Responder& peer : peers) {
       if (peer.response->same_token) continue;
@@ -565,7 +567,8 @@ std::string_view NextStep(Reason reason) {
              "another cluster uses one of these addresses, remove the address from that cluster, "
              "and give each cluster its own --initial-cluster-token";
     case Reason::kUnsupportedMember:
-      return "run all members with --auto-join, or add this member by hand: remove its former "
+      return "run all members with --auto-join and let any proxy forward /kvorum/*, "
+             "or add this member by hand: remove its former "
              "entry with `etcdctl member remove`, move any damaged files aside, run `etcdctl "
              "member add --learner`, and run `etcdctl member promote` once it has caught up";
     case Reason::kNoLeader:

@@ -90,9 +90,10 @@ class PriorityService final : public server::Extension,
       if (has_candidate && !busy_.exchange(true)) {
         host_.raft.Run([this, term, voters](raft::RawNode& node) { Lead(node, term, voters); });
       }
-    } else if (priority_ > kDefaultPriority && !host_.state.membership().IsLearner(self_)) {
-      reports_.Poll(leader);
-      if (voters.contains(leader) && voters.at(leader).lacks_reports && !busy_.exchange(true)) {
+    } else if (!host_.state.membership().IsLearner(self_)) {
+      reports_.PollAsFollower(leader, voters);
+      if (priority_ > kDefaultPriority && voters.contains(leader) &&
+          voters.at(leader).lacks_reports && !busy_.exchange(true)) {
         Follow(leader, term, voters);
       }
     }

@@ -132,8 +132,10 @@ std::string TransferPolicy::ObstacleOf(TimePoint now, MemberId id, const Voters&
         other.report->chosen_term == term_) {
       return "must wait, because `etcdctl move-leader` has recently chosen the leader";
     }
-    // The former leader may be the one that has yet to report such a choice.
-    if (other.connected && other.match != Index(0) && !other.has_been_polled) {
+    // The former leader may be the one that has yet to report such a choice. If it has not
+    // acknowledged an entry, it is either dead or farther away than the others.
+    const bool may_be_alive = other.match != Index(0) || now - leading_since_ < timeout_ / 2;
+    if (other.connected && may_be_alive && !other.has_been_polled) {
       return "must wait for the reports of the other voters";
     }
   }
@@ -154,6 +156,7 @@ TransferPolicy::Decision TransferPolicy::Decide(TimePoint now, Term term, Index 
                                                 const Voters& voters) {
   Observe(now, self_, voters);
   if (std::exchange(term_, term) != term) {
+    leading_since_ = now;
     transfer_has_failed_ = false;
     commits_.clear();
     healthy_since_.clear();
@@ -186,7 +189,11 @@ TransferPolicy::Decision TransferPolicy::Decide(TimePoint now, Term term, Index 
 // A voter with a higher priority than the leader's may be waiting because it is ill.
 int64_t TransferPolicy::RankSuccessor(MemberId id, const Voters& voters) const {
   const uint32_t priority = PriorityOf(id, voters);
-  return priority <= priority_ || healthy_since_.contains(id) ? int64_t{priority} : -1;
+  if (priority > priority_ && !healthy_since_.contains(id)) return -1;
+  // If the request for its report has failed, its priority could be 0.
+  const bool is_unknown =
+      voters.contains(id) && voters.at(id).has_been_polled && !voters.at(id).report;
+  return is_unknown ? 0 : int64_t{priority};
 }
 
 // ---- A follower of etcd or of an earlier release ----

@@ -33,7 +33,7 @@ class TransferPolicy {
   // The state of another voter, as far as this member knows it.
   struct Voter {
     bool connected = false;
-    // The result of the latest request for a report. It is empty if that request has failed.
+    // The latest report. A failed request discards it, unless it holds an operator's choice.
     std::optional<Report> report;
     bool lacks_reports = false;    // True for etcd and earlier releases.
     bool has_been_polled = false;  // True once a request has ended in this term.
@@ -92,6 +92,7 @@ class TransferPolicy {
   TimePoint pause_until_;
   // These start over in each term.
   Term term_;
+  TimePoint leading_since_;
   bool transfer_has_failed_ = false;
   // Samples of the commit index from the last two election timeouts.
   std::deque<std::pair<TimePoint, Index>> commits_;

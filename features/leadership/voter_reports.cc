@@ -61,10 +61,16 @@ void VoterReports::Poll(MemberId id) {
                             std::bind_front(&VoterReports::OnReport, this, id, epoch));
 }
 
+void VoterReports::PollAsFollower(MemberId leader, const TransferPolicy::Voters& voters) {
+  for (const auto& [id, voter] : voters) {
+    if (!voter.report && (id == leader || voter.has_been_polled)) Poll(id);
+  }
+}
+
 void VoterReports::OnReport(MemberId id, const decltype(Entry::epoch)& epoch,
                             StatusOr<Report> report) {
-  const bool supports_reports = deps_.port->SupportsReports(id);
-  const bool lacks_reports = absl::IsUnimplemented(report.status()) && !supports_reports;
+  const bool lacks_reports =
+      absl::IsUnimplemented(report.status()) && !deps_.port->SupportsReports(id);
   if (lacks_reports) report = Report{.id = id};
   if (report.ok() && report->id != id) report = absl::UnavailableError("another member responded");
   const TimePoint now = deps_.clock->Now();
@@ -84,10 +90,14 @@ void VoterReports::OnReport(MemberId id, const decltype(Entry::epoch)& epoch,
       entry.voter.priority = report->priority;
       entry.voter.report = *std::move(report);
     } else {
-      if (supports_reports) CountFailure(id, entry, report.status());
+      CountFailure(id, entry, report.status());
       ++entry.next_url;
       entry.next_poll = now + deps_.election_timeout;
-      entry.voter.report.reset();
+      // A brief failure must not end the choice of `etcdctl move-leader`.
+      std::optional<Report>& last = entry.voter.report;
+      const bool has_choice =
+          last && last->chosen_leader == deps_.self && last->chosen_term == epoch.first;
+      if (!has_choice || entry.failures == kFailuresToReport) last.reset();
     }
     if (std::exchange(entry.voter.has_been_polled, true)) return;
   }

@@ -46,6 +46,9 @@ class VoterReports {
   TransferPolicy::Voters Update(const std::vector<server::MemberInfo>& members, Term term);
   // Requests the report of `id` if one is due.
   void Poll(MemberId id);
+  // Polls `leader`, which may be 0, until it has reported. Also repeats the polls that failed while
+  // this member led the term, so that their conditions can end. `voters` is the result of Update.
+  void PollAsFollower(MemberId leader, const TransferPolicy::Voters& voters);
 
  private:
   struct Entry {
@@ -56,7 +59,7 @@ class VoterReports {
     std::pair<Term, std::optional<TimePoint>> epoch;
     bool polling = false;
     TimePoint next_poll;
-    int failures = 0;  // Consecutive failed polls of a voter that supports reports.
+    int failures = 0;  // Consecutive failed polls.
   };
 
   void OnReport(MemberId id, const decltype(Entry::epoch)& epoch, StatusOr<Report> report);

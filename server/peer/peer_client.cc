@@ -401,7 +401,7 @@ void PeerClient::PostJson(const std::string& url, JsonRequest json, Duration tim
   const auto take = [done = std::move(done)](StatusOr<http::Reply> reply) {
     if (!reply.ok()) return done(reply.status());
     if (reply->status == http::kNotFound) {
-      return done(absl::UnimplementedError("the server does not know the path"));
+      return done(absl::UnimplementedError(UnexpectedStatus(*reply).message()));
     }
     if (reply->status != http::kOk) return done(UnexpectedStatus(*reply));
     done(std::move(reply->body));

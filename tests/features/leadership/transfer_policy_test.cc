@@ -37,7 +37,7 @@ class TransferPolicyTest : public testing::Test {
     for (; time < limit; time += kStep) {
       now_ += kStep;
       commit_ = commit_ + 10;
-      voters_[kThird].match = commit_;
+      voters_[kThird].match = third_acknowledges_ ? commit_ : Index(0);
       voters_[kSecond].match = Index(commit_.value() - lag_of_second_);
       decision_ = policy_->Decide(now_, term_, commit_, voters_);
       if (decision_.target != MemberId(0)) break;
@@ -59,6 +59,7 @@ class TransferPolicyTest : public testing::Test {
   Term term_{2};
   Index commit_{1000};
   uint64_t lag_of_second_ = 0;
+  bool third_acknowledges_ = true;
   TransferPolicy::Voters voters_;
   std::optional<TransferPolicy> policy_;
   TransferPolicy::Decision decision_;
@@ -175,6 +176,17 @@ TEST_F(TransferPolicyTest, AStoppingLeaderPrefersAHighPriorityUnlessItIsIll) {
   SetPriorities(1, 2, 0);
   voters_[kSecond].report->fault = "disk_full";
   EXPECT_FALSE(prefers_second());
+  SetPriorities(2, 1, 1);
+  voters_[kThird].report.reset();
+  EXPECT_TRUE(prefers_second());
+}
+
+TEST_F(TransferPolicyTest, PriorityZeroWaitsBrieflyForTheReportOfADistantFormerLeader) {
+  SetPriorities(0, 1, 1);
+  voters_[kThird] = {.connected = true};
+  third_acknowledges_ = false;
+  EXPECT_EQ(Lead(), 600ms);
+  EXPECT_EQ(decision_.target, kSecond);
 }
 
 TEST_F(TransferPolicyTest, AnOperatorsChoiceHoldsForItsTerm) {

@@ -15,6 +15,7 @@ class VoterReportsTest : public testing::Test, public PriorityPort {
   bool SupportsReports(MemberId) const override { return supports_reports_; }
 
  protected:
+  static constexpr MemberId kSelf{1};
   static constexpr MemberId kVoter{2};
   static constexpr Duration kTimeout = std::chrono::seconds(1);
 
@@ -24,8 +25,12 @@ class VoterReportsTest : public testing::Test, public PriorityPort {
     member.id = kVoter;
     member.peer_urls = {"http://voter"};
     for (int i = 0; i < timeouts; ++i) {
-      reports_.Update({member}, term_);
-      reports_.Poll(kVoter);
+      const TransferPolicy::Voters voters = reports_.Update({member}, term_);
+      if (leader_ == kSelf) {
+        reports_.Poll(kVoter);
+      } else {
+        reports_.PollAsFollower(leader_, voters);
+      }
       clock_.Advance(kTimeout);
     }
     return reports_.Update({member}, term_).at(kVoter);
@@ -38,9 +43,10 @@ class VoterReportsTest : public testing::Test, public PriorityPort {
   bool supports_reports_ = true;
   std::optional<TimePoint> active_since_ = TimePoint();
   Term term_{1};
+  MemberId leader_ = kSelf;
   ManualClock clock_;
   server::Conditions conditions_;
-  VoterReports reports_{{.self = MemberId(1),
+  VoterReports reports_{{.self = kSelf,
                          .election_timeout = kTimeout,
                          .clock = &clock_,
                          .active_since = [this](MemberId) { return active_since_; },
@@ -91,6 +97,38 @@ TEST_F(VoterReportsTest, TheConditionEndsWithTheTermTheConnectionOrTheMembership
   active_since_.reset();
   PollFor(VoterReports::kFailuresToReport);
   EXPECT_FALSE(IsRaised());
+}
+
+TEST_F(VoterReportsTest, AFollowerPollsOnlyTheLeaderAndOnlyUntilItReports) {
+  leader_ = MemberId(0);
+  EXPECT_FALSE(PollFor(1).has_been_polled);
+  leader_ = kVoter;
+  PollFor(VoterReports::kFailuresToReport);
+  EXPECT_TRUE(IsRaised());
+  response_ = Report{.id = kVoter, .priority = 2};
+  PollFor(1);
+  response_ = Report{.id = kVoter, .priority = 3};
+  EXPECT_EQ(PollFor(1).priority, 2u);
+}
+
+TEST_F(VoterReportsTest, ABlockedEtcdIsReportedUntilItsRepairEvenWithoutALeader) {
+  supports_reports_ = false;
+  response_ = absl::UnavailableError("403");
+  PollFor(VoterReports::kFailuresToReport);
+  ASSERT_TRUE(IsRaised());
+  leader_ = MemberId(0);
+  response_ = absl::UnimplementedError("404");
+  PollFor(1);
+  EXPECT_FALSE(IsRaised());
+}
+
+TEST_F(VoterReportsTest, AnOperatorsChoiceOutlastsABriefFailure) {
+  const Report choice{.id = kVoter, .chosen_leader = kSelf, .chosen_term = term_};
+  response_ = choice;
+  PollFor(1);
+  response_ = absl::UnavailableError("403");
+  EXPECT_EQ(PollFor(VoterReports::kFailuresToReport - 1).report, choice);
+  EXPECT_FALSE(PollFor(1).report.has_value());
 }
 
 }  // namespace
