@@ -110,6 +110,8 @@ class Node {
   // Returns null while the member is down.
   const Process* process() const { return process_; }
   bool serving() const { return serving_; }
+  // Returns true from Terminate until the process has exited.
+  bool stopping() const { return stopping_; }
   bool has_started_raft() const { return has_started_raft_; }
   bool paused() const { return scheduler_.Now() < paused_until_; }
   // Returns true if --initial-cluster names `other`.

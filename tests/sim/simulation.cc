@@ -125,6 +125,11 @@ class Simulation {
     };
     const auto [lowest, highest] = std::ranges::minmax(voters, {}, priority_of);
     if (priority_of(lowest) == priority_of(highest)) return;
+    // A SIGTERM outlasts the faults while its member waits for a leadership transfer to time out.
+    Await("a member has not restarted", [&voters] {
+      return std::ranges::all_of(
+          voters, [](const Node* node) { return node->serving() && !node->stopping(); });
+    });
     const Duration timeout = std::chrono::milliseconds(settings_.config.election_timeout_ms);
     const Node* leader = nullptr;
     const auto is_preferred = [&, top = priority_of(highest)] {
