@@ -63,5 +63,9 @@ add_test(NAME sim_replay_test COMMAND ${CMAKE_COMMAND} -DSIMULATOR=$<TARGET_FILE
 set_tests_properties(sim_replay_test PROPERTIES TIMEOUT 600 LABELS unit)
 kvorum_label(kvorum_sim unit)
 
+# The leader exits after its removal, and the others need the vote of a member that has not started.
+add_test(NAME sim_removed_leader_test COMMAND kvorum_sim 7233)
+set_tests_properties(sim_removed_leader_test PROPERTIES LABELS unit)
+
 add_test(NAME sim_planted_patches_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/run --check)
 set_tests_properties(sim_planted_patches_test PROPERTIES LABELS unit)

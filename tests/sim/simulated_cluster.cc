@@ -2,6 +2,8 @@
 
 #include <absl/strings/str_join.h>
 
+#include <algorithm>
+
 #include "base/log/log_setup.h"
 #include "base/strings.h"
 #include "server/fatal.h"
@@ -73,19 +75,16 @@ void SimulatedCluster::FollowMembership() {
     if (node->applied() <= members_index_) continue;
     members_index_ = node->applied();
     members_ = node->Members();
+    members_source_ = node.get();
   }
   if (settings_.auto_join()) return;
   std::vector<Node*> listed;
-  std::vector<std::string> urls;
   for (const server::MemberInfo& member : members_) {
     ids_[listed.emplace_back(&NodeOf(member))->number()] = member.id;
-    for (const std::string& url : member.peer_urls) {
-      urls.push_back(StrCat(listed.back()->name(), "=", url));
-    }
   }
   for (Node* const joiner : listed) {
     if (joiner->number() < settings_.founders) continue;
-    joiner->SetInitialCluster(absl::StrJoin(urls, ","), "existing");
+    joiner->SetInitialCluster(InitialClusterFor(*joiner), "existing");
     joiner->Enable();
   }
   for (const auto& [number, id] : ids_) {
@@ -93,6 +92,23 @@ void SimulatedCluster::FollowMembership() {
       if (witness->HasRemoved(id)) node(number).Retire();
     }
   }
+}
+
+std::string SimulatedCluster::InitialClusterFor(const Node& joiner) {
+  std::vector<server::MemberInfo> members = members_;
+  // A leader can exit before the others learn that its removal is committed. They accept only their
+  // own list, and may need the joiner's vote to elect a successor.
+  if (members_source_->retired() && !joiner.has_started_raft()) {
+    const Node* const newest = std::ranges::max(ActiveNodes(), {}, &Node::applied);
+    if (newest->applied() >= Index(settings_.founders)) members = newest->Members();
+  }
+  std::vector<std::string> urls;
+  for (const server::MemberInfo& member : members) {
+    for (const std::string& url : member.peer_urls) {
+      urls.push_back(StrCat(NodeOf(member).name(), "=", url));
+    }
+  }
+  return absl::StrJoin(urls, ",");
 }
 
 Node* SimulatedCluster::CurrentNode() {

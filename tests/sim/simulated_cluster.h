@@ -58,6 +58,7 @@ class SimulatedCluster final : public Cluster {
 
  private:
   void FollowMembership();
+  std::string InitialClusterFor(const Node& joiner);
 
   SeededScheduler& scheduler_;
   const Settings& settings_;
@@ -66,6 +67,7 @@ class SimulatedCluster final : public Cluster {
   std::function<void(Node&, Milestone)> on_milestone_;
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<server::MemberInfo> members_;
+  const Node* members_source_ = nullptr;
   Index members_index_;
   std::map<size_t, MemberId> ids_;  // The ID of every node that has been in `members_`.
 };
