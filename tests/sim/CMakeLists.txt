@@ -64,7 +64,9 @@ set_tests_properties(sim_replay_test PROPERTIES TIMEOUT 600 LABELS unit)
 kvorum_label(kvorum_sim unit)
 
 # The leader exits after its removal, and the others need the vote of a member that has not started.
-add_test(NAME sim_removed_leader_test COMMAND kvorum_sim 7233)
+# The case is too rare for a coverage point. If this seed no longer reaches it, find one that does.
+add_test(NAME sim_removed_leader_test COMMAND bash -o pipefail -c
+  "'$<TARGET_FILE:kvorum_sim>' 7233 --trace | grep -c 'gets the list of a remaining member'")
 set_tests_properties(sim_removed_leader_test PROPERTIES LABELS unit)
 
 add_test(NAME sim_planted_patches_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/run --check)

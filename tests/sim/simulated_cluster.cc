@@ -101,6 +101,7 @@ std::string SimulatedCluster::InitialClusterFor(const Node& joiner) {
   if (members_source_->retired() && !joiner.has_started_raft()) {
     const Node* const newest = std::ranges::max(ActiveNodes(), {}, &Node::applied);
     if (newest->applied() >= Index(settings_.founders)) members = newest->Members();
+    if (members != members_) scheduler_.Trace("a joiner gets the list of a remaining member");
   }
   std::vector<std::string> urls;
   for (const server::MemberInfo& member : members) {

@@ -125,11 +125,6 @@ class Simulation {
     };
     const auto [lowest, highest] = std::ranges::minmax(voters, {}, priority_of);
     if (priority_of(lowest) == priority_of(highest)) return;
-    // A SIGTERM outlasts the faults while its member waits for a leadership transfer to time out.
-    Await("a member has not restarted", [&voters] {
-      return std::ranges::all_of(
-          voters, [](const Node* node) { return node->serving() && !node->stopping(); });
-    });
     const Duration timeout = std::chrono::milliseconds(settings_.config.election_timeout_ms);
     const Node* leader = nullptr;
     const auto is_preferred = [&, top = priority_of(highest)] {
@@ -161,9 +156,12 @@ class Simulation {
 
   void AwaitAllServing() {
     Await("a member is not serving", [this] {
-      const std::vector<Node*> nodes = cluster_.ActiveNodes();
+      // A SIGTERM outlasts the faults while its member waits for a leadership transfer to time out.
+      const auto keeps_serving = [](const Node* node) {
+        return node->serving() && !node->stopping();
+      };
       return !cluster_.members().empty() &&
-             std::all_of(nodes.begin(), nodes.end(), std::mem_fn(&Node::serving));
+             std::ranges::all_of(cluster_.ActiveNodes(), keeps_serving);
     });
   }
 
