@@ -55,6 +55,9 @@ func TestFaultsFailWritesUntilTheyAreRepaired(t *testing.T) {
 		release()
 		must(t, write(v, name))
 	}
+	// A freeze syncs the volume. Otherwise, the failure could undo the removal of a filler.
+	thaw := v.Freeze()
+	thaw()
 	afterReboot := v.Fail()
 	if err := write(v, "failed"); !errors.Is(err, syscall.EIO) {
 		t.Errorf("a write to a failed volume returned %v", err)
