@@ -92,6 +92,29 @@ func TestDamage(t *testing.T) {
 	}
 }
 
+// Random trials rarely tear a sync mark. The checker and the member must agree on what then remains.
+func TestTornSyncMark(t *testing.T) {
+	b := prepareBase(t, recipes[0])
+	var mark frame
+	for _, f := range b.tail.frames {
+		if slices.Contains(b.tail.proofs, f.span) {
+			mark = f
+		}
+	}
+	for firstZero, hasRemains := range map[int64]bool{mark.record.start: true, mark.record.end - 4: false} {
+		zeros := fault{kind: zeroedSectors, path: b.tail.path, bytes: span{firstZero, b.tail.segment.dataEnd()}}
+		tr := newTrial(t, b, zeros.apply(b.image))
+		start(tr.member)
+		tr.killMembers()
+		segment := tr.damaged[b.tail.path]
+		expectsCopy := segment.dataEnd() > b.tail.readableEnd(segment)
+		_, err := os.Stat(filepath.Join(tr.member.dataDir(), b.tail.path+".broken"))
+		if expectsCopy != hasRemains || (err == nil) != hasRemains {
+			t.Errorf("%v: a copy is expected: %t, and exists: %t; want %t", zeros, expectsCopy, err == nil, hasRemains)
+		}
+	}
+}
+
 // lazyBase is prepared by the first trial that needs it.
 type lazyBase struct {
 	recipe
@@ -258,7 +281,7 @@ func (tr *trial) judgeData(got state, hash uint32) outcome {
 	}
 	// If the member discarded anything that was still on disk, it must have kept a copy.
 	segment := tr.damaged[b.tail.path]
-	if first, _ := b.tail.firstDamaged(segment); segment.dataEnd() > first.start {
+	if segment.dataEnd() > b.tail.readableEnd(segment) {
 		kept, err := readSparse(filepath.Join(tr.member.dataDir(), b.tail.path+".broken"))
 		if err != nil || !kept.truncated(segment.dataEnd()).equal(segment.truncated(segment.dataEnd())) {
 			t.Errorf("the repair kept no complete copy of the segment (%v)", err)

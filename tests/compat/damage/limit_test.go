@@ -20,6 +20,7 @@ import (
 const (
 	lengthWordBytes = 8
 	entryRecordType = 2
+	crcRecordType   = 4
 )
 
 // frame is the position of a WAL record, with its length word and padding.
@@ -105,6 +106,22 @@ func (tail walTail) firstDamaged(damaged file) (frame, bool) {
 		}
 	}
 	return frame{}, false
+}
+
+// readableEnd returns the offset at which a reader of the damaged segment stops. No checksum covers
+// the value of a sync mark, so a mark with a torn value is still a valid checksum record.
+func (tail walTail) readableEnd(damaged file) int64 {
+	first, _ := tail.firstDamaged(damaged)
+	if first.end > damaged.size || !tail.intact(span{first.start, first.record.start}, damaged) {
+		return first.start
+	}
+	var before, after walpb.Record
+	lenient := proto.UnmarshalOptions{DiscardUnknown: true}
+	if lenient.Unmarshal(tail.segment.read(first.record), &before) == nil && before.GetType() == crcRecordType &&
+		lenient.Unmarshal(damaged.read(first.record), &after) == nil && proto.Equal(&before, &after) {
+		return first.end
+	}
+	return first.start
 }
 
 func (tail walTail) intact(s span, damaged file) bool {
