@@ -134,8 +134,12 @@ std::string TransferPolicy::ObstacleOf(TimePoint now, MemberId id, const Voters&
     }
     // The former leader may be the one that has yet to report such a choice. If it has not
     // acknowledged an entry, it is either dead or farther away than the others.
-    const bool may_be_alive = other.match != Index(0) || now - leading_since_ < timeout_ / 2;
-    if (other.connected && may_be_alive && !other.has_been_polled) {
+    const bool has_acknowledged = other.match != Index(0);
+    const bool may_be_alive = has_acknowledged || now - leading_since_ < timeout_ / 2;
+    // A failed request is repeated after one election timeout.
+    const bool may_report = !other.has_been_polled || (has_acknowledged && !other.report &&
+                                                       now - leading_since_ < 2 * timeout_);
+    if (other.connected && may_be_alive && may_report) {
       return "must wait for the reports of the other voters";
     }
   }
@@ -190,10 +194,10 @@ TransferPolicy::Decision TransferPolicy::Decide(TimePoint now, Term term, Index 
 int64_t TransferPolicy::RankSuccessor(MemberId id, const Voters& voters) const {
   const uint32_t priority = PriorityOf(id, voters);
   if (priority > priority_ && !healthy_since_.contains(id)) return -1;
-  // If the request for its report has failed, its priority could be 0.
+  // If the request for its report has failed, its priority could be 0. It ranks between 0 and 1.
   const bool is_unknown =
       voters.contains(id) && voters.at(id).has_been_polled && !voters.at(id).report;
-  return is_unknown ? 0 : int64_t{priority};
+  return is_unknown && priority > 0 ? 1 : 2 * int64_t{priority};
 }
 
 // ---- A follower of etcd or of an earlier release ----

@@ -179,6 +179,23 @@ TEST_F(TransferPolicyTest, AStoppingLeaderPrefersAHighPriorityUnlessItIsIll) {
   SetPriorities(2, 1, 1);
   voters_[kThird].report.reset();
   EXPECT_TRUE(prefers_second());
+  SetPriorities(1, 1, 0);
+  voters_[kSecond].report.reset();
+  EXPECT_TRUE(prefers_second());
+}
+
+TEST_F(TransferPolicyTest, PriorityZeroWaitsForOneRepetitionOfAFailedRequest) {
+  SetPriorities(0, 1, 1);
+  voters_[kThird].report.reset();
+  EXPECT_EQ(Lead(), 2s);
+  EXPECT_EQ(decision_.target, kSecond);
+}
+
+TEST_F(TransferPolicyTest, PriorityZeroDoesNotWaitForADeadVoterWhoseRequestHasFailed) {
+  SetPriorities(0, 1, 1);
+  voters_[kThird].report.reset();
+  third_acknowledges_ = false;
+  EXPECT_EQ(Lead(), 0s);
 }
 
 TEST_F(TransferPolicyTest, PriorityZeroWaitsBrieflyForTheReportOfADistantFormerLeader) {
