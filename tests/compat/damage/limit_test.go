@@ -112,7 +112,7 @@ func (tail walTail) firstDamaged(damaged file) (frame, bool) {
 // the value of a sync mark, so a mark with a torn value is still a valid checksum record.
 func (tail walTail) readableEnd(damaged file) int64 {
 	first, _ := tail.firstDamaged(damaged)
-	if first.end > damaged.size || !tail.intact(span{first.start, first.record.start}, damaged) {
+	if !tail.framingIntact(first, damaged) {
 		return first.start
 	}
 	var before, after walpb.Record
@@ -128,10 +128,15 @@ func (tail walTail) intact(s span, damaged file) bool {
 	return s.end <= damaged.size && bytes.Equal(damaged.read(s), tail.segment.read(s))
 }
 
+// framingIntact reports whether a frame has its original length field and is not cut short.
+func (tail walTail) framingIntact(f frame, damaged file) bool {
+	return f.end <= damaged.size && tail.intact(span{f.start, f.record.start}, damaged)
+}
+
 // looksTorn reports whether a power cut could have left a frame in this state: its length is wrong,
 // it is cut short, or its part of some sector is all zeros.
 func (tail walTail) looksTorn(f frame, damaged file) bool {
-	if f.end > damaged.size || !tail.intact(span{f.start, f.record.start}, damaged) {
+	if !tail.framingIntact(f, damaged) {
 		return true
 	}
 	for start := f.record.start; start < f.end; {
