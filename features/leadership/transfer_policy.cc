@@ -119,6 +119,16 @@ std::string TransferPolicy::IllnessOf(TimePoint now, const Voter& voter,
   return "";
 }
 
+bool TransferPolicy::AwaitsReportOf(TimePoint now, const Voter& voter) const {
+  if (!voter.connected) return false;
+  const Duration leading = now - leading_since_;
+  // A voter that has not acknowledged an entry is either dead or farther away than the others.
+  const bool has_acknowledged = voter.match != Index(0);
+  if (!voter.has_been_polled) return has_acknowledged || leading < timeout_ / 2;
+  // A failed request is repeated after one election timeout.
+  return !voter.report && has_acknowledged && leading < 2 * timeout_;
+}
+
 std::string TransferPolicy::ObstacleOf(TimePoint now, MemberId id, const Voters& voters) {
   const Voter& voter = voters.at(id);
   if (std::string illness = IllnessOf(now, voter, voters); !illness.empty()) {
@@ -132,16 +142,8 @@ std::string TransferPolicy::ObstacleOf(TimePoint now, MemberId id, const Voters&
         other.report->chosen_term == term_) {
       return "must wait, because `etcdctl move-leader` has recently chosen the leader";
     }
-    // The former leader may be the one that has yet to report such a choice. If it has not
-    // acknowledged an entry, it is either dead or farther away than the others.
-    const bool has_acknowledged = other.match != Index(0);
-    const bool may_be_alive = has_acknowledged || now - leading_since_ < timeout_ / 2;
-    // A failed request is repeated after one election timeout.
-    const bool may_report = !other.has_been_polled || (has_acknowledged && !other.report &&
-                                                       now - leading_since_ < 2 * timeout_);
-    if (other.connected && may_be_alive && may_report) {
-      return "must wait for the reports of the other voters";
-    }
+    // The former leader may be the one that has yet to report such a choice.
+    if (AwaitsReportOf(now, other)) return "must wait for the reports of the other voters";
   }
   if (const Duration required = RequiredHealthyTime(id, voters); healthy < required) {
     const int setbacks = SetbacksOf(id, voters);

@@ -78,6 +78,7 @@ class TransferPolicy {
   int SetbacksOf(MemberId id, const Voters& voters) const;
   Duration RequiredHealthyTime(MemberId id, const Voters& voters) const;
   Index CommitAt(TimePoint time) const;
+  bool AwaitsReportOf(TimePoint now, const Voter& voter) const;
   // These return an empty string if there is no obstacle.
   std::string IllnessOf(TimePoint now, const Voter& voter, const Voters& voters) const;
   std::string ObstacleOf(TimePoint now, MemberId id, const Voters& voters);
