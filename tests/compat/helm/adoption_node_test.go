@@ -121,14 +121,30 @@ func (a *adoption) editValues(values string) {
 	check(a.t, os.WriteFile(path, []byte(all.text()), 0o600))
 }
 
-// identity returns everything that neither direction may change.
-func (a *adoption) identity() map[string]string {
+func (a *adoption) memberList() *clientv3.MemberListResponse {
 	var list *clientv3.MemberListResponse
 	a.waitUntil(func() string {
 		var err error
 		list, err = a.client.MemberList(peers.WithTimeout(a.t))
 		return problem(err)
 	})
+	return list
+}
+
+func (a *adoption) peerURL(pod string) string {
+	a.t.Helper()
+	for _, member := range a.memberList().Members {
+		if member.Name == pod {
+			return member.PeerURLs[0]
+		}
+	}
+	a.t.Fatal("no member has the name", pod)
+	return ""
+}
+
+// identity returns everything that neither direction may change.
+func (a *adoption) identity() map[string]string {
+	list := a.memberList()
 	identity := map[string]string{"cluster": fmt.Sprint(list.Header.ClusterId)}
 	for _, member := range list.Members {
 		identity[member.Name] = fmt.Sprint(member.ID, member.PeerURLs)
@@ -195,7 +211,7 @@ func (a *adoption) goBack() {
 // connection to its peers. Only then does it get far enough to reject a duplicate member.
 func (a *adoption) waitUntilReconfigurable(pod string) {
 	a.t.Helper()
-	peerURL := "http://" + pod + ".old-etcd-headless." + a.namespace.name + ".svc.cluster.local:2380"
+	peerURL := a.peerURL(pod)
 	a.waitUntil(func() string {
 		_, err := a.etcdctl(pod, "member", "add", "duplicate", "--peer-urls="+peerURL)
 		if err == nil {
