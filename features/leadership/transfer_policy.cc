@@ -123,10 +123,10 @@ bool TransferPolicy::AwaitsReportOf(TimePoint now, const Voter& voter) const {
   if (!voter.connected) return false;
   const Duration leading = now - leading_since_;
   // A voter that has not acknowledged an entry is either dead or farther away than the others.
-  const bool has_acknowledged = voter.match != Index(0);
-  if (!voter.has_been_polled) return has_acknowledged || leading < timeout_ / 2;
+  if (voter.match == Index(0) && leading >= timeout_ / 2) return false;
+  if (!voter.has_been_polled) return true;
   // A failed request is repeated after one election timeout.
-  return !voter.report && has_acknowledged && leading < 2 * timeout_;
+  return !voter.report && leading < 2 * timeout_;
 }
 
 std::string TransferPolicy::ObstacleOf(TimePoint now, MemberId id, const Voters& voters) {

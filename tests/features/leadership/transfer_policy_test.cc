@@ -191,11 +191,22 @@ TEST_F(TransferPolicyTest, PriorityZeroWaitsForOneRepetitionOfAFailedRequest) {
   EXPECT_EQ(decision_.target, kSecond);
 }
 
-TEST_F(TransferPolicyTest, PriorityZeroDoesNotWaitForADeadVoterWhoseRequestHasFailed) {
+TEST_F(TransferPolicyTest, PriorityZeroWaitsOnlyBrieflyForADeadVoterWhoseRequestHasFailed) {
   SetPriorities(0, 1, 1);
   voters_[kThird].report.reset();
   third_acknowledges_ = false;
-  EXPECT_EQ(Lead(), 0s);
+  EXPECT_EQ(Lead(), 600ms);
+}
+
+TEST_F(TransferPolicyTest, AnOperatorsChoiceSurvivesAFailedRequestToADistantFormerLeader) {
+  SetPriorities(0, 1, 1);
+  voters_[kThird].report.reset();
+  third_acknowledges_ = false;
+  ASSERT_EQ(Lead(400ms), 400ms);
+  third_acknowledges_ = true;
+  ASSERT_EQ(Lead(1s), 1s);
+  voters_[kThird].report = Report{.id = kThird, .chosen_leader = kSelf, .chosen_term = term_};
+  EXPECT_EQ(Lead(), kNever);
 }
 
 TEST_F(TransferPolicyTest, PriorityZeroWaitsBrieflyForTheReportOfADistantFormerLeader) {
