@@ -96,10 +96,12 @@ cli::Ending RunCheck(const cli::Invocation& invocation, const cli::CommandContex
 }  // namespace
 
 cli::Command CheckCommand() {
+  cli::FlagSpec wal_dir = WalDirFlag();
+  wal_dir.help = "Path to the WAL directory, if it is outside the data directory";
   return {.name = "check",
           .use = "check <data dir>",
           .summary = "Checks a stopped member's data directory for damage, without modifying it",
-          .flags = {WalDirFlag()},
+          .flags = {wal_dir},
           .exact_args = 1,
           .run = RunCheck};
 }
