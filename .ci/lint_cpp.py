@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy on the C++ files that are new or whose logic has changed.
+"""Runs clang-tidy on the C++ files that are new or whose code has changed.
 
 Run it through `./dev lint`, from the root of the repository. A file is skipped if the fingerprint
-of its logic is in .ci/lint-cache. Files that pass are added to that cache, and entries that match
-no file are removed. The exit code is 1 if any file has a finding or does not compile.
+of its code and of .clang-tidy is in .ci/lint-cache. Files that pass are added to that cache, and
+entries that match no file are removed. The exit code is 1 if any file has a finding or does not
+compile.
 
 clang-tidy spends most of its time in library headers. Sources that the build compiles as one unity
 batch are therefore linted as one translation unit.
@@ -23,49 +24,41 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from dataclasses import dataclass, field
 from pathlib import Path
 
+CONFIG = ".clang-tidy"
 CACHE = Path(".ci/lint-cache")
 CACHE_HEADER = """\
 # Fingerprints of the C++ files that have passed clang-tidy. `./dev lint` maintains this file;
 # commit it with your change. To resolve a merge conflict, keep both sides and run it again.
 """
 
-KEYWORDS = frozenset("""
-    alignas alignof and asm auto bool break case catch char char16_t char32_t char8_t class
-    co_await co_return co_yield concept const const_cast consteval constexpr constinit continue
-    decltype default define delete do double dynamic_cast elif else endif enum explicit extern
-    false final float for friend goto if ifdef ifndef inline int long mutable namespace new
-    noexcept not nullptr operator or override private protected public register reinterpret_cast
-    requires return short signed sizeof static static_assert static_cast struct switch template
-    this thread_local throw true try typedef typeid typename undef union unsigned using virtual
-    void volatile wchar_t while""".split())
-
 TOKEN = re.compile(r"""
-      (?P<ignored> //[^\n]* | /\*.*?\*/ | \#[ \t]*include\b[^\n]* | \\\n
-                | [a-z_][a-z0-9_]*::(?=[A-Za-z_]) )  # A namespace qualifier.
+      (?P<ignored> //[^\n]* | /\*.*?\*/ | \#[ \t]*include\b[^\n]* | \\\n )
     | (?P<string> (?:u8|[uUL])? (?: R"(?P<tag>[^(\s]*)\(.*?\)(?P=tag)" | "(?:\\.|[^"\\])*" ) )
-    | (?P<name> [A-Za-z_]\w* )
+    | [A-Za-z_]\w*          # A keyword or an identifier.
     | \d(?:'?\w|\.)*        # A number, which may have digit separators.
     | '(?:\\.|[^'\\])*'     # A character literal.
     | \S
     """, re.VERBOSE | re.DOTALL)
 PROJECT_INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
+DROPPED_FLAG = re.compile(
+    r"-Werror|-Winvalid-pch|-fpch-instantiate-templates|-fclang-abi-compat=.*")
 DIAGNOSTIC = re.compile(r"^(?:(\S+):\d+:\d+: )?(?:warning|error): .*\[([\w.,-]+)\]$", re.MULTILINE)
 
 
-def fingerprint(text: str) -> str:
-    """Returns a hash that ignores layout, comments, includes, strings, names and namespaces."""
-    tokens: list[str] = []
-    names: dict[str, int] = {}
+def fingerprint(text: str, config: str) -> str:
+    """Returns a hash of a C++ file and of clang-tidy's configuration.
+
+    It ignores the file's layout, comments and includes, and the contents of its strings.
+    """
+    tokens = [config]
     for match in TOKEN.finditer(text):
         token = match[0]
         if match["ignored"]:
             continue
         if match["string"]:
             token = '""'
-            if tokens and tokens[-1] == token:
+            if tokens[-1] == token:
                 continue
-        elif match["name"] and token not in KEYWORDS:
-            token = f"${names.setdefault(token, len(names))}"
         tokens.append(token)
     return hashlib.sha256(" ".join(tokens).encode()).hexdigest()[:16]
 
@@ -83,11 +76,11 @@ def list_cpp_files() -> list[str]:
 
 def load_cache() -> set[str]:
     text = CACHE.read_text() if CACHE.exists() else ""
-    return set(re.findall(r"^([0-9a-f]{16}) passed$", text, re.MULTILINE))
+    return set(re.findall(r"^passed ([0-9a-f]{16})$", text, re.MULTILINE))
 
 
 def save_cache(cache: set[str]) -> None:
-    text = CACHE_HEADER + "".join(f"{key} passed\n" for key in sorted(cache))
+    text = CACHE_HEADER + "".join(f"passed {key}\n" for key in sorted(cache))
     if not CACHE.exists() or CACHE.read_text() != text:
         temporary = CACHE.with_suffix(".tmp")
         temporary.write_text(text)
@@ -107,13 +100,23 @@ class Batch:
 
 
 def clang_flags(command: str) -> list[str]:
-    """Returns the flags of a g++ command without its input, output and precompiled header."""
+    """Returns the flags of a g++ or clang++ command that clang-tidy 14 can use.
+
+    It omits the input, the output and the precompiled header.
+    """
     flags = []
     words = iter(shlex.split(command)[1:])
     for word in words:
         if word in ("-c", "-o", "-include"):
             next(words)
-        elif word != "-Werror":
+        elif word == "-Xclang":
+            option = next(words)
+            if option in ("-include", "-include-pch"):  # "-Xclang FILE" follows.
+                next(words)
+                next(words)
+            else:
+                flags += [word, option]
+        elif not DROPPED_FLAG.fullmatch(word):
             flags.append(word)
     # -Wreserved-identifier replaces the much slower check bugprone-reserved-identifier.
     return flags + ["-Wno-unknown-warning-option", "-Qunused-arguments", "-Wthread-safety",
@@ -166,7 +169,7 @@ def run_clang_tidy(batch: Batch) -> subprocess.CompletedProcess[str]:
     with tempfile.NamedTemporaryFile("w", suffix=".cc") as unit:
         unit.writelines(f'#include "{path}"  // NOLINT\n' for path in paths)
         unit.flush()
-        command = ["clang-tidy-14", "--quiet", "--config-file=.clang-tidy", unit.name, "--"]
+        command = ["clang-tidy-14", "--quiet", f"--config-file={CONFIG}", unit.name, "--"]
         return subprocess.run(command + batch.flags, capture_output=True, text=True,
                               errors="replace", check=False)
 
@@ -201,7 +204,8 @@ def main() -> int:
     options = parser.parse_args()
 
     files = list_cpp_files()
-    keys = {path: fingerprint(read(path)) for path in files}
+    config = read(CONFIG)
+    keys = {path: fingerprint(read(path), config) for path in files}
     cache = load_cache() & set(keys.values())
     pending = {path for path in files if options.all or keys[path] not in cache}
     if options.list:
@@ -218,8 +222,8 @@ def main() -> int:
             batch = runs[run]
             failed |= report_failures(batch, run.result(), pending)
             for path in batch.pending:
-                # If the file was edited meanwhile, it is unknown which version was checked.
-                if os.path.isfile(path) and fingerprint(read(path)) == keys[path]:
+                # If either file was edited meanwhile, it is unknown which version was checked.
+                if os.path.isfile(path) and fingerprint(read(path), read(CONFIG)) == keys[path]:
                     cache.add(keys[path])
             for path in failed:
                 cache.discard(keys[path])

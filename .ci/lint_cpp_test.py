@@ -9,32 +9,36 @@ import unittest
 from pathlib import Path
 
 import lint_cpp
-from lint_cpp import fingerprint
 
 SCRIPT = Path(lint_cpp.__file__).resolve()
+CONFIG = (SCRIPT.parent.parent / ".clang-tidy").read_text()
+
+
+def fingerprint(text: str) -> str:
+    return lint_cpp.fingerprint(text, CONFIG)
 
 
 class FingerprintTest(unittest.TestCase):
-    def test_ignores_moves_renames_and_rewording(self) -> None:
+    def test_ignores_layout_comments_includes_and_strings(self) -> None:
         before = '#include "a.h"\nint Sum(int a, int b) { Log("it\'s // a"); return a + b; }'
         after = """#include <b/c.h>  // It's moved.
             /* "Adds" two
                numbers. */
-            int Add(int left, int right) {
-              Print("one \\" " R"x(two )"
+            int Sum(int a,
+                    int b) {
+              Log("one \\" " R"x(two )"
                     three)x");
-              return left + right;
+              return a+b;
             }"""
         self.assertEqual(fingerprint(before), fingerprint(after))
 
-    def test_ignores_namespace_qualifiers(self) -> None:
-        self.assertEqual(fingerprint("namespace a::b { Job F(c::Stage s); }"),
-                         fingerprint("namespace b { a::Job F(Stage s); }"))
-
-    def test_detects_changes_of_logic(self) -> None:
+    def test_detects_changes_of_code(self) -> None:
         for template, before, after in [
             ("f(a, b) { return a %s b; }", "+", "-"),
             ("f(a, b) { return %s; }", "a - b", "b - a"),
+            ("absl::%s lock(&mutex_);", "MutexLock", "ReaderMutexLock"),
+            ("f(%smove(a));", "std::", "absl::"),
+            ("f(%smove(a));", "std::", ""),
             ("%s (a) f();", "if", "while"),
             ("a = %s;", "1'000", "1'001"),
             ("a = '%s';", "x", "y"),
@@ -48,6 +52,16 @@ class FingerprintTest(unittest.TestCase):
                 self.assertNotEqual(fingerprint(template % before), fingerprint(template % after))
 
 
+class ClangFlagsTest(unittest.TestCase):
+    def test_drops_the_precompiled_header_of_both_compilers(self) -> None:
+        kept = "-O2 -Xclang -fno-pch-timestamp -DA"
+        for dropped in ["-Winvalid-pch -include pch.hxx",
+                        "-Winvalid-pch -fpch-instantiate-templates -fclang-abi-compat=17 -Xclang "
+                        "-include-pch -Xclang 'a b/pch.pch' -Xclang -include -Xclang pch.hxx"]:
+            flags = lint_cpp.clang_flags(f"c++ {dropped} {kept} -Werror -o a.o -c a.cc")
+            self.assertEqual(flags, kept.split() + lint_cpp.clang_flags("c++"))
+
+
 @unittest.skipUnless(shutil.which("clang-tidy-14"), "clang-tidy-14 is not installed")
 class LintTest(unittest.TestCase):
     def setUp(self) -> None:
@@ -57,7 +71,7 @@ class LintTest(unittest.TestCase):
         subprocess.run(["git", "init", "-q", self.root], check=True)
         unit = self.root / "build/release/unity/batch.cc"
         self.write(".gitignore", "/build/\n")
-        self.write(".clang-tidy", (SCRIPT.parent.parent / ".clang-tidy").read_text())
+        self.write(".clang-tidy", CONFIG)
         self.write(".ci/lint-cache", "")
         self.write("wal/a.h", "#pragma once\nint One();\n")
         self.write("wal/a.cc", '#include "wal/a.h"\nint One() { return 1; }\n')
@@ -81,11 +95,23 @@ class LintTest(unittest.TestCase):
         return self.lint("--list").split()
 
     def test_caches_files_that_pass_and_prunes_old_entries(self) -> None:
-        self.write(".ci/lint-cache", "0123456789abcdef passed\n")
+        self.write(".ci/lint-cache", "passed 0123456789abcdef\n")
         self.assertIn("batch 1 of 1", self.lint())
         (self.root / "wal/b.cc").rename(self.root / "wal/moved.cc")
         self.assertEqual(self.pending(), [])
         self.assertNotIn("0123456789abcdef", (self.root / ".ci/lint-cache").read_text())
+
+    def test_a_changed_configuration_invalidates_every_entry(self) -> None:
+        self.lint()
+        self.write(".clang-tidy", CONFIG.replace("  -bugprone-narrowing-conversions,\n", ""))
+        self.assertEqual(self.pending(), ["wal/a.cc", "wal/a.h", "wal/b.cc"])
+
+    def test_an_entry_of_the_old_format_is_not_accepted(self) -> None:
+        key = fingerprint((self.root / "wal/b.cc").read_text())
+        self.write(".ci/lint-cache", f"{key} passed\n")
+        self.assertIn("wal/b.cc", self.pending())
+        self.write(".ci/lint-cache", f"passed {key}\n")
+        self.assertNotIn("wal/b.cc", self.pending())
 
     def test_a_finding_keeps_only_its_file_out_of_the_cache(self) -> None:
         self.write("wal/a.h", "#pragma once\nint One(int BadParameter = 0);\n")
@@ -106,7 +132,7 @@ class LintTest(unittest.TestCase):
         own = '#include "wal/a.h"\nint One() { return undeclared; }\n'
         self.write("wal/a.cc", own)
         self.write("wal/b.cc", '#include "wal/a.h"\n')
-        self.write(".ci/lint-cache", f"{fingerprint(own)} passed\n")
+        self.write(".ci/lint-cache", f"passed {fingerprint(own)}\n")
         self.assertIn("undeclared", self.lint(exit_code=1))
 
     def test_an_unbuilt_source_gets_the_flags_of_one_with_the_same_include(self) -> None:
@@ -121,7 +147,7 @@ class LintTest(unittest.TestCase):
     def test_cached_files_are_linted_only_on_request(self) -> None:
         header = "#pragma once\nint One();\nstruct bad_struct {};\n"
         self.write("wal/a.h", header)
-        self.write(".ci/lint-cache", f"{fingerprint(header)} passed\n")
+        self.write(".ci/lint-cache", f"passed {fingerprint(header)}\n")
         self.lint()
         self.assertIn("bad_struct", self.lint("--all", exit_code=1))
 
