@@ -5,11 +5,11 @@
 # suite -run TestCtlV3Snapshot e2e. "robustness" and its arguments: etcd's robustness suite, for instance
 # robustness -full. "kubernetes": Kubernetes' own tests of its storage, and a
 # kube-apiserver over kvorum and etcd; both are built, which takes a while. Other arguments: only ours,
-# and they go to `go test`, for instance -run TestHistory. A leading "-share I/N" runs the core of our
-# tests and one of N parts of the others. The binary under test is $KVORUM_BIN, default
+# and they go to `go test`, for instance -run TestHistory. The binary under test is $KVORUM_BIN, default
 # build/release/kvorum.
+# "-core": the fixed list of our tests that CI runs, in their short form.
 # "kubernetes side-by-side" and its flags: Kubernetes' own tests on kvorum and on etcd.
-# A leading "-package DIR" runs only the tests of that folder.
+# A leading "-package DIR[,DIR...]" runs only the tests of those folders.
 # "control-plane" and its flags: a Kubernetes control plane under faults, for instance control-plane -nodes 50.
 # "accidents" and its flags: the full form of the accident suite, or for instance accidents -first 17 -trials 1.
 # "backup-accidents" and the same flags: the full form of the accidents of the continuous backup.
@@ -39,6 +39,7 @@ minor=${minor%%[!0-9]*}
 if ((major < 1 || (major == 1 && minor < 26))); then
   fail "Go 1.26 or newer is required, but found $version. See https://go.dev/doc/install"
 fi
+[[ " $* " != *" -share "* ]] || fail "-share was removed; use -core, or -package DIR for one folder"
 [[ -x "$(command -v protoc)" ]] || fail "protoc is not in PATH; install protobuf-compiler"
 
 export KVORUM_BIN=${KVORUM_BIN:-$root/build/release/kvorum}
@@ -52,7 +53,13 @@ if [[ -n ${KVORUM_FAILPOINT_BIN:-} ]]; then
 fi
 
 echo "compat: $version, testing $KVORUM_BIN"
-echo "compat: building etcd, etcdctl, etcdutl, benchmark, etcd-dump-logs; etcd 3.5 and 3.6"
+if [[ ${1:-} == -core ]]; then
+  (($# == 1)) || fail "-core accepts no other arguments"
+  export COMPAT_CORE=1 COMPAT_SHORT=1
+  echo "compat: building etcd, etcdctl and etcdutl"
+else
+  echo "compat: building etcd, etcdctl, etcdutl, benchmark, etcd-dump-logs; etcd 3.5 and 3.6"
+fi
 go run ./peers/build || fail "cannot build etcd and its tools"
 
 log=$(mktemp)
@@ -82,42 +89,46 @@ go_tests() {
   add_counts "$(grep -acE '^ *--- PASS' "$log")" "$(grep -acE '^ *--- FAIL' "$log")" "$status"
 }
 
-# Prints a pattern of the tests that share I/N omits. Only the slow packages and files are divided,
-# except for their core tests. The part of a test depends only on its name, so a share is the same on
-# every host. The comparisons of the API, of authorization and of damaged files are never divided.
-tests_outside_share() {
-  local index=${1%/*} count=${1#*/} name sum omitted=() core
-  local slow=(abuse activity audit bench clients cluster healing helm isolation kubernetes kvorumctl
-    locks runbooks tls usage utl connection_*_test.go)
-  local core_tests=(
-    SampleCountsEachKindOfRequestExactly HistoryJoinsTheAuditLogsOfAllMembers      # activity
-    HistoryOfAPrefixByTimeAndUser HistoryNamesTheRecordsThatLogrotateHasTaken      # activity
-    RecordsOfEachKindOfRequest EveryChangeIsInExactlyOneLog                        # audit
-    StockClientsInGo                                                               # clients
-    Storm LeaderKilled LeaderCutFromTheRest FollowerCatchesUpBySnapshot            # cluster
-    RollingMigration RollingFromOlderEtcdAndBack                                   # cluster
-    ClusterHealsAndGrowsUnderLoad TwoWipedMembersWaitForTheSurvivor                # healing
-    EveryHostIsReplacedUnderLoad LeadershipFollowsThePriorities                    # healing
-    OverwritingTenTimesTheQuotaNeedsNoOperator                                     # healing
-    BackupRestoresRevisionsAcrossKillsAndOutages                                   # healing
-    Lint ChartHasTheVersionOfTheProject AlertsAreTheProjectsForOneRelease          # helm
-    IsolationFromAStuckClient                                                      # isolation
-    AnswersAreAlike                                                                # kubernetes
-    MixedClusterFromHealthyToQuorumLoss RestoreKeysModes 'Console\w+'              # kvorumctl
-    'Relay(CompletesEach|GivesNothing)\w+'                                         # kvorumctl
-    AbandonedAttemptsNeverReleaseAHeldLock WaiterFailsAsSoonAsItsKeyIsGone         # locks
-    TakeOverEtcd                                                                   # runbooks
-    WalkThrough GeneratedChainsGetTheVerdictOfGo                                   # tls
-    QuotaOnEveryMember UsageAfterWritesCompactionsRestartsAndSnapshots             # usage
-    WhatKvorumSavedTheOriginalServes                                               # utl
-    ConnectionRejectsInvalidRequestsAlike ConnectionShutdownServesARequestInFlight # connections
+# Runs the tests of CI. They may need only kvorum, kvorumutl, Go, protoc, ip and nsenter, and the tools
+# that peers/tools.go builds for the core. A listed test that is skipped or no longer exists fails.
+core_tests() {
+  local name packages=(. ./{audit,auth,cluster,damage,differential,healing,locks,tls,utl})
+  local names=(
+    # .
+    ProtoFilesDescribeTheOriginalsWire FlagsAreTakenAsTheOriginalTakesThem BadFlagsAreRefusedAlike
+    EtcdctlPutAndGet EtcdctlGetSorted EtcdctlDel EtcdctlTxn EtcdctlLease EtcdctlCompaction
+    EtcdctlEndpointAndMembers EtcdctlWithUsers EtcdctlWatchHistory EtcdctlWatchSurvivesARestart
+    WatchStreamsAnswerAlike RangeStreamAnswersAlike LocksAnswerAlike ElectionsAnswerAlike
+    GatewayServesPathsAndMethodsAlike GatewayReadsFieldsAlike GatewayWatchesAlike HTTPAnswers
+    MetricsAreNamedAlike ConcurrentStreamsAreLimitedAlike TheOriginalReadsOurLog
+    EtcdGoesOnFromASnapshotSavedUnderLoad
+    # audit
+    RecordsOfEachKindOfRequest
+    # auth
+    EveryCallOfEverybody PermissionsInsideNestedTransactions LeasesArePermittedByTheirKeys
+    AWatchOfOneKeyTellsOfNoOther ForgedJSONWebTokens MalformedTokens
+    # cluster
+    LeaderKilled LeaderCutFromTheRest FollowerCatchesUpBySnapshot RollingMigration Storm
+    # damage
+    Damage
+    # differential
+    RandomRequestsAreAnsweredAlike RequestsAtBoundariesAreAnsweredAlike
+    # healing
+    ClusterHealsAndGrowsUnderLoad
+    # locks
+    AbandonedAttemptsNeverReleaseAHeldLock WaiterFailsAsSoonAsItsKeyIsGone
+    # tls
+    WalkThrough
+    # utl
+    WhatKvorumSavedTheOriginalServes EtcdGoesOnWithWhatKvorumLeft
   )
-  core=$(IFS='|' && echo "^Test(${core_tests[*]})\$")
-  while read -r name; do
-    read -r sum _ < <(cksum <<<"$name")
-    if [[ ! $name =~ $core ]] && ((sum % count + 1 != index)); then omitted+=("$name"); fi
-  done < <(grep -rhoP --include='*_test.go' '^func \KTest\w+' "${slow[@]}")
-  (IFS='|' && echo "^(${omitted[*]})\$")
+  go_tests -run "$(IFS='|' && echo "^Test(${names[*]})\$")" "${packages[@]}"
+  for name in "${names[@]}"; do
+    if ! grep -aqE "^--- (PASS|FAIL): Test$name " "$log"; then
+      echo "compat: the core test Test$name was skipped or did not run"
+      failed=$((failed + 1))
+    fi
+  done
 }
 
 etcds_tests() {
@@ -203,12 +214,13 @@ elif [[ ${1:-} == helm ]]; then
 elif [[ ${1:-} == kubeadm ]]; then
   kubeadm_tests "${@:2}"
 elif [[ ${1:-} == -package ]]; then
-  [[ -d ${2:-} ]] || fail "-package expects a folder of tests/compat, such as cluster"
-  go_tests "${@:3}" "./$2"
-elif [[ ${1:-} == -share ]]; then
-  [[ ${2:-} =~ ^([1-9][0-9]*)/([1-9][0-9]*)$ ]] && ((BASH_REMATCH[1] <= BASH_REMATCH[2])) ||
-    fail "-share expects I/N with 1 <= I <= N, such as 2/3"
-  go_tests -skip "$(tests_outside_share "$2")" "${@:3}" ./...
+  IFS=, read -ra folders <<<"${2:-}"
+  for folder in "${folders[@]:-}"; do
+    [[ -d $folder ]] || fail "-package expects folders of tests/compat, such as cluster or auth,tls"
+  done
+  go_tests "${@:3}" "${folders[@]/#/./}"
+elif [[ ${1:-} == -core ]]; then
+  core_tests
 else
   go_tests "$@" ./...
   if (($# == 0)); then etcds_tests; fi

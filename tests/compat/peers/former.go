@@ -30,6 +30,9 @@ func newPatchRelease(release, module string) patchRelease {
 // the sources of the servers that are built on demand.
 func RunTestsOffline(run func() int) {
 	for release, patch := range patchReleases {
+		if coreOnly {
+			break
+		}
 		list := exec.Command("go", "list", "-deps", patch.server.pkg)
 		list.Dir, list.Stderr = filepath.Join(moduleDir(), patch.server.module), os.Stderr
 		if err := list.Run(); err != nil {

@@ -28,6 +28,12 @@ var tools = map[string]tool{
 	"etcd-3.6":       {"peers/etcd36", "go.etcd.io/etcd/server/v3"},
 }
 
+// coreOnly is set by `run.sh -core`, whose tests need only these tools of the current release.
+var (
+	coreOnly  = os.Getenv("COMPAT_CORE") != ""
+	coreTools = map[string]bool{"etcd": true, "etcdctl": true, "etcdutl": true}
+)
+
 func (t tool) build(name string) error {
 	cmd := exec.Command("go", "build", "-o", ToolPath(name), t.pkg)
 	cmd.Dir = filepath.Join(moduleDir(), t.module)
@@ -39,6 +45,9 @@ func (t tool) build(name string) error {
 
 var buildOnce = sync.OnceValue(func() error {
 	for name, tool := range tools {
+		if coreOnly && !coreTools[name] {
+			continue
+		}
 		if err := tool.build(name); err != nil {
 			return err
 		}
@@ -52,6 +61,9 @@ func Tool(t testing.TB, name string) string {
 	t.Helper()
 	if _, ok := tools[name]; !ok {
 		t.Fatalf("go.mod has no tool %q", name)
+	}
+	if coreOnly && !coreTools[name] {
+		t.Fatalf("a core test must not need %s", name)
 	}
 	if err := buildOnce(); err != nil {
 		t.Fatal(err)

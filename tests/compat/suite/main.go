@@ -7,7 +7,7 @@
 // process of its own, several at a time (place.go, run.go), and each case must report a result.
 // Only the tests in retries.txt are retried after a failure (retry.go).
 //
-//	go run ./suite [-list] [-delays] [-run REGEX] [-share I/N] [-jobs N] [PACKAGE...]
+//	go run ./suite [-list] [-delays] [-run REGEX] [-jobs N] [PACKAGE...]
 //	go run ./suite [-list] [-full] [-run REGEX] [-count N] robustness
 //
 // A package is common, e2e, or e2e-kvorumutl: those tests of e2e that use etcdutl, with kvorumutl in
@@ -35,7 +35,6 @@ import (
 type options struct {
 	list     bool
 	only     string
-	share    share
 	jobs     int
 	delays   bool
 	full     bool
@@ -47,7 +46,6 @@ func main() {
 	var o options
 	flag.BoolVar(&o.list, "list", false, "list every test case, with the reason if it is excluded, and exit")
 	flag.StringVar(&o.only, "run", "", "run only the cases that match, as `go test -run` does")
-	flag.Var(&o.share, "share", "run the core tests and part `I/N` of the others")
 	flag.IntVar(&o.jobs, "jobs", 2*runtime.NumCPU()+1, "number of tests to run in parallel; they mostly wait")
 	flag.BoolVar(&o.delays, "delays", false, "also run the latency tests, which require an idle host")
 	flag.BoolVar(&o.full, "full", false, "robustness: also inject each failpoint in turn")
@@ -99,7 +97,6 @@ func suite(o options) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	cases = o.share.filter(cases)
 	if o.list {
 		printList(cases)
 		return true, nil
