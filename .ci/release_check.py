@@ -1,4 +1,7 @@
-"""Runs the steps of release_steps.py, and records each result with its commit.
+"""Runs the steps and the long suites of release_steps.py, and records each result with its commit.
+
+A step counts only on the commit on which it ran. A long suite also counts on other commits until
+its subject changes, and is always shown with its own commit.
 
 A result is saved as soon as its step ends, so a stopped run loses only the step in progress.
 Several runs can share the steps: each skips those that another one is running or has run.
@@ -18,10 +21,15 @@ from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from release_steps import Step, release_steps
+from release_steps import Step, long_suites, release_steps
 
-# `./dev lint` rewrites this file, which has no effect on any result.
-LINT_CACHE = ".ci/lint-cache"
+# The results of the long suites that --save has published.
+SAVED_RESULTS = ".ci/long-suites.json"
+# These variables could shorten a suite, or substitute a program or the repository.
+UNWANTED_VARIABLE = re.compile(
+    r"(KVORUM|ETCD|COMPAT_|DIFFERENTIAL_|GTEST_|GOFAIL_).*|.*_BIN|.*SAN_OPTIONS|GOFLAGS|RC_PARAMS"
+    r"|NODE_OPTIONS|LD_PRELOAD|BASH_ENV|GIT_(DIR|WORK_TREE|INDEX_FILE)"
+)
 # How long a stopped step may take to end its servers and remove its mounts.
 STOP_TIMEOUT_SECONDS = 60
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
@@ -42,6 +50,8 @@ class Result:
     commit: str
     # A result does not count for a step whose command has changed since.
     command: str
+    # The time in UTC, in a format that sorts.
+    finished: str
     seconds: int
     counts: str
 
@@ -50,21 +60,34 @@ class Repository:
     def __init__(self, root: Path) -> None:
         self.root = root
 
-    def git(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
+    def git(self, *arguments: str) -> str:
         command = ["git", "-C", str(self.root), *arguments]
-        return subprocess.run(command, capture_output=True, text=True, check=False)
+        git = subprocess.run(command, env=step_environment(), capture_output=True, text=True)
+        if git.returncode != 0:
+            raise CheckError(git.stderr.strip())
+        return git.stdout
 
     def head(self) -> str:
-        head = self.git("rev-parse", "HEAD")
-        if head.returncode != 0:
-            raise CheckError(head.stderr.strip())
-        return head.stdout.strip()
+        return self.git("rev-parse", "HEAD").strip()
 
-    def has_changes(self) -> bool:
-        return self.git("status", "--porcelain", "--", ".", f":!{LINT_CACHE}").stdout != ""
+    def changes(self) -> list[str]:
+        """Returns the files that differ from HEAD, and those that git was told not to compare."""
+        status = self.git("status", "--porcelain", "--untracked-files=normal").splitlines()
+        hidden = [line for line in self.git("ls-files", "-v").splitlines() if line[0] in "hsS"]
+        return [line[2:].strip() for line in status + hidden]
 
-    def is_ancestor(self, commit: str) -> bool:
-        return self.git("merge-base", "--is-ancestor", commit, "HEAD").returncode == 0
+    def modification_times(self) -> list[int]:
+        """Returns a value that also changes if a tracked file is edited and then restored."""
+        paths = (self.root / name for name in self.git("ls-files", "-z").split("\0") if name)
+        return [path.lstat().st_mtime_ns for path in paths if os.path.lexists(path)]
+
+    def compare(self, first: str, second: str, paths: tuple[str, ...]) -> str:
+        """Returns whether the paths differ between two commits, in the words of the table."""
+        try:
+            changed = self.git("diff-tree", "-r", "--name-only", first, second, "--", *paths)
+        except CheckError:
+            return "unknown commit"
+        return "changed" if changed else "unchanged"
 
 
 @contextlib.contextmanager
@@ -79,33 +102,44 @@ def file_lock(path: Path, wait: bool) -> Iterator[bool]:
         yield is_held
 
 
-class Results:
-    """The latest result of each step, in a JSON file."""
+def read_results(path: Path) -> dict[str, Result]:
+    try:
+        stored = json.loads(path.read_text()) if path.exists() else {}
+        return {name: Result(**fields) for name, fields in stored.items()}
+    except (ValueError, TypeError, AttributeError) as error:
+        raise CheckError(f"{path} is damaged; delete it to start again: {error}") from error
 
-    def __init__(self, path: Path) -> None:
-        self.path = path
+
+def write_results(path: Path, results: dict[str, Result]) -> None:
+    stored = {name: asdict(result) for name, result in sorted(results.items())}
+    temporary = path.with_suffix(".tmp")
+    temporary.write_text(json.dumps(stored, indent=2) + "\n")
+    temporary.replace(path)
+
+
+class Results:
+    """The latest result of each step, from this host's records and from the saved ones."""
+
+    def __init__(self, local: Path, saved: Path) -> None:
+        self.local = local
+        self.saved = saved
         self.load()
 
     def load(self) -> None:
-        path = self.path
-        try:
-            stored = json.loads(path.read_text()) if path.exists() else {}
-            self.by_name = {name: Result(**fields) for name, fields in stored.items()}
-        except (ValueError, TypeError, AttributeError) as error:
-            raise CheckError(f"{path} is damaged; delete it to start again: {error}") from error
+        both = [*read_results(self.saved).items(), *read_results(self.local).items()]
+        self.by_name = dict(sorted(both, key=lambda item: item[1].finished))
 
     def of(self, step: Step) -> Result | None:
         result = self.by_name.get(step.name)
         return result if result is not None and result.command == step.command else None
 
     def record(self, step: Step, result: Result) -> None:
-        with file_lock(self.path.with_suffix(".lock"), wait=True):
-            self.load()
-            self.by_name[step.name] = result
-            temporary = self.path.with_suffix(".tmp")
-            stored = {name: asdict(each) for name, each in self.by_name.items()}
-            temporary.write_text(json.dumps(stored, indent=2) + "\n")
-            temporary.replace(self.path)
+        with file_lock(self.local.with_suffix(".lock"), wait=True):
+            write_results(self.local, {**read_results(self.local), step.name: result})
+        self.load()
+
+    def save(self, suites: list[Step]) -> None:
+        write_results(self.saved, {s.name: result for s in suites if (result := self.of(s))})
 
 
 @contextlib.contextmanager
@@ -142,45 +176,49 @@ def stop_process_group(process: "subprocess.Popen[bytes]") -> None:
 
 
 def step_environment() -> dict[str, str]:
-    """Returns the environment without the variables that shorten a suite or replace its server."""
     inherited = {
-        name: value
-        for name, value in os.environ.items()
-        if not name.startswith(("KVORUM_", "COMPAT_", "DIFFERENTIAL_", "GTEST_"))
+        name: value for name, value in os.environ.items() if not UNWANTED_VARIABLE.fullmatch(name)
     }
     # With CI set, a test whose tools are missing fails.
     return {**inherited, "CI": "true", "KVORUM_WERROR": "ON"}
 
 
+def markdown_table(rows: list[list[str]]) -> str:
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    rows = [rows[0], ["-" * width for width in widths], *rows[1:]]
+    return "".join("| " + " | ".join(map(str.ljust, row, widths)) + " |\n" for row in rows)
+
+
 class ReleaseCheck:
-    def __init__(self, root: Path, steps: list[Step], accept_earlier: bool) -> None:
+    def __init__(self, root: Path, steps: list[Step]) -> None:
         self.repository = Repository(root)
-        self.steps = steps
-        self.accept_earlier = accept_earlier
+        self.steps = [step for step in steps if not step.subject]
+        self.long_suites = [step for step in steps if step.subject]
         self.directory = root / "build/release-check"
         self.directory.mkdir(parents=True, exist_ok=True)
-        self.results = Results(self.directory / "results.json")
+        self.results = Results(self.directory / "records.json", root / SAVED_RESULTS)
         self.commit = self.repository.head()
 
     def is_done(self, step: Step) -> bool:
         result = self.results.of(step)
         if result is None or not result.passed:
             return False
-        if result.commit == self.commit:
-            return True
-        return self.accept_earlier and self.repository.is_ancestor(result.commit)
+        if step.subject:
+            return self.repository.compare(result.commit, self.commit, step.subject) == "unchanged"
+        return result.commit == self.commit
 
-    def pending(self) -> list[Step]:
+    def pending(self, steps: list[Step]) -> list[Step]:
         """Returns the steps that are not done. Those that passed on another commit come last."""
 
         def has_passed(step: Step) -> bool:
             result = self.results.of(step)
             return result is not None and result.passed
 
-        return sorted((step for step in self.steps if not self.is_done(step)), key=has_passed)
+        return sorted((step for step in steps if not self.is_done(step)), key=has_passed)
 
     def run(self, steps: list[Step]) -> None:
         """Runs the steps, also after one has failed."""
+        self.require_clean_commit()
         at_start = {step: self.results.of(step) for step in steps}
         for number, step in enumerate(steps, 1):
             label = f"[{number}/{len(steps)}] {step.name}"
@@ -195,17 +233,23 @@ class ReleaseCheck:
     def run_and_record(self, step: Step, label: str) -> None:
         log = self.directory / f"{step.name}.log"
         print(f"{label}, logging to {log.relative_to(self.repository.root)}", flush=True)
-        self.require_unchanged_tree()
+        times = self.repository.modification_times()
+        self.require_clean_commit()
         result = self.run_step(step, log)
-        self.require_unchanged_tree()
+        self.require_clean_commit()
+        if self.repository.modification_times() != times:
+            raise CheckError(f"files were modified during {step.name}; run it again")
+        # Only the log of a recorded result bears the commit's name.
+        log = log.replace(log.with_name(f"{step.name}-{self.commit[:8]}.log"))
         self.results.record(step, result)
-        print("      passed" if result.passed else "      FAILED", flush=True)
+        print(f"      {'passed' if result.passed else 'FAILED'}; see {log.name}", flush=True)
 
-    def require_unchanged_tree(self) -> None:
+    def require_clean_commit(self) -> None:
         if self.repository.head() != self.commit:
             raise CheckError("the commit has changed during the check; run it again")
-        if self.repository.has_changes():
-            raise CheckError("a result must belong to a commit, but the tree has changes")
+        if changes := self.repository.changes():
+            files = ", ".join(changes[:5])
+            raise CheckError(f"a result must belong to a commit, but the tree has changes: {files}")
 
     def run_step(self, step: Step, log: Path) -> Result:
         start = time.monotonic()
@@ -223,72 +267,93 @@ class ReleaseCheck:
                 cleanup.callback(stop_process_group, process)
             passed = process.wait() == 0
         counts = "; ".join(COUNTS.findall(log.read_text(errors="replace")))
-        return Result(passed, self.commit, step.command, round(time.monotonic() - start), counts)
+        finished = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+        seconds = round(time.monotonic() - start)
+        return Result(passed, self.commit, step.command, finished, seconds, counts)
 
     def row(self, step: Step) -> list[str]:
         result = self.results.of(step)
-        if result is None:
-            return [step.name, "not run", "", "", ""]
-        outcome = "passed" if result.passed else "FAILED"
-        if result.passed and not self.is_done(step):
-            outcome = "outdated"
-        minutes = str(round(result.seconds / 60))
-        return [step.name, outcome, result.commit[:8], minutes, result.counts]
+        if result is None or not (step.subject or result.commit == self.commit):
+            return [step.name, "not run", *[""] * (4 if step.subject else 3)]
+        row = [step.name, "passed" if result.passed else "FAILED", result.commit[:8]]
+        if step.subject:
+            row.append(self.repository.compare(result.commit, self.commit, step.subject))
+        return [*row, str(round(result.seconds / 60)), result.counts]
 
-    def table(self) -> str:
-        """Returns the results as a Markdown table, with a closing line."""
-        rows = [["step", "result", "commit", "minutes", "tests"], *map(self.row, self.steps)]
-        widths = [max(map(len, column)) for column in zip(*rows)]
-        rows.insert(1, ["-" * width for width in widths])
-        lines = ["| " + " | ".join(map(str.ljust, row, widths)) + " |" for row in rows]
-        done = sum(map(self.is_done, self.steps))
-        closing = f"{done} of {len(self.steps)} steps have passed for {self.commit[:8]}."
-        return "\n".join([*lines, "", closing])
+    def report(self) -> str:
+        """Returns the results as two Markdown tables, each with a closing line."""
+        suites = [["long suite", "result", "commit", "subject since", "minutes", "tests"]]
+        steps = [["step", "result", "commit", "minutes", "tests"]]
+        return (
+            f"{markdown_table(suites + list(map(self.row, self.long_suites)))}\n"
+            f"{len(self.pending(self.long_suites))} of {len(self.long_suites)} long suites are due."
+            f"\n\n{markdown_table(steps + list(map(self.row, self.steps)))}\n"
+            f"{sum(map(self.is_done, self.steps))} of {len(self.steps)} steps have passed on "
+            f"{self.commit[:8]}."
+        )
 
 
 def parse_arguments(arguments: list[str], names: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        prog="./dev release-check", description="Run the full form of every suite."
+        prog="./dev release-check",
+        description="Run the short form of every suite on the current commit.",
     )
-    parser.add_argument("steps", nargs="*", metavar="STEP", help="run only these steps, again")
-    parser.add_argument("--table", action="store_true", help="print the results and run nothing")
-    parser.add_argument(
-        "--accept-earlier", action="store_true", help="count steps that passed on an ancestor"
-    )
+    add = parser.add_argument
+    add("steps", nargs="*", metavar="NAME", help="run only these steps or long suites, again")
+    add("--long", action="store_true", help="run the long suites that are due, and no steps")
+    add("--table", action="store_true", help="print the results and run nothing")
+    add("--save", action="store_true", help=f"write the long suites' results to {SAVED_RESULTS}")
+    add("--accept-earlier", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args(arguments)
+    if options.accept_earlier:
+        parser.error(
+            "--accept-earlier was removed: every step must pass on the current commit. Only the "
+            "long suites (--long) keep their results until their subject changes."
+        )
+    if options.steps and options.long:
+        parser.error("give either --long or names")
+    if options.save and len(arguments) > 1:
+        parser.error("--save runs nothing, and accepts no other arguments")
     for name in options.steps:
         if name not in names:
-            parser.error(f"unknown step {name!r}; the steps are: {', '.join(names)}")
+            parser.error(f"unknown name {name!r}; the names are: {', '.join(names)}")
     return options
 
 
-def main(root: Path, steps: list[Step], arguments: list[str]) -> int:
+def main(root: Path, steps: list[Step], arguments: list[str], is_root: bool) -> int:
     """Returns 0 if the chosen steps have passed, 1 if not, and 2 if the check cannot run."""
     options = parse_arguments(arguments, [step.name for step in steps])
-    chosen = [step for step in steps if step.name in options.steps]
+    named = [step for step in steps if step.name in options.steps]
     for number in STOP_SIGNALS:
         # Under nohup, SIGHUP stays ignored.
         if signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, signal.default_int_handler)
-    stopped = False
+    complete = True
     try:
-        check = ReleaseCheck(root, steps, options.accept_earlier)
+        check = ReleaseCheck(root, steps)
+        chosen = named or (check.long_suites if options.long else check.steps)
+        if options.save:
+            check.results.save(check.long_suites)
+            print(f"Wrote {SAVED_RESULTS}. Commit it before the next check.")
+            return 0
         if not options.table:
+            if not is_root:
+                raise CheckError("run it as root, or many tests would be skipped")
             try:
-                check.run(chosen or check.pending())
+                check.run(named or check.pending(chosen))
             except KeyboardInterrupt:
-                stopped = True
+                complete = False
                 print("Stopped. Run the command again to resume.")
+        print(check.report())
+        if check.repository.changes():
+            complete = False
+            print("The tree has uncommitted changes, which these results do not cover.")
     except CheckError as error:
         print(f"release-check: {error}", file=sys.stderr)
         return 2
-    print(check.table())
-    return 0 if not stopped and all(map(check.is_done, chosen or steps)) else 1
+    return 0 if complete and not check.pending(chosen) else 1
 
 
 if __name__ == "__main__":
     ROOT = Path(__file__).resolve().parent.parent
-    if os.geteuid() != 0 and not {"--table", "--help", "-h"} & set(sys.argv):
-        print("release-check: run it as root, or many tests would be skipped", file=sys.stderr)
-        sys.exit(2)
-    sys.exit(main(ROOT, release_steps(ROOT), sys.argv[1:]))
+    sys.exit(main(ROOT, release_steps(ROOT) + long_suites(ROOT), sys.argv[1:], os.geteuid() == 0))

@@ -1,5 +1,6 @@
 """Tests release_check.py with small steps in a temporary repository."""
 
+import json
 import os
 import signal
 import subprocess
@@ -8,7 +9,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from release_steps import RELEASED_COMMITS, compat_packages, release_steps
+import release_steps
 
 CI_DIRECTORY = Path(__file__).resolve().parent
 DRIVER = """
@@ -16,8 +17,12 @@ import sys
 from pathlib import Path
 from release_check import main
 from release_steps import Step
-sys.exit(main(Path.cwd(), [Step(*item) for item in {steps!r}.items()], sys.argv[1:]))
+steps = [Step(*item) for item in {steps!r}.items()]
+steps.append(Step("long", "echo L >>build/ran; test ! -e build/broken", ("src",)))
+sys.exit(main(Path.cwd(), steps, sys.argv[1:], is_root=True))
 """
+INHERITED = ["COMPAT_SHORT", "KVORUM_BIN", "KVORUMUTL_BIN", "KUBE_APISERVER_BIN", "ETCD_3_4",
+             "GOFLAGS", "TSAN_OPTIONS", "GIT_DIR"]
 
 
 class ReleaseCheckTest(unittest.TestCase):
@@ -26,6 +31,9 @@ class ReleaseCheckTest(unittest.TestCase):
         self.addCleanup(directory.cleanup)
         self.root = Path(directory.name)
         (self.root / ".gitignore").write_text("build\n")
+        (self.root / ".ci").mkdir()
+        (self.root / "src").mkdir()
+        (self.root / "src/code").write_text("1")
         self.git("init")
         self.first = self.commit()
         self.steps = {"a": "echo a >>build/ran", "b": "echo b >>build/ran; test ! -e build/broken"}
@@ -44,7 +52,7 @@ class ReleaseCheckTest(unittest.TestCase):
         return subprocess.Popen(
             [sys.executable, "-B", "-c", DRIVER.format(steps=self.steps), *arguments],
             cwd=self.root,
-            env={**os.environ, "PYTHONPATH": str(CI_DIRECTORY), "COMPAT_SHORT": "1"},
+            env={**os.environ, "PYTHONPATH": str(CI_DIRECTORY), **dict.fromkeys(INHERITED, "1")},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -74,23 +82,95 @@ class ReleaseCheckTest(unittest.TestCase):
         self.assertEqual(self.check("a"), (0, "a"))
         second = self.commit()
         self.assertEqual(self.check("--table"), (1, ""))
-        self.assertRegex(self.output, rf"\| a +\| outdated \| {self.first} ")
-        self.assertEqual(self.check("--accept-earlier"), (0, "b"))
-        self.assertRegex(self.output, rf"\| a .* {self.first} .*\n\| b .* {second} ")
-        self.assertEqual(self.check(), (0, "a"))
-
-    def test_new_steps_run_before_outdated_ones(self) -> None:
-        self.check("a")
-        self.commit()
+        self.assertIn(f"0 of 2 steps have passed on {second}", self.output)
+        self.assertNotIn("| passed", self.output)
+        self.assertEqual(self.check("--accept-earlier"), (2, ""))
+        self.assertIn("was removed", self.output)
         self.assertEqual(self.check(), (0, "ba"))
+        self.assertIn(f"2 of 2 steps have passed on {second}", self.output)
 
-    def test_results_of_another_branch_or_command_do_not_count(self) -> None:
+    def test_a_long_suite_keeps_its_commit_until_its_subject_changes(self) -> None:
+        self.assertEqual(self.check(), (0, "ab"))
+        self.assertIn("1 of 1 long suites are due", self.output)
+        self.assertEqual(self.check("--long"), (0, "L"))
+        (self.root / "other").touch()
+        self.commit()
+        self.assertEqual(self.check("--long"), (0, ""))
+        self.assertRegex(self.output, rf"\| long +\| passed \| {self.first} \| unchanged ")
+        (self.root / "src/code").write_text("2")
+        third = self.commit()
+        self.assertEqual(self.check("--long", "--table"), (1, ""))
+        self.assertRegex(self.output, rf"\| long +\| passed \| {self.first} \| changed ")
+        (self.root / "build/broken").touch()
+        self.assertEqual(self.check("--long"), (1, "L"))
+        self.assertRegex(self.output, rf"\| long +\| FAILED \| {third} \| unchanged ")
+        self.assertIn("1 of 1 long suites are due", self.output)
+
+    def test_saved_results_reach_another_clone(self) -> None:
+        self.check("a", "long")
+        self.assertEqual(self.check("--save"), (0, ""))
+        saved = self.root / ".ci/long-suites.json"
+        self.assertEqual(list(json.loads(saved.read_text())), ["long"])
+        self.commit()
+        (self.root / "build/release-check/records.json").unlink()
+        self.assertEqual(self.check("--long"), (0, ""))
+        self.assertRegex(self.output, rf"\| long +\| passed \| {self.first} \| unchanged ")
+        saved.write_text(saved.read_text().replace(self.first, "0" * 8))
+        self.commit()
+        self.assertEqual(self.check("--long", "--table"), (1, ""))
+        self.assertIn("| 00000000 | unknown commit ", self.output)
+        self.assertEqual(self.check("--long"), (0, "L"))
+
+    def test_ignores_records_of_the_old_format(self) -> None:
+        old = {"passed": True, "commit": self.git("rev-parse", "HEAD").strip(),
+               "command": self.steps["a"], "seconds": 0, "counts": ""}
+        (self.root / "build/release-check").mkdir()
+        (self.root / "build/release-check/results.json").write_text(json.dumps({"a": old}))
+        self.assertEqual(self.check(), (0, "ab"))
+
+    def test_results_of_another_command_do_not_count(self) -> None:
         self.check()
         self.steps["b"] += " && true"
-        self.assertEqual(self.check("--accept-earlier"), (0, "b"))
-        (self.root / "file").touch()
-        self.commit("--amend")
-        self.assertEqual(self.check("--accept-earlier"), (0, "ab"))
+        self.assertEqual(self.check(), (0, "b"))
+
+    def test_records_nothing_if_a_step_saw_other_files(self) -> None:
+        (self.root / "src/code").write_text("2")
+        second = self.commit()
+        for command in [
+            "echo 3 >src/code && git checkout src/code",
+            f"git checkout {self.first} && git checkout {second}",
+            f"git checkout {self.first}",
+        ]:
+            with self.subTest(command):
+                self.steps["a"] = command
+                self.assertEqual(self.check()[0], 2)
+                self.assertEqual(list(self.root.glob("build/release-check/*.json")), [])
+                self.assertEqual(list(self.root.glob("build/release-check/a-*.log")), [])
+
+    def test_a_passed_commit_does_not_cover_uncommitted_changes(self) -> None:
+        self.assertEqual(self.check(), (0, "ab"))
+        (self.root / "src/code").write_text("2")
+        self.assertEqual(self.check(), (2, ""))
+        self.git("update-index", "--assume-unchanged", "src/code")
+        self.assertEqual(self.check(), (2, ""))
+        self.assertIn("src/code", self.output)
+        self.assertEqual(self.check("--table"), (1, ""))
+        self.assertIn("uncommitted changes", self.output)
+
+    def test_a_former_release_is_rebuilt_unless_its_build_is_intact(self) -> None:
+        (self.root / "dev").write_text(
+            '#!/bin/sh\necho B >>build/ran; cd "$(dirname "$0")"; mkdir -p build/release\n'
+            "cp /bin/true build/release/kvorum\n"
+        )
+        (self.root / "dev").chmod(0o755)
+        commit = self.commit()
+        self.steps = {"a": release_steps.with_former_release(commit, "$KVORUM_FORMER_BIN")}
+        self.assertEqual(self.check("a"), (0, "B"))
+        self.assertEqual(self.check("a"), (0, ""))
+        (self.root / f"build/former/{commit}/build/release/kvorum").write_text("#!/bin/sh\n")
+        self.assertEqual(self.check("a"), (0, "B"))
+        (self.root / f"build/former/{commit}/built").unlink()
+        self.assertEqual(self.check("a"), (0, "B"))
 
     def test_records_nothing_for_a_changed_tree(self) -> None:
         self.steps["a"] += "; touch new"
@@ -100,8 +180,9 @@ class ReleaseCheckTest(unittest.TestCase):
         self.check("--table")
         self.assertRegex(self.output, r"\| a +\| not run ")
 
-    def test_steps_run_in_their_full_form(self) -> None:
-        self.steps = {"a": 'test -z "$COMPAT_SHORT" && test "$CI" = true', "b": "false | true"}
+    def test_steps_inherit_no_variable_that_changes_them(self) -> None:
+        inherited = "".join(f"${name}" for name in INHERITED)
+        self.steps = {"a": f'test -z "{inherited}" && test "$CI" = true', "b": "false | true"}
         self.assertEqual(self.check("a")[0], 0)
         self.assertEqual(self.check("b")[0], 1)
 
@@ -132,9 +213,11 @@ class ReleaseCheckTest(unittest.TestCase):
 
     def test_reports_bad_input(self) -> None:
         self.assertEqual(self.check("c"), (2, ""))
-        self.assertIn("the steps are: a, b", self.output)
+        self.assertIn("the names are: a, b, long", self.output)
+        self.assertEqual(self.check("--long", "a"), (2, ""))
+        self.assertEqual(self.check("--save", "long"), (2, ""))
         self.check()
-        (self.root / "build/release-check/results.json").write_text("{")
+        (self.root / "build/release-check/records.json").write_text("{")
         self.assertEqual(self.check(), (2, ""))
         self.assertIn("is damaged", self.output)
 
@@ -142,13 +225,21 @@ class ReleaseCheckTest(unittest.TestCase):
 class StepsTest(unittest.TestCase):
     def test_covers_every_package_and_release(self) -> None:
         root = CI_DIRECTORY.parent
-        steps = release_steps(root)
+        steps = release_steps.release_steps(root) + release_steps.long_suites(root)
         names = [step.name for step in steps]
         self.assertCountEqual(names, set(names))
-        self.assertLessEqual({".", "cluster", "accidents/volumes"}, set(compat_packages(root)))
-        self.assertLessEqual({f"upgrade-{commit}" for commit in RELEASED_COMMITS}, set(names))
+        self.assertLessEqual({"compat", "compat-accidents-volumes", "upgrade-9382ec65"}, {*names})
+        self.assertIn(release_steps.OLDER_RELEASE, release_steps.released_commits(root))
+        self.assertIn(" wal;", steps[names.index("fuzz")].command)
         for step in steps:
             subprocess.run(["bash", "-n", "-c", step.command], check=True)
+
+    def test_every_path_of_a_subject_exists(self) -> None:
+        root = CI_DIRECTORY.parent
+        for suite in release_steps.long_suites(root):
+            self.assertTrue(suite.subject, suite.name)
+            for path in suite.subject:
+                self.assertTrue(any(root.glob(path.removeprefix(":(glob)"))), path)
 
 
 if __name__ == "__main__":

@@ -1,16 +1,15 @@
-"""The steps of ./dev release-check: the full form of every suite. See docs/release.md."""
+"""The steps and the long suites of ./dev release-check. See docs/release.md."""
 
+import re
 from dataclasses import dataclass
 from pathlib import Path
 
-# The commit of every release. A rolling upgrade from each, and back, must work.
-RELEASED_COMMITS = ("d624023", "a226f61", "8b0bdf9b")
+# Version 0.2. Many Go tests expect their former release to lack the features of 0.3, such as
+# checkpoints, --auto-join and the relay, so this commit does not advance with each release.
+OLDER_RELEASE = "8b0bdf9b"
 
-SIMULATION_SEEDS = 10_000
-SEEDS_PER_STEP = 2_000
-
-# These packages need more than `go test`, and have steps of their own.
-SEPARATE_PACKAGES = ("controlplane", "helm", "kubeadm", "suite/robustness")
+# The Go tests of this package are compiled only by `./dev compat robustness`.
+ROBUSTNESS_PACKAGE = "suite/robustness"
 
 # The tests in which members of a former release take part, by package.
 FORMER_RELEASE_TESTS = {
@@ -24,6 +23,12 @@ class Step:
     name: str
     # A bash command, which runs in the root of the repository.
     command: str
+    # The files and folders whose change makes a long suite due. Only long suites have a subject.
+    subject: tuple[str, ...] = ()
+
+
+def released_commits(root: Path) -> list[str]:
+    return re.findall(r"^[0-9a-f]+", (root / ".ci/released-commits").read_text(), re.MULTILINE)
 
 
 def compat_packages(root: Path) -> list[str]:
@@ -32,27 +37,32 @@ def compat_packages(root: Path) -> list[str]:
     modules = {file.parent for file in compat.rglob("go.mod")} - {compat}
     folders = {file.parent for file in compat.rglob("*_test.go")}
     own = (folder for folder in folders if not modules & {folder, *folder.parents})
-    return sorted(str(folder.relative_to(compat)) for folder in own)
+    return sorted({str(folder.relative_to(compat)) for folder in own} - {ROBUSTNESS_PACKAGE})
 
 
 def with_former_release(commit: str, command: str) -> str:
-    """Returns a command that builds the server of `commit` and then runs `command` with it."""
+    """Returns a command that builds the server of `commit` and then runs `command` with it.
+
+    An earlier build is reused only if it was completed, is unmodified and still starts.
+    """
     tree = f"build/former/{commit}"
     server = f"{tree}/build/release/kvorum"
+    is_usable = f"sha256sum --check --status {tree}/built && {server} --version"
     build = (
-        f"git archive {commit} | tar -x -C {tree} && "
-        f"cd {tree} && KVORUM_WERROR= ./dev build --target kvorum"
+        f"rm -rf {tree} && mkdir {tree} && git archive {commit} | tar -x -C {tree} && "
+        f"KVORUM_WERROR= {tree}/dev build --target kvorum && sha256sum {server} >{tree}/built"
     )
     return (
-        f"mkdir -p {tree} && flock {tree}.lock sh -c 'test -x {server} || {{ {build}; }}' && "
+        f"mkdir -p build/former && "
+        f"flock {tree}.lock bash -o pipefail -c '{is_usable} || {{ {build}; }}' && "
         f"export KVORUM_FORMER_BIN=$PWD/{server} && {command}"
     )
 
 
 def compat_step(package: str) -> Step:
     name = "compat" if package == "." else "compat-" + package.replace("/", "-")
-    command = f"KVORUM_ALL_STEPS=1 ./dev compat -package {package} -timeout 3h"
-    return Step(name, with_former_release(RELEASED_COMMITS[-1], command))
+    command = f"COMPAT_SHORT=1 ./dev compat -package {package}"
+    return Step(name, with_former_release(OLDER_RELEASE, command))
 
 
 def upgrade_step(commit: str) -> Step:
@@ -63,46 +73,105 @@ def upgrade_step(commit: str) -> Step:
     return Step(f"upgrade-{commit}", with_former_release(commit, command))
 
 
-def simulation_step(first_seed: int) -> Step:
-    command = f"./dev sim {first_seed} --seeds {SEEDS_PER_STEP} --keep-going"
-    return Step(f"sim-{first_seed}", command)
-
-
 def release_steps(root: Path) -> list[Step]:
-    """Returns the steps in the order in which they run. The slowest come last."""
-    packages = [name for name in compat_packages(root) if name not in SEPARATE_PACKAGES]
+    """Returns the steps in the order in which they run."""
     return [
         Step("lint", "./dev check --no-test && ./dev lint locks"),
-        Step("tests", "KVORUM_ALL_STEPS=1 ./dev test"),
+        Step("tests", "KVORUM_ALL_STEPS=1 ./dev test --all"),
         Step(
             "failpoint-crashes",
             "./dev build --preset failpoints --target kvorum failpoint_crash_test && "
             "KVORUM_ALL_STEPS=1 ctest --preset failpoints -R failpoint_crash_test",
         ),
-        Step("console", "./dev console test unit browser kubernetes scale"),
-        Step("asan", "./dev test --preset asan"),
-        Step("tsan", "./dev test --preset tsan"),
-        Step("debian-13", "./dev test-on trixie"),
-        Step("packages", "./dev release"),
-        *map(upgrade_step, RELEASED_COMMITS),
-        *map(compat_step, packages),
+        Step("console", "./dev console test"),
+        Step("asan", "./dev test --preset asan --all"),
+        Step("tsan", "./dev test --preset tsan --all"),
+        Step("sim", "./dev sim 1 --seeds 500 --keep-going && tests/sim/planted/run fsync-skipped"),
+        *map(compat_step, compat_packages(root)),
+        *map(upgrade_step, released_commits(root)),
         Step(
             "etcd-suites",
             "./dev build --preset failpoints --target kvorum && "
             "KVORUM_FAILPOINT_BIN=build/failpoints/kvorum ./dev compat suite",
         ),
-        Step("robustness", "./dev compat robustness -full"),
+        Step("robustness", "./dev compat robustness"),
         Step("kubernetes", "./dev compat kubernetes"),
-        Step("helm", "./dev compat helm"),
-        Step("kubeadm", "./dev compat kubeadm"),
-        Step("control-plane", "./dev compat control-plane"),
-        Step("accidents", "./dev compat accidents"),
-        Step(
-            "backup-accidents",
-            with_former_release(RELEASED_COMMITS[-1], "./dev compat backup-accidents"),
+        Step("debian-13", "./dev test-on trixie"),
+        Step("conda", "./dev test-on conda"),
+        Step("packages", "./dev release"),
+    ]
+
+
+def long_suites(root: Path) -> list[Step]:
+    """Returns the long suites. A subject has the suite's own files and the code that it is for."""
+
+    def suite(name: str, command: str, *paths: str) -> Step:
+        return Step(name, command, tuple(" ".join(paths).split()))
+
+    def compat_suite(name: str, packages: list[str], *paths: str) -> Step:
+        command = f"KVORUM_ALL_STEPS=1 ./dev compat -package {','.join(packages)} -timeout 3h"
+        own = [f"tests/compat/{p}" if p != "." else ":(glob)tests/compat/*.go" for p in packages]
+        return suite(name, with_former_release(OLDER_RELEASE, command), *own, harness, *paths)
+
+    harness = "tests/compat/peers tests/compat/go.mod"
+    consensus = "raft server/etcdserver server/membership server/peer server/snapshot server/stages"
+    storage = "wal mvcc server/bootstrap"
+    requests = "api/services proto mvcc/store mvcc/watch server/apply server/calls server/lease"
+    on_node = "deploy/image deploy/lib server/bootstrap tests/compat/node tests/compat/helm"
+
+    cluster_packages = ["cluster", "healing"]
+    storage_packages = ["damage", "utl"]
+    other_packages = sorted({*compat_packages(root)} - {*cluster_packages, *storage_packages})
+    fuzz_targets = [f.name.removesuffix("_fuzz.cc") for f in root.glob("tests/fuzz/*_fuzz.cc")]
+    # The runner counts the results that it finds, so it gets a directory without any.
+    side_by_side = "build/release-check/side-by-side"
+    return [
+        compat_suite("compat-cluster-full", cluster_packages, "raft server features"),
+        compat_suite("compat-storage-full", storage_packages, storage, "cmd/kvorumutl"),
+        compat_suite("compat-other-full", other_packages, requests, "api net cmd server features"),
+        suite("console-scale", "./dev console test scale", "features/console tests/console"),
+        suite(
+            "robustness-full",
+            "./dev compat robustness -full",
+            consensus, storage, requests, harness, "tests/compat/suite",
         ),
-        Step("planted-bugs", "./dev build --target kvorum_sim && tests/sim/planted/run"),
-        *map(simulation_step, range(1, SIMULATION_SEEDS, SEEDS_PER_STEP)),
-        Step("kubernetes-side-by-side", "./dev compat kubernetes side-by-side"),
-        Step("soak", "./dev soak"),
+        suite(
+            "accidents",
+            "./dev compat accidents",
+            "wal server/bootstrap server/health features/health features/join",
+            harness, "tests/compat/accidents",
+        ),
+        suite(
+            "backup-accidents",
+            with_former_release(released_commits(root)[-1], "./dev compat backup-accidents"),
+            "features/backup cmd/kvorumutl", harness, "tests/compat/accidents",
+        ),
+        suite("helm", "./dev compat helm", on_node, "deploy/helm features/join"),
+        suite("kubeadm", "./dev compat kubeadm", on_node, "docs/kubeadm.md tests/compat/kubeadm"),
+        suite(
+            "control-plane",
+            "./dev compat control-plane",
+            consensus, requests, "tests/compat/controlplane",
+        ),
+        suite(
+            "planted-bugs", "./dev build --target kvorum_sim && tests/sim/planted/run", "tests/sim"
+        ),
+        suite(
+            "sim-10000",
+            "./dev sim 1 --seeds 10000 --keep-going",
+            "tests/sim raft wal mvcc server features",
+        ),
+        suite(
+            "fuzz",
+            f"status=0; for target in {' '.join(sorted(fuzz_targets))}; "
+            "do ./dev fuzz $target 600 || status=1; done; exit $status",
+            "tests/fuzz api cmd/kvorum/flags features mvcc net server wal",
+        ),
+        suite(
+            "kubernetes-side-by-side",
+            f"rm -rf {side_by_side}/*/{{results,runs}} && "
+            f"./dev compat kubernetes side-by-side -dir {side_by_side}",
+            requests, "tests/compat/kubernetes/sidebyside tests/compat/kubernetes/upstream",
+        ),
+        suite("soak", "./dev soak", "api base features mvcc net raft server wal tests/compat/soak"),
     ]
