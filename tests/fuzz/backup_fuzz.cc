@@ -11,7 +11,7 @@
 #include "tests/features/backup/format/forged_object.h"
 #include "tests/fuzz/target.h"
 
-namespace kvorum::backup {
+namespace kvorum::backup::backup_fuzz {
 namespace {
 
 template <typename Name>
@@ -81,6 +81,7 @@ void Fuzz(std::string_view bytes) {
 }
 
 }  // namespace
-}  // namespace kvorum::backup
 
-KVORUM_FUZZ(bytes) { kvorum::backup::Fuzz(bytes); }
+KVORUM_FUZZ(backup, bytes) { Fuzz(bytes); }
+
+}  // namespace kvorum::backup::backup_fuzz

@@ -6,7 +6,7 @@
 #include "tests/fuzz/target.h"
 #include "tests/mvcc/boltfile/use_image.h"
 
-namespace kvorum::mvcc::boltfile {
+namespace kvorum::mvcc::boltfile::boltfile_fuzz {
 namespace {
 
 constexpr size_t kMetaBytes = 64;
@@ -32,10 +32,10 @@ std::string WithGoodChecksums(std::string image) {
 }
 
 }  // namespace
-}  // namespace kvorum::mvcc::boltfile
 
-KVORUM_FUZZ(bytes) {
-  using namespace kvorum::mvcc::boltfile;  // NOLINT(google-build-using-namespace)
+KVORUM_FUZZ(boltfile, bytes) {
   (void)UseImage(bytes);
   (void)UseImage(WithGoodChecksums(std::string(bytes)));
 }
+
+}  // namespace kvorum::mvcc::boltfile::boltfile_fuzz

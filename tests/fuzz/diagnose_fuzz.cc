@@ -3,8 +3,12 @@
 #include "features/console/site.h"
 #include "tests/fuzz/target.h"
 
-KVORUM_FUZZ(bytes) {
-  const kvorum::console::Site site;
+namespace kvorum::console::diagnose_fuzz {
+
+KVORUM_FUZZ(diagnose, bytes) {
+  const Site site;
   const int status = site.Handle({.method = "POST", .path = "/ui/diagnose"}, bytes).status;
   CHECK(status == 200 || status == 400 || status == 413) << status;
 }
+
+}  // namespace kvorum::console::diagnose_fuzz

@@ -12,10 +12,12 @@
 #include "cmd/kvorum/flags/flags.h"
 #include "tests/fuzz/target.h"
 
-KVORUM_FUZZ(bytes) {
+namespace kvorum::flags::flags_fuzz {
+
+KVORUM_FUZZ(flags, bytes) {
   std::vector<std::string> args = {"kvorum"};
   std::vector<std::string> environment;
-  for (const absl::string_view word : absl::StrSplit(kvorum::ToAbsl(bytes), '\n')) {
+  for (const absl::string_view word : absl::StrSplit(ToAbsl(bytes), '\n')) {
     // Skips --config-file, which would read an arbitrary file.
     const std::string lower = absl::AsciiStrToLower(word);
     if (absl::StrContains(lower, "config-file") || absl::StrContains(lower, "config_file")) return;
@@ -25,6 +27,8 @@ KVORUM_FUZZ(bytes) {
       args.emplace_back(word);
     }
   }
-  const kvorum::flags::Outcome outcome = kvorum::flags::ParseFlags(args, environment);
+  const Outcome outcome = ParseFlags(args, environment);
   CHECK(outcome.config.has_value() || outcome.exit_code != 0 || !outcome.out.empty());
 }
+
+}  // namespace kvorum::flags::flags_fuzz

@@ -8,7 +8,7 @@
 #include "proto/rpc.pb.h"
 #include "tests/fuzz/target.h"
 
-namespace kvorum::api {
+namespace kvorum::api::gateway_fuzz {
 namespace {
 
 constexpr size_t kMaxValueBytes = 1 << 20;
@@ -33,15 +33,15 @@ void ReadValue(const std::string& value) {
 }
 
 }  // namespace
-}  // namespace kvorum::api
 
-KVORUM_FUZZ(bytes) {
-  using kvorum::api::JsonFramer;
-  JsonFramer framer(kvorum::api::kMaxValueBytes);
+KVORUM_FUZZ(gateway, bytes) {
+  JsonFramer framer(kMaxValueBytes);
   while (!bytes.empty()) {
     const JsonFramer::State state = framer.Feed(&bytes);
     if (state == JsonFramer::State::kError) return;
-    if (state == JsonFramer::State::kValue) kvorum::api::ReadValue(framer.TakeValue());
+    if (state == JsonFramer::State::kValue) ReadValue(framer.TakeValue());
   }
-  if (framer.End() == JsonFramer::State::kValue) kvorum::api::ReadValue(framer.TakeValue());
+  if (framer.End() == JsonFramer::State::kValue) ReadValue(framer.TakeValue());
 }
+
+}  // namespace kvorum::api::gateway_fuzz

@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "tests/fuzz/target.h"
 
-namespace kvorum::api {
+namespace kvorum::api::http2_fuzz {
 namespace {
 
 constexpr size_t kBudgetBytes = 8 << 20;
@@ -71,9 +71,10 @@ void Take(std::string_view bytes, size_t chunk) {
 }
 
 }  // namespace
-}  // namespace kvorum::api
 
-KVORUM_FUZZ(bytes) {
-  kvorum::api::Take(bytes, bytes.size() + 1);
-  kvorum::api::Take(bytes, 11);
+KVORUM_FUZZ(http2, bytes) {
+  Take(bytes, bytes.size() + 1);
+  Take(bytes, 11);
 }
+
+}  // namespace kvorum::api::http2_fuzz

@@ -4,7 +4,7 @@
 #include "features/join/decision.h"
 #include "tests/fuzz/target.h"
 
-namespace kvorum::join {
+namespace kvorum::join::join_fuzz {
 namespace {
 
 const server::MemberInfo& Local() {
@@ -35,12 +35,12 @@ void TakeResponse(const Response& response) {
 }
 
 }  // namespace
-}  // namespace kvorum::join
 
-KVORUM_FUZZ(bytes) {
-  namespace join = kvorum::join;
-  if (const auto request = join::ParseRequest(bytes); request.ok()) join::TakeRequest(*request);
-  if (const auto response = join::ParseResponse(bytes); response.ok()) {
-    join::TakeResponse(*response);
+KVORUM_FUZZ(join, bytes) {
+  if (const auto request = ParseRequest(bytes); request.ok()) TakeRequest(*request);
+  if (const auto response = ParseResponse(bytes); response.ok()) {
+    TakeResponse(*response);
   }
 }
+
+}  // namespace kvorum::join::join_fuzz

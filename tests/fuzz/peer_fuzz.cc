@@ -11,7 +11,7 @@
 #include "server/peer/stream_codec.h"
 #include "tests/fuzz/target.h"
 
-namespace kvorum::server::peer {
+namespace kvorum::server::peer::peer_fuzz {
 namespace {
 
 constexpr MemberId kRemote(1);
@@ -42,17 +42,17 @@ void ReadMessage(std::string_view bytes) {
 }
 
 }  // namespace
-}  // namespace kvorum::server::peer
 
-KVORUM_FUZZ(bytes) {
-  using namespace kvorum::server;  // NOLINT(google-build-using-namespace)
-  for (const peer::StreamKind kind : {peer::StreamKind::kMessage, peer::StreamKind::kMsgApp}) {
-    CHECK(peer::Read(kind, bytes, bytes.size() + 1) == peer::Read(kind, bytes, 7));
+KVORUM_FUZZ(peer, bytes) {
+  for (const StreamKind kind : {StreamKind::kMessage, StreamKind::kMsgApp}) {
+    CHECK(Read(kind, bytes, bytes.size() + 1) == Read(kind, bytes, 7));
   }
-  peer::ReadMessage(bytes);
-  (void)peer::DecodeEntry(bytes);
+  ReadMessage(bytes);
+  (void)DecodeEntry(bytes);
   if (const auto member = ParseMemberJson(bytes); member.ok()) {
     CHECK(ParseMemberJson(EncodeMemberJson(*member)).value() == *member);
   }
   (void)ParseConfChangeContext(bytes);
 }
+
+}  // namespace kvorum::server::peer::peer_fuzz

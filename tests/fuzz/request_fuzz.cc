@@ -15,7 +15,7 @@
 #include "tests/fuzz/target.h"
 #include "tests/server/apply/applier_fixture.h"
 
-namespace kvorum::server {
+namespace kvorum::server::request_fuzz {
 namespace {
 
 constexpr int64_t kMaxTxnOperations = 128;
@@ -110,13 +110,11 @@ std::string ChangeSequence(std::string_view bytes, unsigned seed) {
 #endif  // KVORUM_FUZZER
 
 }  // namespace
-}  // namespace kvorum::server
 
 #ifdef KVORUM_FUZZER
 extern "C" size_t LLVMFuzzerCustomMutator(uint8_t* data, size_t size, size_t max_size,
                                           unsigned seed) {
-  const std::string changed =
-      kvorum::server::ChangeSequence({reinterpret_cast<const char*>(data), size}, seed);
+  const std::string changed = ChangeSequence({reinterpret_cast<const char*>(data), size}, seed);
   if (seed % 8 == 0 || changed.empty() || changed.size() > max_size) {
     return LLVMFuzzerMutate(data, size, max_size);
   }
@@ -124,9 +122,11 @@ extern "C" size_t LLVMFuzzerCustomMutator(uint8_t* data, size_t size, size_t max
 }
 #endif
 
-KVORUM_FUZZ(bytes) {
-  static const kvorum::Status quiet = kvorum::log::Configure({.level = kvorum::log::Level::kFatal});
+KVORUM_FUZZ(request, bytes) {
+  static const Status quiet = log::Configure({.level = log::Level::kFatal});
   CHECK_OK(quiet);
-  (void)kvorum::server::ParseLegacyRequest(bytes);
-  kvorum::server::ApplyAll(bytes);
+  (void)ParseLegacyRequest(bytes);
+  ApplyAll(bytes);
 }
+
+}  // namespace kvorum::server::request_fuzz

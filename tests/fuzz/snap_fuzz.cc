@@ -6,7 +6,7 @@
 #include "tests/fuzz/target.h"
 #include "wal/snap/snapshotter.h"
 
-namespace kvorum::wal::snap {
+namespace kvorum::wal::snap::snap_fuzz {
 namespace {
 
 void Read(std::string_view file) {
@@ -21,12 +21,13 @@ void Read(std::string_view file) {
 }
 
 }  // namespace
-}  // namespace kvorum::wal::snap
 
-KVORUM_FUZZ(bytes) {
-  kvorum::wal::snap::Read(bytes);
+KVORUM_FUZZ(snap, bytes) {
+  Read(bytes);
   snappb::snapshot file;
   file.set_data(bytes.data(), bytes.size());
-  file.set_crc(kvorum::Crc32c(0, bytes));
-  kvorum::wal::snap::Read(file.SerializeAsString());
+  file.set_crc(Crc32c(0, bytes));
+  Read(file.SerializeAsString());
 }
+
+}  // namespace kvorum::wal::snap::snap_fuzz

@@ -14,7 +14,7 @@
 #include "tests/fuzz/target.h"
 #include "tests/testing/manual_clock.h"
 
-namespace kvorum::server {
+namespace kvorum::server::token_fuzz {
 namespace {
 
 constexpr char kMethod[] = "HS256";
@@ -51,10 +51,11 @@ std::string JwtOfJson(std::string_view json) {
 }
 
 }  // namespace
-}  // namespace kvorum::server
 
-KVORUM_FUZZ(bytes) {
-  kvorum::server::ReadSimple(bytes);
-  kvorum::server::ReadJwt(bytes);
-  kvorum::server::ReadJwt(kvorum::server::JwtOfJson(bytes));
+KVORUM_FUZZ(token, bytes) {
+  ReadSimple(bytes);
+  ReadJwt(bytes);
+  ReadJwt(JwtOfJson(bytes));
 }
+
+}  // namespace kvorum::server::token_fuzz

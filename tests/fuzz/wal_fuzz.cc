@@ -15,7 +15,7 @@
 #include "wal/decoder.h"
 #include "wal/replay.h"
 
-namespace kvorum::wal {
+namespace kvorum::wal::wal_fuzz {
 namespace {
 
 std::string WithGoodChecksums(std::string_view segment) {
@@ -60,9 +60,10 @@ void Read(std::string_view segment) {
 }
 
 }  // namespace
-}  // namespace kvorum::wal
 
-KVORUM_FUZZ(bytes) {
-  kvorum::wal::Read(bytes);
-  kvorum::wal::Read(kvorum::wal::WithGoodChecksums(bytes));
+KVORUM_FUZZ(wal, bytes) {
+  Read(bytes);
+  Read(WithGoodChecksums(bytes));
 }
+
+}  // namespace kvorum::wal::wal_fuzz
