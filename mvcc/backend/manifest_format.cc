@@ -121,10 +121,12 @@ StatusOr<std::vector<ManifestEdit>> ParseManifest(std::string_view manifest) {
     const std::string_view record = ManifestRecordAt(manifest, offset);
     offset += record.size();
     if (record.size() < kManifestHeaderBytes) continue;  // The padding of a block.
+    // The checksum does not cover the length, so it can match a record whose length is too large.
+    if (record.size() < kManifestHeaderBytes + ManifestPayloadBytes(record)) {
+      if (offset == manifest.size()) break;
+      return absl::DataLossError(StrCat("invalid record length before offset ", offset));
+    }
     if (!IsIntactManifestRecord(record)) {
-      const bool cut_short = offset == manifest.size() &&
-                             record.size() < kManifestHeaderBytes + ManifestPayloadBytes(record);
-      if (cut_short) break;
       return absl::DataLossError(StrCat("checksum mismatch before offset ", offset));
     }
     payload.append(record.substr(kManifestHeaderBytes));

@@ -39,8 +39,8 @@ struct ManifestEdit {
   bool sets_next_file_number = false;
 };
 
-// Ignores a last edit that is cut short, as RocksDB does. Returns DataLoss if a checksum fails, or
-// if an edit needs a feature that the backend does not use, such as a second column family.
+// Ignores a last edit that is cut short, as RocksDB does. Returns DataLoss if a record is damaged,
+// or if an edit needs a feature that the backend does not use, such as a second column family.
 StatusOr<std::vector<ManifestEdit>> ParseManifest(std::string_view manifest);
 
 }  // namespace kvorum::mvcc

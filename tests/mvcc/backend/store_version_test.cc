@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "mvcc/backend/manifest_format.h"
 #include "mvcc/backend/store_dir.h"
 #include "mvcc/backend/store_rollback.h"
 #include "mvcc/backend/version_view.h"
@@ -196,6 +198,31 @@ TEST_F(StoreVersionTest, ACorruptManifestIsNotIncomplete) {
   bytes[1000] ^= 1;
   ASSERT_OK(env_.WriteFile(path, bytes));
   EXPECT_FALSE(Inspect());
+}
+
+// Such a record is cut at the end of the file or of its block, where its checksum still matches.
+TEST_F(StoreVersionTest, ARecordWhoseLengthIsTooLargeIsReadAsByRocksDb) {
+  const std::string path = Paths("MANIFEST").back();
+  const std::string whole = *env_.ReadFile(path);
+  ASSERT_OK_AND_ASSIGN(const std::vector<ManifestEdit> edits, ParseManifest(whole));
+  // Returns the MANIFEST up to `edit`, with 256 added to the length of that edit's first record.
+  const auto damage = [&](auto edit) {
+    std::string bytes = whole.substr(0, edit->end_offset);
+    ++bytes[(edit - 1)->end_offset + kManifestTypeOffset - 1];
+    EXPECT_OK(env_.WriteFile(path, bytes));
+    return bytes;
+  };
+
+  auto last_flush = edits.end() - 1;
+  while (last_flush->added.empty()) --last_flush;
+  ASSERT_OK_AND_ASSIGN(const std::vector<ManifestEdit> kept, ParseManifest(damage(last_flush)));
+  EXPECT_EQ(std::ssize(kept), last_flush - edits.begin());
+  EXPECT_EQ(AppliedOn(env_), 2);
+
+  const auto spanning =
+      std::ranges::upper_bound(edits, kManifestBlockBytes, {}, &ManifestEdit::end_offset);
+  EXPECT_TRUE(absl::IsDataLoss(ParseManifest(damage(spanning)).status()));
+  EXPECT_EQ(AppliedOn(env_), -1);
 }
 
 TEST_F(StoreVersionTest, VersionsFromDuringAnImportAreIgnored) {
