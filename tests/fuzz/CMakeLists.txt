@@ -27,8 +27,26 @@ endfunction()
 
 kvorum_fuzz(backup_fuzz.cc DEPS kvorum_backup_format)
 kvorum_fuzz(boltfile_fuzz.cc DEPS kvorum_mvcc)
+kvorum_fuzz(checkpoint_fuzz.cc
+  DEPS kvorum_proto
+  SOURCES
+    mvcc/backend/checkpoint_dir.cc
+    mvcc/backend/counters.cc
+    mvcc/backend/manifest_format.cc
+    server/peer/checkpoint_codec.cc
+    server/peer/codec.cc
+    tests/testing/fault_env.cc
+    tests/testing/sparse_image.cc
+    tests/testing/unsynced.cc)
 kvorum_fuzz(config_file_fuzz.cc DEPS kvorum_flags)
 kvorum_fuzz(diagnose_fuzz.cc DEPS kvorum_console)
+kvorum_fuzz(digest_fuzz.cc
+  DEPS kvorum_proto nlohmann_json::nlohmann_json
+  SOURCES
+    net/http/message.cc
+    server/corruption/digest_comparison.cc
+    server/peer/digest_report.cc
+    server/peer/identity.cc)
 kvorum_fuzz(flags_fuzz.cc DEPS kvorum_flags)
 kvorum_fuzz(gateway_fuzz.cc
   DEPS kvorum_proto kvorum_protojson
@@ -46,6 +64,14 @@ kvorum_fuzz(http2_fuzz.cc
 kvorum_fuzz(join_fuzz.cc DEPS kvorum_features)
 kvorum_fuzz(peer_fuzz.cc DEPS kvorum_server_peer)
 kvorum_fuzz(pem_fuzz.cc DEPS kvorum_server_tokens)
+kvorum_fuzz(relay_fuzz.cc
+  DEPS gRPC::grpc++ kvorum_proto
+  SOURCES
+    features/relay/methods.cc
+    features/relay/protocol.cc
+    net/http/message.cc
+    server/peer/identity.cc)
+kvorum_fuzz(renewal_fuzz.cc SOURCES server/peer/renewal_codec.cc)
 kvorum_fuzz(request_fuzz.cc
   DEPS kvorum_server kvorum_testing GTest::gtest
   SOURCES api/wire/validate.cc)

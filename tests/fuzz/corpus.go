@@ -13,14 +13,17 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"encoding/pem"
 	"flag"
 	"fmt"
+	"hash/crc32"
 	"math/big"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -263,6 +266,68 @@ func settings() {
 		"warning-apply-duration: 100000000\nfeature-gates: CompactHashCheck=true\n"))
 }
 
+// checkpointSeeds splits the request body that the tests keep of checkpoint format 1.
+func checkpointSeeds() {
+	body := must(os.ReadFile(filepath.Join(os.Args[1], "../../server/snapshot/checkpoint-1.bin")))
+	end := 8 + binary.BigEndian.Uint64(body)
+	offer, contents := bytes.NewBuffer(body[8:end]), bytes.NewBuffer(body[end:])
+	number := func() int { return int(must(binary.ReadUvarint(offer))) }
+	offer.Next(number())
+	afterMessage := offer.Bytes()[:offer.Len()-8]
+	number() // The origin.
+	files := map[string][]byte{}
+	for range number() {
+		name := string(offer.Next(number()))
+		kind, _, _ := strings.Cut(strings.ToLower(strings.TrimLeft(name, "0123456789.")), "-")
+		files[kind] = contents.Next(number()) // The last SST file is enough.
+		number()                              // The offset.
+	}
+	for kind, content := range files {
+		write("checkpoint", kind, content)
+	}
+	var longest []byte
+	for records := bytes.NewBuffer(files["manifest"]); records.Len() > 0; {
+		header := records.Next(7)
+		if edit := records.Next(int(binary.LittleEndian.Uint16(header[4:]))); len(edit) > len(longest) {
+			longest = edit
+		}
+	}
+	write("checkpoint", "edit", longest)
+	write("checkpoint", "name", []byte("000012.sst"))
+	write("checkpoint", "offsets", append(binary.AppendUvarint(nil, 16<<20), 100, 0))
+
+	// The original message has 6 KB of JSON, which would absorb most mutations. This one is a MsgSnap
+	// from member 1 to member 2 in term 3, with three voters at index 12.
+	message := "\x08\x07\x10\x02\x18\x01\x20\x03" +
+		"\x4a\x12\x0a\x02{}\x12\x0c\x0a\x06\x08\x01\x08\x02\x08\x03\x10\x0c\x18\x03"
+	small := append(append([]byte{byte(len(message))}, message...), afterMessage...)
+	write("checkpoint", "offer-without-checksum", small)
+	checksum := crc32.Checksum(small, crc32.MakeTable(crc32.Castagnoli))
+	write("checkpoint", "offer", binary.BigEndian.AppendUint64(small, uint64(checksum)))
+}
+
+// ownProtocolSeeds writes messages that etcd does not have, as the headers of their decoders describe them.
+func ownProtocolSeeds() {
+	write("renewal", "request", must(binary.Append(nil, binary.BigEndian, []int64{7, 1 << 62, -5})))
+	write("renewal", "response", must(binary.Append(nil, binary.BigEndian, []int64{7, 60, 1 << 62, -1, -5, -2})))
+
+	write("digest", "report", []byte(`{"member":"8e9e05c52164694d","parts":["revision","compact-revision",`+
+		`"keys","values","history","leases","auth","members"],"checkpoints":[[32,17,5,9142,1,2,3,4,5],`+
+		`[34,19,5,18446744073709551615,null,null,3,4,5]],"terms":[[0,0],[1,1],[33,2]]}`))
+	write("digest", "unknown-part", []byte(`{"member":"1","parts":["future","keys"],"checkpoints":[[8,"x",7]],"terms":[]}`))
+
+	encode := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
+	write("relay", "envelope", []byte("200\nX-Etcd-Cluster-ID: cdf818194e3a8c32\nX-Kvorum-From: 1\nX-Kvorum-To: 2\n"+
+		"X-Kvorum-Ticket: "+encode("0123456789abcdef")+"\n\n"))
+	// The body is a RelayRequest for a linearizable member list from member 2.
+	write("relay", "forwarded", []byte("200\nX-Kvorum-Timeout-Ms: 15000\nX-Kvorum-Address: "+encode("127.0.0.1:40000")+
+		"\nX-Kvorum-Token: "+encode("abcdefghijklmnop.12")+"\nX-Kvorum-Certificate: "+encode("ann")+
+		"\nX-Kvorum-Certificate-User: true\n\n\x08\x02\x1a\x02\x08\x01\x40\x01"))
+	write("relay", "response", []byte("200\nX-Kvorum-Code: 0\n\n\x12\x053.7.4"))
+	write("relay", "error", []byte("200\nX-Kvorum-Code: 7\n\netcdserver: permission denied"))
+	write("relay", "refusal", []byte("403\nX-Kvorum-Refusal: unknown ticket\n\nunknown ticket\n"))
+}
+
 func main() {
 	logFiles()
 	requestsAndBodies()
@@ -270,4 +335,6 @@ func main() {
 	http2Bytes()
 	secrets()
 	settings()
+	checkpointSeeds()
+	ownProtocolSeeds()
 }
