@@ -134,13 +134,20 @@ TEST(ReadIndexTest, LateAckOfAnEarlierReadDoesNotConfirmALaterRead) {
 TEST(ReadIndexTest, ManyReadsAreConfirmedByOneRound) {
   Network net;
   net.Elect(1);
+  // Each read starts a round of heartbeats, and only the responses to the last round arrive.
   int heartbeats = 0;
+  int responses = 0;
   net.filter = [&](const Message& m) {
     heartbeats += m.type == MessageType::kHeartbeat ? 1 : 0;
-    return m.type != MessageType::kHeartbeatResp || m.context.view()[0] == 100;
+    if (m.type != MessageType::kHeartbeatResp) return true;
+    const bool is_last_round = m.context.view()[0] == 100;
+    responses += is_last_round ? 1 : 0;
+    return is_last_round;
   };
   for (int i = 0; i < 100; ++i) net.node(1).ReadIndex(SharedBytes(std::to_string(i)));
   net.Stabilize();
+  EXPECT_EQ(heartbeats, 2 * 100) << "the lost responses must not cause further rounds";
+  EXPECT_EQ(responses, 2);
   const auto reads = net.at(1).TakeReads();
   ASSERT_EQ(reads.size(), 100u);
   for (int i = 0; i < 100; ++i) {
