@@ -20,6 +20,8 @@ type plan struct {
 	Seconds       float64 `json:"seconds"`
 	WarmUpSeconds float64 `json:"warm_up_seconds"` // The live data stops growing at this time.
 	WriteBytes    int64   `json:"write_bytes"`     // The run must write at least this much.
+	// If this is set, the run must write enough to detect an accumulation of small SST files.
+	MustDetectFileLeak bool `json:"must_detect_file_leak,omitempty"`
 }
 
 // sample holds the measurements of one moment. Its counters are totals since the start.

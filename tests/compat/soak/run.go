@@ -16,8 +16,6 @@ const (
 	journalName, reportName, plotName = "samples.jsonl", "report.txt", "soak.svg"
 
 	progressInterval = time.Minute
-	// A run that has not met its goals continues for its duration again, plus this time.
-	extraTime = 3 * time.Minute
 	// After the load of a short run, the members have this long to work off their backlogs.
 	recoveryTimeout = 30 * time.Second
 )
@@ -63,7 +61,9 @@ func soak(t *testing.T, s settings, journalPath string) {
 	}
 
 	r.sampler = &sampler{cluster: r.cluster, workload: r.workload, previous: map[string]cpuReading{}}
-	r.recorded.plan = plan{s.duration.Seconds(), s.warmUp.Seconds(), s.minWriteBytes}
+	r.recorded.plan = plan{
+		s.duration.Seconds(), s.warmUp.Seconds(), s.minWriteBytes, s.mustDetectFileLeak,
+	}
 	r.append(record{Plan: &r.recorded.plan})
 	r.workload.start(a)
 	startDisconnects(a, s.disconnectInterval)
@@ -117,7 +117,7 @@ func (r *run) sampleUntilDone(ctx context.Context) {
 			}
 		}
 		if r.hasProblems() || (elapsed >= r.settings.duration && r.goalsMet(s)) ||
-			elapsed >= 2*r.settings.duration+extraTime {
+			elapsed >= r.settings.timeLimit {
 			return
 		}
 	}
@@ -130,7 +130,8 @@ func (r *run) goalsMet(s sample) bool {
 			return false
 		}
 	}
-	return s.WrittenBytes >= r.settings.minWriteBytes && hasEnoughSamples(&r.recorded)
+	return s.WrittenBytes >= r.settings.minWriteBytes && hasEnoughSamples(&r.recorded) &&
+		wroteEnough(&r.recorded)
 }
 
 func printProgress(s sample) {

@@ -11,12 +11,16 @@ type settings struct {
 	userChanges time.Duration
 	// The run continues after its duration until clients have written this much.
 	minWriteBytes int64
+	// If this is set, it also continues until it could detect an accumulation of small SST files.
+	mustDetectFileLeak bool
+	timeLimit          time.Duration // A run that has not met its goals by this time fails.
 
 	bulkBytesPerSecond float64
 	// The history must fill several SST files after compression. Otherwise all records stay in one
 	// file, and the run cannot show whether files accumulate.
 	randomShare       float64 // The incompressible fraction of a bulk value.
 	retainedIntervals int     // A compaction keeps the history of this many compaction intervals.
+	retainedBytes     int64   // It keeps more if clients have written less than this in that time.
 
 	sampleInterval     time.Duration
 	coldKeyInterval    time.Duration
@@ -37,6 +41,7 @@ func fullForm(duration time.Duration, writeBytes int64) settings {
 		warmUp:             duration / 6,
 		userChanges:        duration / 2,
 		minWriteBytes:      writeBytes,
+		timeLimit:          2*duration + 3*time.Minute,
 		bulkBytesPerSecond: 1.005 * float64(writeBytes) / duration.Seconds(),
 		randomShare:        0.25,
 		retainedIntervals:  1,
@@ -53,15 +58,18 @@ func fullForm(duration time.Duration, writeBytes int64) settings {
 	}
 }
 
-// shortForm sets no minimum of writes, so that a slow host only makes the test less sensitive.
+// shortForm lasts longer on a host that cannot sustain its rate of writes.
 func shortForm() settings {
 	return settings{
 		duration:           60 * time.Second,
 		warmUp:             15 * time.Second,
 		userChanges:        6 * time.Second,
+		mustDetectFileLeak: true,
+		timeLimit:          9 * time.Minute, // The run must remain shorter than longRunSeconds.
 		bulkBytesPerSecond: 10e6,
 		randomShare:        1,
 		retainedIntervals:  4,
+		retainedBytes:      48 << 20,
 		sampleInterval:     500 * time.Millisecond,
 		coldKeyInterval:    250 * time.Millisecond,
 		compactionInterval: 3 * time.Second,

@@ -16,6 +16,9 @@ const (
 	toleratedFailures, toleratedFailureShare = 5, 0.2
 	// An activity with this many successes must also succeed in the last third of the run.
 	frequentSuccesses = 100
+	// A member that never merges small SST files begins to accumulate them after clients have written
+	// fileLeakOnsetBytes of random values. It then gains one per 16 MiB, to which this adds a margin.
+	fileLeakOnsetBytes, bytesPerLeakedFile = 128 << 20, 24 << 20
 )
 
 // The sources of a quantity. The operator restarts m3, so only its files age.
@@ -51,6 +54,10 @@ type quantity struct {
 	calibrated string
 }
 
+var smallSSTFiles = quantity{
+	"small_sst_files", "SST files under 1 MB", allMembers, tolerance{8, 0}, fast, "",
+}
+
 var quantities = []quantity{
 	{"keys", "Live keys", agedMembers, tolerance{200, 0.02}, fast, ""},
 	{"descriptors", "Open descriptors", agedMembers, tolerance{16, 0}, slow, ""},
@@ -61,7 +68,7 @@ var quantities = []quantity{
 	{"series", "Metric series", agedMembers, tolerance{60, 0}, slow, ""},
 	{"files", "All files", allMembers, tolerance{12, 0}, slow, ""},
 	{"sst_files", "SST files", allMembers, tolerance{10, 0}, slow, ""},
-	{"small_sst_files", "SST files under 1 MB", allMembers, tolerance{8, 0}, fast, ""},
+	smallSSTFiles,
 	{"disk_mb", "Disk use (MB)", allMembers, tolerance{64, 0.1}, slow, ""},
 	{"backup_objects", "Backup objects", clusterOnly, tolerance{15, 0.2}, slow, ""},
 	{"backup_mb", "Backup size (MB)", clusterOnly, tolerance{32, 0.2}, slow, ""},
@@ -84,6 +91,9 @@ func judge(j *journal) (report string, failures []string) {
 	case last.WrittenBytes < j.plan.WriteBytes:
 		failures = append(failures,
 			fmt.Sprintf("clients wrote %d of %d bytes", last.WrittenBytes, j.plan.WriteBytes))
+	}
+	if !wroteEnough(j) {
+		failures = append(failures, "clients wrote too little to detect an accumulation of SST files")
 	}
 	if j.outcome != nil {
 		failures = append(failures, j.outcome.Problems...)
@@ -164,6 +174,24 @@ func hasEnoughSamples(j *journal) bool {
 		}
 	}
 	return true
+}
+
+// wroteEnough returns false if the run must detect an accumulation of small SST files, but would
+// pass with a member that never merges them. It judges the series that such a member would have.
+// A total of bytes is not sufficient, because the verdict discounts the warm-up and a single burst.
+func wroteEnough(j *journal) bool {
+	if !j.plan.MustDetectFileLeak {
+		return true
+	}
+	var leakedFiles []float64
+	for _, s := range j.samples {
+		if s.Seconds >= j.plan.WarmUpSeconds {
+			files := max(s.WrittenBytes-fileLeakOnsetBytes, 0) / bytesPerLeakedFile
+			leakedFiles = append(leakedFiles, float64(files))
+		}
+	}
+	return len(leakedFiles) >= minPoints &&
+		trendOf(leakedFiles, smallSSTFiles.behavior.quantile, smallSSTFiles.limit).grows()
 }
 
 // judgeActivity returns a failure, or "" if the activity has worked well enough to age the members.

@@ -102,6 +102,71 @@ func TestWarmUpSamplesAreNotEnough(t *testing.T) {
 	}
 }
 
+// shortJournal returns a run of the short form in which no quantity grows. It lasts for the given
+// time, and megabytesAt returns the total of its writes at each moment.
+func shortJournal(seconds float64, megabytesAt func(seconds float64) float64) *journal {
+	form, j := shortForm(), flatJournal()
+	j.plan = plan{Seconds: form.duration.Seconds(), WarmUpSeconds: form.warmUp.Seconds(),
+		MustDetectFileLeak: form.mustDetectFileLeak}
+	for i := range j.samples {
+		s := &j.samples[i]
+		s.Seconds = seconds * float64(i+1) / float64(len(j.samples))
+		s.WrittenBytes = int64(1e6 * megabytesAt(s.Seconds))
+	}
+	return j
+}
+
+func TestShortRunMustWriteEnough(t *testing.T) {
+	const tooLittle = "wrote too little"
+	limit := shortForm().timeLimit.Seconds()
+	for _, c := range []struct {
+		name        string
+		seconds     float64
+		megabytesAt func(seconds float64) float64
+		failure     string
+	}{
+		{"on schedule", 60, func(s float64) float64 { return 10 * s }, ""},
+		{"no writes", 60, func(float64) float64 { return 0 }, tooLittle},
+		{"slow host", 60, func(s float64) float64 { return 2.5 * s }, tooLittle},
+		// A real member that never merged its files passed such a run.
+		{"slow host, continued briefly", 104, func(s float64) float64 { return 2.5 * s }, tooLittle},
+		{"slow host, continued", 220, func(s float64) float64 { return 2.5 * s }, ""},
+		{"tenth of the rate", limit, func(s float64) float64 { return s }, ""},
+		{"twentieth of the rate", limit, func(s float64) float64 { return s / 2 }, tooLittle},
+		{"only in the warm-up", 60, func(s float64) float64 { return 40 * min(s, 15) }, tooLittle},
+		{"only at the end", 60, func(s float64) float64 { return 120 * max(s-55, 0) }, tooLittle},
+		{"after a stall", 120, func(s float64) float64 { return 10 * max(s-45, 0) }, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			j := shortJournal(c.seconds, c.megabytesAt)
+			expectFailure(t, j, c.failure)
+			r := &run{settings: shortForm(), recorded: *j}
+			if stops := r.goalsMet(j.last()); stops != (c.failure == "") {
+				t.Errorf("goalsMet returns %t", stops)
+			}
+			if j.isLong() {
+				t.Error("the run is judged like the full form")
+			}
+			j.outcome.Interrupted = true
+			expectFailure(t, j, c.failure)
+		})
+	}
+}
+
+func TestCompactionRetainsEnoughHistory(t *testing.T) {
+	const interval = 3 // The seconds between two compactions. Each second adds one revision.
+	for megabytesPerSecond, want := range map[int64]int64{10: 12, 1: 51} {
+		w := &workload{settings: shortForm()}
+		for now := int64(1); now < 100; now += interval {
+			revision := w.nextCompaction(mark{now, now * megabytesPerSecond * 1e6})
+			if revision != max(now-want, 0) {
+				t.Errorf("at %d MB/s, revision %d is compacted at revision %d",
+					megabytesPerSecond, revision, now)
+			}
+		}
+	}
+}
+
 func TestVerdictOnOutcome(t *testing.T) {
 	j := flatJournal()
 	j.samples = j.samples[:100]

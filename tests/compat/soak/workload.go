@@ -44,8 +44,11 @@ type workload struct {
 
 	// Each of these belongs to one activity.
 	oldestColdKey, nextColdKey int
-	revisions                  []int64 // The revisions at the last calls of compact, oldest first.
+	marks                      []mark // The positions at the last calls of compact, oldest first.
 }
+
+// mark is a position in the history.
+type mark struct{ revision, writtenBytes int64 }
 
 func newWorkload(s settings) *workload {
 	w := &workload{settings: s, bulkValue: make([]byte, bulkValueBytes)}
@@ -154,13 +157,22 @@ func (w *workload) compact(ctx context.Context, m *member) error {
 	if err != nil {
 		return err
 	}
-	w.revisions = append(w.revisions, now.Header.Revision)
-	if len(w.revisions) <= w.settings.retainedIntervals {
+	revision := w.nextCompaction(mark{now.Header.Revision, w.writtenBytes.Load()})
+	if revision == 0 {
 		return nil
 	}
-	revision := w.revisions[0]
-	w.revisions = w.revisions[1:]
 	return errorOf(m.client.Compact(ctx, revision))
+}
+
+// nextCompaction records the current position. It returns the newest recorded revision after which
+// enough history remains, or 0 if there is none. It returns each position at most once.
+func (w *workload) nextCompaction(now mark) (revision int64) {
+	w.marks = append(w.marks, now)
+	for len(w.marks) > w.settings.retainedIntervals &&
+		now.writtenBytes-w.marks[0].writtenBytes >= w.settings.retainedBytes {
+		revision, w.marks = w.marks[0].revision, w.marks[1:]
+	}
+	return revision
 }
 
 func listColdKeys(ctx context.Context, m *member) error {
