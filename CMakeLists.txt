@@ -61,10 +61,28 @@ if(KVORUM_MOLD)
 endif()
 
 find_package(Threads REQUIRED)
-# Uses CMake's find module, because the package ships no config file.
-find_package(Protobuf REQUIRED)
+# Debian's Protobuf has no config file, and CMake's find module conflicts with that of newer ones.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)
+  find_package(Protobuf MODULE REQUIRED)
+endif()
 find_package(gRPC CONFIG REQUIRED)
 find_package(absl CONFIG REQUIRED)
+# The libraries' headers keep their assertions if possible. A recent Abseil that was built without
+# them links only with code that omits them too. CHECK does not depend on NDEBUG.
+include(CheckCXXSourceCompiles)
+block()
+  set(CMAKE_REQUIRED_LIBRARIES absl::synchronization)
+  check_cxx_source_compiles("#include <absl/synchronization/mutex.h>
+    int main() { absl::Mutex mutex; }" KVORUM_ABSL_ALLOWS_ASSERTIONS)
+endblock()
+if(NOT KVORUM_ABSL_ALLOWS_ASSERTIONS)
+  add_compile_definitions(NDEBUG)
+endif()
+# This release deprecates functions of absl::Mutex whose replacements Debian's versions lack.
+if(absl_VERSION VERSION_GREATER_EQUAL 20250814)
+  add_compile_options(-Wno-deprecated-declarations)
+endif()
 # Repairs a build directory in which version 0.2 cached a library name where RocksDB expects a path.
 if(ZSTD_LIBRARIES STREQUAL "zstd")
   unset(ZSTD_LIBRARIES CACHE)
@@ -74,7 +92,6 @@ find_package(nlohmann_json CONFIG REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(Boost 1.81 CONFIG REQUIRED)
 find_package(spdlog CONFIG REQUIRED)
-find_package(GTest CONFIG REQUIRED)
 find_package(ZLIB REQUIRED)
 # pkg_check_modules caches <prefix>_LIBRARIES and other variables, which the find modules of other
 # packages would read at the next configuration. Every prefix therefore begins with PC_.
@@ -87,6 +104,15 @@ pkg_check_modules(PC_NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(PC_CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(PC_YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 pkg_check_modules(PC_JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+
+# Distributions backport nghttp2's limits on stream resets and CONTINUATION frames, so its version
+# does not tell whether it has them. The second limit is the more recent one.
+file(STRINGS ${PC_NGHTTP2_INCLUDEDIR}/nghttp2/nghttp2.h has_limits
+  REGEX nghttp2_option_set_max_continuations)
+if(NOT has_limits)
+  message(FATAL_ERROR "nghttp2 ${PC_NGHTTP2_VERSION} lacks the protection against floods of "
+    "CONTINUATION frames. Upgrade it to 1.61 or later, or run ./dev with KVORUM_TOOLCHAIN=conda.")
+endif()
 
 # The repository root is the only include directory of our own code: #include "raft/raft.h".
 include_directories(${CMAKE_SOURCE_DIR})
@@ -151,4 +177,10 @@ if(NOT KVORUM_SANITIZE AND NOT KVORUM_FAILPOINTS)
   include(cmake/static.cmake)
 endif()
 
-add_subdirectory(tests)
+find_package(GTest CONFIG QUIET)
+find_package(rapidcheck CONFIG QUIET)
+if(TARGET GTest::gmock AND rapidcheck_FOUND)
+  add_subdirectory(tests)
+else()
+  message(STATUS "The tests are omitted, because they need GoogleTest, GoogleMock and RapidCheck")
+endif()

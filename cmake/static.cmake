@@ -6,6 +6,9 @@
 get_target_property(abseil_directory absl::base LOCATION)
 cmake_path(GET abseil_directory PARENT_PATH abseil_directory)
 file(GLOB abseil_archives ${abseil_directory}/libabsl_*.a)
+if(NOT abseil_archives)  # Only Debian has the static form of every library.
+  return()
+endif()
 set(system_archives
   rocksdb gflags snappy bz2 lz4 zstd
   grpc++ grpc gpr upb address_sorting re2 cares protobuf ${abseil_archives}

@@ -97,7 +97,7 @@ function(kvorum_unity_batches target)
 endfunction()
 
 # kvorum_generated_sources(<target> <file>...) adds protoc's output as one batch. Every generated
-# message file defines two static arrays with the same names, which must be renamed.
+# message file defines static variables with the same names, which must be renamed.
 function(kvorum_generated_sources target)
   target_sources(${target} PRIVATE ${ARGN})
   if(NOT KVORUM_UNITY)
@@ -109,8 +109,8 @@ function(kvorum_generated_sources target)
   foreach(source ${ARGN})
     get_filename_component(name ${source} NAME)
     get_filename_component(stem ${source} NAME_WE)
-    foreach(array schemas file_default_instances)
-      string(APPEND text "#undef ${array}\n#define ${array} ${array}_of_${stem}\n")
+    foreach(variable schemas file_default_instances file_message_globals _static_init2_)
+      string(APPEND text "#undef ${variable}\n#define ${variable} ${variable}_of_${stem}\n")
     endforeach()
     string(APPEND text "#include \"proto/${name}\"\n")
   endforeach()

@@ -85,10 +85,12 @@ bool CopyKnownFields(std::string_view data, const google::protobuf::Descriptor& 
     if (field.type == Wire::WIRETYPE_VARINT) {
       known.AddVarint(field.number, field.scalar);
     } else if (declared->message_type() == nullptr) {
-      known.AddLengthDelimited(field.number)->assign(field.bytes);
-    } else if (!CopyKnownFields(field.bytes, *declared->message_type(), depth + 1,
-                                known.AddLengthDelimited(field.number))) {
-      return false;
+      known.AddLengthDelimited(field.number, std::string(field.bytes));
+    } else {
+      std::string nested;
+      if (!CopyKnownFields(field.bytes, *declared->message_type(), depth + 1, &nested))
+        return false;
+      known.AddLengthDelimited(field.number, nested);
     }
   }
   return open_groups.empty() && known.SerializeToString(out);

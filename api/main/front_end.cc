@@ -216,7 +216,7 @@ class FrontEndImpl final : public FrontEnd {
                                       }};
     std::vector<std::string> services;
     for (const auto& service : grpc_->registry().services())
-      services.push_back(service->full_name());
+      services.emplace_back(service->full_name());
     gateway_state_ = std::make_unique<Gateway::Shared>(options, MakeGatewayRoutes(services));
     for (size_t i = 0; i < loops_.size(); ++i) {
       gateways_.emplace_back(&loops_[i], &grpc_->loop(i), gateway_state_.get());

@@ -3,6 +3,7 @@
 #include <google/protobuf/descriptor.h>
 
 #include <string>
+#include <tuple>
 
 #include "proto/election.pb.h"
 #include "proto/health.pb.h"
@@ -18,10 +19,10 @@ grpc::Status Unimplemented(const std::string& text) {
 
 // A static library's object files are linked only if something refers to them.
 void LinkDescriptors() {
-  grpc::health::v1::HealthCheckRequest::descriptor();
-  etcdserverpb::PutRequest::descriptor();
-  v3lockpb::LockRequest::descriptor();
-  v3electionpb::LeaderRequest::descriptor();
+  std::ignore = grpc::health::v1::HealthCheckRequest::descriptor();
+  std::ignore = etcdserverpb::PutRequest::descriptor();
+  std::ignore = v3lockpb::LockRequest::descriptor();
+  std::ignore = v3electionpb::LeaderRequest::descriptor();
 }
 
 }  // namespace

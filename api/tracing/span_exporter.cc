@@ -1,7 +1,6 @@
 #include "api/tracing/span_exporter.h"
 
 #include <grpc/grpc.h>
-#include <grpc/support/log.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/security/credentials.h>
@@ -19,6 +18,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/serialize.h"
+#include "net/dial/grpc_log.h"
 #include "net/dial/rpc_timeout.h"
 
 namespace kvorum::api {
@@ -26,7 +26,6 @@ namespace {
 
 constexpr char kExportMethod[] = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 constexpr size_t kMaxResponseBytes = 1 << 20;
-constexpr size_t kMaxLogBytes = 1 << 10;  // Limit for a log line from gRPC.
 // Bounds the time to reconnect to a restarted collector.
 constexpr int kMaxReconnectBackoffMs = 5000;
 constexpr Duration kStopCheckInterval = std::chrono::milliseconds(10);
@@ -35,17 +34,8 @@ metrics::Counter& spans_dropped_total = metrics::Default().AddCounter(
     "kvorum_trace_spans_dropped_total",
     "Total number of trace spans that were dropped before they reached the collector.");
 
-// gRPC writes plain text to stderr, but the server log is JSON. Only its errors are of interest.
-void RedirectGrpcLog() {
-  gpr_set_log_function([](gpr_log_func_args* line) {
-    if (line->severity != GPR_LOG_SEVERITY_ERROR) return;
-    const std::string_view message = std::string_view(line->message).substr(0, kMaxLogBytes);
-    LOG_WARN("gRPC", {"error", message}, {"file", line->file}, {"line", line->line});
-  });
-}
-
 std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address) {
-  RedirectGrpcLog();
+  dial::SetGrpcLog(dial::GrpcLog::kErrorsToServerLog);
   // gRPC stays initialized. If a thread limit has kept one of its threads from starting, its
   // shutdown would wait for that thread forever.
   static std::once_flag initialized;

@@ -17,7 +17,7 @@ namespace {
 constexpr size_t kManifestLengthOffset = 4;
 constexpr uint32_t kManifestCrcMaskDelta = 0xa282ead8;
 
-// The fields that RocksDB 7.8 and 9.10 write for the backend (db/version_edit.h).
+// The fields that RocksDB 7.8 to 11.8 write for the backend (db/version_edit.h).
 enum ManifestTag : uint64_t {
   kTagComparator = 1,
   kTagLogNumber = 2,

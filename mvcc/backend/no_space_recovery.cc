@@ -7,6 +7,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/backend/reserving_file_system.h"
+#include "mvcc/backend/rocksdb_options.h"
 #include "mvcc/backend/status_convert.h"
 
 namespace kvorum::mvcc {
@@ -18,9 +19,9 @@ constexpr uint64_t kMergeReserveBytes = 16 << 20;
 constexpr Duration kReportInterval = std::chrono::minutes(1);
 constexpr Duration kMaxResumeBackoff = std::chrono::seconds(10);
 
-// In RocksDB 9.10, unlike 7.8, a resume aborts flushes that were requested for another reason, and
+// Since RocksDB 8.6, a resume aborts flushes that were requested for another reason, and
 // seals the active memtable even if it is empty.
-constexpr bool kResumeNeedsItsOwnFlush = ROCKSDB_MAJOR >= 9;
+constexpr bool kResumeNeedsItsOwnFlush = KVORUM_ROCKSDB_SINCE(8, 6);
 
 // The database that this thread is resuming, if any.
 thread_local rocksdb::DB* resuming_db = nullptr;
@@ -36,7 +37,7 @@ uint64_t BytesInMemory(rocksdb::DB& db) {
 }
 
 rocksdb::Status ResumeRocksDb(rocksdb::DB& db) {
-#if ROCKSDB_MAJOR >= 9
+#if KVORUM_ROCKSDB_SINCE(8, 9)
   return db.Resume();  // RocksDB quarantines the files that a failed MANIFEST write refers to.
 #else
   // After a failed MANIFEST write, RocksDB requires file deletions to be disabled but does not

@@ -211,10 +211,14 @@ Status RocksDbBackend::RequestNewManifest() {
 void RocksDbBackend::DeleteQuarantinedFiles() {
   if (!new_manifest_requested_ || env_->manifest_guard().in_doubt()) return;
   new_manifest_requested_ = false;
-#if ROCKSDB_MAJOR >= 9
+#if KVORUM_ROCKSDB_SINCE(8, 9)
   // Enabling deletions scans the directory, which RocksDB otherwise does only every six hours.
   db_->DisableFileDeletions().PermitUncheckedError();
+#if KVORUM_ROCKSDB_SINCE(9, 0)
   db_->EnableFileDeletions().PermitUncheckedError();
+#else
+  db_->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+#endif
 #endif
 }
 
@@ -243,11 +247,10 @@ StatusOr<std::unique_ptr<Backend>> OpenRocksDb(const BackendOptions& options,
   auto filter = std::make_shared<PurgeFilterFactory>();
   rocksdb_options.compaction_filter_factory = filter;
   rocksdb_options.table_properties_collector_factories.push_back(NewHistoryCollectorFactory());
-  rocksdb::DB* db = nullptr;
+  std::unique_ptr<rocksdb::DB> db;
   rocksdb::Status opened =
-      options.read_only ? rocksdb::DB::OpenForReadOnly(rocksdb_options, options.directory, &db)
-                        : rocksdb::DB::Open(rocksdb_options, options.directory, &db);
-  std::unique_ptr<rocksdb::DB> owned_db(db);
+      OpenDb(rocksdb_options, options.directory,
+             options.read_only ? DbAccess::kReadOnly : DbAccess::kReadWrite, &db);
   if (opened.ok() && open_files == OpenFiles::kFew) {
     // Detects damaged metadata now, as opening all files would.
     rocksdb::TablePropertiesCollection properties;
@@ -266,7 +269,7 @@ StatusOr<std::unique_ptr<Backend>> OpenRocksDb(const BackendOptions& options,
   }
   // Without a WAL, everything that was recovered is in SST files.
   notifier->SetFlushed(db->GetLatestSequenceNumber());
-  return std::make_unique<RocksDbBackend>(options, std::move(env), std::move(owned_db),
+  return std::make_unique<RocksDbBackend>(options, std::move(env), std::move(db),
                                           std::move(notifier), std::move(full_disk),
                                           std::move(filter));
 }

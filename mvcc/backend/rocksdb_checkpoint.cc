@@ -111,9 +111,8 @@ Status RocksDbCheckpoint::VisitMembership(const std::function<Status(const Itera
   rocksdb::Options options = MakeRocksDbOptions({}, rocksdb_env.get());
   KeepFewFilesOpen(&options);
   options.skip_stats_update_on_db_open = true;
-  rocksdb::DB* opened = nullptr;
-  RETURN_IF_ERROR(FromRocksDb(rocksdb::DB::OpenForReadOnly(options, directory_, &opened)));
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::unique_ptr<rocksdb::DB> db;
+  RETURN_IF_ERROR(FromRocksDb(OpenDb(options, directory_, DbAccess::kReadOnly, &db)));
   for (const auto& [first, end] :
        {std::pair(Bucket::kCluster, Bucket::kKey), std::pair(Bucket::kMembers, Bucket::kLocal)}) {
     const std::unique_ptr<Iterator> rows = NewReadTx(*db, {.lower = BackendKey(first, ""),

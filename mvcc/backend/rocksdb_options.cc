@@ -87,16 +87,19 @@ class RevisionPartitionerFactory : public rocksdb::SstPartitionerFactory {
   }
 };
 
-// Sets the options whose defaults differ between RocksDB 7.8 and 9.10 to those of 7.8, so that all
+// Sets the options whose defaults differ between RocksDB 7.8 and 11.8 to those of 7.8, so that all
 // builds behave alike and open each other's data directories.
 void PinDefaults(rocksdb::Options* o, rocksdb::BlockBasedTableOptions* table) {
   table->format_version = 5;  // RocksDB before 8.6 cannot read version 6.
   o->write_dbid_to_manifest = false;
   // file_purger.h relies on level 0 being compacted into level 1.
   o->level_compaction_dynamic_level_bytes = false;
-  // Nothing reads the OPTIONS file, so a disk that is too full for it must not prevent a start.
-  o->fail_if_options_file_error = false;
   o->compaction_readahead_size = 0;  // The kernel reads ahead.
+#if !KVORUM_ROCKSDB_SINCE(10, 2)
+  // Nothing reads the OPTIONS file, so a failure to write it need not prevent a start. Later
+  // versions always fail, but a member opens its backend only if the disk has space for that file.
+  o->fail_if_options_file_error = false;
+#endif
 }
 
 }  // namespace
@@ -174,6 +177,22 @@ rocksdb::CompactionOptions MakeCompactionOptions() {
   o.compression = rocksdb::kDisableCompressionOption;  // Selects the database's own compression.
   o.output_file_size_limit = kTableBytes;
   return o;
+}
+
+rocksdb::Status OpenDb(const rocksdb::Options& options, const std::string& directory,
+                       DbAccess access, std::unique_ptr<rocksdb::DB>* db) {
+  const auto open = [&](auto* result) {
+    return access == DbAccess::kReadOnly ? rocksdb::DB::OpenForReadOnly(options, directory, result)
+                                         : rocksdb::DB::Open(options, directory, result);
+  };
+#if KVORUM_ROCKSDB_SINCE(9, 11)
+  return open(db);
+#else
+  rocksdb::DB* opened = nullptr;
+  rocksdb::Status status = open(&opened);
+  db->reset(opened);
+  return status;
+#endif
 }
 
 }  // namespace kvorum::mvcc

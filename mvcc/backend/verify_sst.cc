@@ -17,9 +17,8 @@ StatusOr<std::vector<std::string>> ListLiveSstFiles(Env& env, const std::string&
   const std::unique_ptr<ClosableEnv> rocksdb_env = ClosableEnv::New(env);
   rocksdb::Options options = MakeRocksDbOptions({}, rocksdb_env.get());
   if (HasTooManySstFiles(env, directory)) KeepFewFilesOpen(&options);
-  rocksdb::DB* opened = nullptr;
-  RETURN_IF_ERROR(FromRocksDb(rocksdb::DB::OpenForReadOnly(options, directory, &opened)));
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::unique_ptr<rocksdb::DB> db;
+  RETURN_IF_ERROR(FromRocksDb(OpenDb(options, directory, DbAccess::kReadOnly, &db)));
   std::vector<rocksdb::LiveFileMetaData> files;
   db->GetLiveFilesMetaData(&files);
   std::vector<std::string> paths;

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/serialize.h"
+#include "base/strings.h"
 #include "net/protojson/json_reader.h"
 #include "net/protojson/json_scanner.h"
 #include "net/protojson/json_values.h"
@@ -106,7 +107,11 @@ class FieldWriter {
     std::optional<std::string> value = token.text;
     if (field_->type() == FieldDescriptor::TYPE_BYTES) value = BytesOf(token.text);
     if (!value) return false;
-    Put(&Reflection::SetString, &Reflection::AddString, *std::move(value));
+    if (field_->is_repeated()) {
+      reflection_.AddString(message_, field_, *std::move(value));
+    } else {
+      reflection_.SetString(message_, field_, *std::move(value));
+    }
     return true;
   }
 
@@ -160,8 +165,8 @@ class Parser {
     if (field->is_repeated()) return ParseList(message, field, depth);
     const auto* oneof = field->containing_oneof();
     if (oneof != nullptr && !Mark(oneof, seen)) {
-      return FailAt(name,
-                    "error parsing " + raw + ", oneof " + oneof->full_name() + " is already set");
+      return FailAt(
+          name, StrCat("error parsing ", raw, ", oneof ", oneof->full_name(), " is already set"));
     }
     return ParseValue(message, field, depth);
   }
@@ -187,8 +192,8 @@ class Parser {
     JsonToken token;
     RETURN_IF_ERROR(Read(&token));
     if (FieldWriter(message, field).Write(token)) return absl::OkStatus();
-    return FailAt(token, std::string("invalid value for ") + field->type_name() + " field " +
-                             field->json_name() + ": " + std::string(token.raw));
+    return FailAt(token, StrCat("invalid value for ", field->type_name(), " field ",
+                                field->json_name(), ": ", token.raw));
   }
 
   // Skips a whole value, and validates only its strings.

@@ -135,7 +135,7 @@ std::string FieldNameOf(const etcdserverpb::InternalRaftRequest& request) {
   std::vector<const google::protobuf::FieldDescriptor*> fields;
   request.GetReflection()->ListFields(request, &fields);
   for (const auto* field : fields) {
-    if (field->name() != "header" && field->name() != "ID") return field->name();
+    if (field->name() != "header" && field->name() != "ID") return std::string(field->name());
   }
   return "";
 }

@@ -51,7 +51,7 @@ std::string ScalarText(const Message& message, const FieldDescriptor* field, int
       const int number =
           one ? r->GetEnumValue(message, field) : r->GetRepeatedEnumValue(message, field, index);
       const auto* const value = field->enum_type()->FindValueByNumber(number);
-      return value != nullptr ? value->name() : absl::StrCat(number);
+      return value != nullptr ? std::string(value->name()) : absl::StrCat(number);
     }
     default:  // Strings and bytes. etcd's requests have no floating-point fields.
       return Quoted(one ? r->GetString(message, field)

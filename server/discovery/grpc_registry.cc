@@ -1,6 +1,5 @@
 #include "server/discovery/grpc_registry.h"
 
-#include <grpc/support/log.h>
 #include <grpcpp/client_context.h>
 
 #include <thread>
@@ -8,6 +7,7 @@
 
 #include "base/strings.h"
 #include "net/dial/channels.h"
+#include "net/dial/grpc_log.h"
 #include "net/dial/rpc_timeout.h"
 #include "proto/rpc.grpc.pb.h"
 
@@ -184,8 +184,7 @@ class GrpcRegistry final : public Registry {
 }  // namespace
 
 StatusOr<std::unique_ptr<Registry>> OpenRegistry(const dial::Options& options) {
-  // Silence gRPC, which writes unstructured lines to stderr. The RPCs report the same errors.
-  gpr_set_log_function([](gpr_log_func_args*) {});
+  dial::SetGrpcLog(dial::GrpcLog::kSilent);  // The RPCs report the same errors.
   ASSIGN_OR_RETURN(auto channels, dial::OpenChannels(options));
   return std::make_unique<GrpcRegistry>(options, std::move(channels));
 }

@@ -39,11 +39,10 @@ Status Write(const std::string& directory, int count) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> log,
                    PosixEnv().Open(JoinPath(directory, "log"), OpenMode::kCreateNew));
   log->BypassCache();
-  rocksdb::DB* opened = nullptr;
-  RETURN_IF_ERROR(FromRocksDb(rocksdb::DB::Open(
-      MakeRocksDbOptions({.directory = directory, .create = true}, rocksdb::Env::Default()),
-      JoinPath(directory, "store"), &opened)));
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::unique_ptr<rocksdb::DB> db;
+  RETURN_IF_ERROR(FromRocksDb(
+      OpenDb(MakeRocksDbOptions({.directory = directory, .create = true}, rocksdb::Env::Default()),
+             JoinPath(directory, "store"), DbAccess::kReadWrite, &db)));
   rocksdb::WriteOptions unlogged;
   unlogged.disableWAL = true;
 

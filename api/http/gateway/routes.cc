@@ -1,6 +1,7 @@
 #include "api/http/gateway/routes.h"
 
 #include "base/check.h"
+#include "base/strings.h"
 #include "proto/http.pb.h"
 
 namespace kvorum::api {
@@ -12,7 +13,7 @@ using google::protobuf::MethodDescriptor;
 void Add(const HttpRule& rule, const MethodDescriptor* method, GatewayRoutes* routes) {
   CHECK(!rule.post().empty() && rule.body() == "*") << method->full_name();
   GatewayRoute route;
-  route.method = "/" + method->service()->full_name() + "/" + method->name();
+  route.method = StrCat("/", method->service()->full_name(), "/", method->name());
   route.descriptor = method;
   CHECK(routes->emplace(rule.post(), std::move(route)).second) << rule.post();
   for (const HttpRule& more : rule.additional_bindings()) Add(more, method, routes);

@@ -1,7 +1,5 @@
 #include "cmd/kvorumctl/client/client.h"
 
-#include <grpc/support/log.h>
-
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -11,6 +9,7 @@
 #include "base/strings.h"
 #include "cmd/kvorumctl/client/balancer.h"
 #include "net/dial/channels.h"
+#include "net/dial/grpc_log.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl {
@@ -37,11 +36,7 @@ void AwaitDialing(const Connections& connections, TimePoint deadline, bool retry
 
 Client::Client(ClientOptions options)
     : options_(std::move(options)), token_(options_.service.auth_token) {
-  if (options_.debug) {
-    gpr_set_log_verbosity(GPR_LOG_SEVERITY_DEBUG);
-  } else {
-    gpr_set_log_function([](gpr_log_func_args*) {});
-  }
+  dial::SetGrpcLog(options_.debug ? dial::GrpcLog::kDebugToStderr : dial::GrpcLog::kSilent);
 }
 
 Connections Client::Connect() const {

@@ -26,14 +26,13 @@ class DeadlineTest : public FrontEndTest {
     FrontEndTest::SetUp();
     grpc::ChannelArguments arguments;
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-    arguments.SetInt(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 0);
     arguments.SetMaxReceiveMessageSize(-1);
     channel_ = grpc::CreateCustomChannel(address(), grpc::InsecureChannelCredentials(), arguments);
-    context_.set_deadline(After(std::chrono::milliseconds(100)));
+    SendTimeout(&context_, 100);
   }
-  static std::chrono::system_clock::time_point After(Duration duration) {
-    return std::chrono::system_clock::now() +
-           std::chrono::duration_cast<std::chrono::microseconds>(duration);
+  // Unlike set_deadline, this does not make the client enforce the timeout.
+  static void SendTimeout(grpc::ClientContext* context, int milliseconds) {
+    context->AddMetadata("grpc-timeout", std::to_string(milliseconds) + "m");
   }
 
   std::shared_ptr<grpc::Channel> channel_;
@@ -112,7 +111,7 @@ TEST_F(DeadlineTest, DoesNotTruncateAMessageInFlight) {
   // with every deadline.
   for (const int milliseconds : {200, 1000, 5000}) {
     grpc::ClientContext context;
-    context.set_deadline(After(std::chrono::milliseconds(milliseconds)));
+    SendTimeout(&context, milliseconds);
     SlowReader call(channel_, &context, "/etcdserverpb.KV/Range");
     call.Send(everything);
     call.Rest(std::chrono::milliseconds(milliseconds + 300));
@@ -178,13 +177,15 @@ TEST_F(DeadlineTest, CancelsTheWaitForADefragmentation) {
 }
 
 TEST_F(DeadlineTest, DoesNotAffectACompletedRpc) {
-  context_.set_deadline(After(std::chrono::hours(1)));
+  constexpr int kHourMs = 3'600'000;
+  grpc::ClientContext unary_context;
+  SendTimeout(&unary_context, kHourMs);
   const auto maintenance = etcdserverpb::Maintenance::NewStub(channel_);
   etcdserverpb::DefragmentResponse response;
   EXPECT_TRUE(
-      maintenance->Defragment(&context_, etcdserverpb::DefragmentRequest(), &response).ok());
+      maintenance->Defragment(&unary_context, etcdserverpb::DefragmentRequest(), &response).ok());
   grpc::ClientContext context;
-  context.set_deadline(After(std::chrono::hours(1)));
+  SendTimeout(&context, kHourMs);
   const auto stream = etcdserverpb::Lease::NewStub(channel_)->LeaseKeepAlive(&context);
   stream->WritesDone();
   EXPECT_TRUE(stream->Finish().ok());

@@ -177,9 +177,7 @@ class StoppedRocksDbTest : public ::testing::Test {
     rocksdb_env_->EndSleeps();  // RocksDB sleeps for a second after a failed flush.
     rocksdb::Options options = MakeRocksDbOptions({.create = true}, rocksdb_env_.get());
     options.listeners = {recovery_};
-    rocksdb::DB* db = nullptr;
-    ASSERT_TRUE(rocksdb::DB::Open(options, "/db", &db).ok());
-    db_.reset(db);
+    ASSERT_TRUE(OpenDb(options, "/db", DbAccess::kReadWrite, &db_).ok());
     rocksdb::WriteOptions without_wal;
     without_wal.disableWAL = true;
     ASSERT_TRUE(db_->Put(without_wal, "key", "value").ok());

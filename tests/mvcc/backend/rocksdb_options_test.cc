@@ -21,9 +21,7 @@ class RocksDbOptionsTest : public ::testing::Test {
     const BackendOptions options{.env = &files_, .directory = "/store", .create = true};
     rocksdb::Options rocksdb_options = MakeRocksDbOptions(options, env_.get());
     rocksdb_options.compaction_filter_factory = std::make_shared<PurgeFilterFactory>();
-    rocksdb::DB* db = nullptr;
-    EXPECT_TRUE(rocksdb::DB::Open(rocksdb_options, "/store", &db).ok());
-    db_.reset(db);
+    EXPECT_TRUE(OpenDb(rocksdb_options, "/store", DbAccess::kReadWrite, &db_).ok());
   }
 
   FaultEnv files_;
@@ -44,9 +42,9 @@ TEST_F(RocksDbOptionsTest, OpeningAnotherDatabaseStartsNoThread) {
   const NoMoreThreads full;
   for (const bool create : {true, false}) {
     const BackendOptions options{.env = &files_, .directory = "/next", .create = create};
-    rocksdb::DB* opened = nullptr;
-    ASSERT_TRUE(rocksdb::DB::Open(MakeRocksDbOptions(options, env_.get()), "/next", &opened).ok());
-    const std::unique_ptr<rocksdb::DB> db(opened);
+    std::unique_ptr<rocksdb::DB> db;
+    ASSERT_TRUE(
+        OpenDb(MakeRocksDbOptions(options, env_.get()), "/next", DbAccess::kReadWrite, &db).ok());
     ASSERT_TRUE(db->Put(rocksdb::WriteOptions(), "key", "value").ok());
     ASSERT_TRUE(db->Flush(rocksdb::FlushOptions()).ok());
   }

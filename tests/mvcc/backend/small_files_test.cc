@@ -114,10 +114,10 @@ class FragmentedBackendTest : public ::testing::Test {
   void Create(Env& env, const std::string& directory) {
     options_ = {.env = &env, .directory = directory, .create = true};
     const std::unique_ptr<ClosableEnv> rocksdb_env = ClosableEnv::New(env);
-    rocksdb::DB* opened = nullptr;
-    CHECK(rocksdb::DB::Open(MakeRocksDbOptions(options_, rocksdb_env.get()), directory, &opened)
+    std::unique_ptr<rocksdb::DB> db;
+    CHECK(OpenDb(MakeRocksDbOptions(options_, rocksdb_env.get()), directory, DbAccess::kReadWrite,
+                 &db)
               .ok());
-    const std::unique_ptr<rocksdb::DB> db(opened);
     options_.create = false;
     rocksdb::WriteOptions write;
     write.disableWAL = true;

@@ -79,11 +79,10 @@ TEST_F(ImportDatabaseTest, MostFlushedFilesHoldOnlyRevisions) {
   ASSERT_OK(ImportDatabase({.database = kDatabase, .store = options, .number = 1}).status());
 
   const std::unique_ptr<ClosableEnv> env = ClosableEnv::New(env_);
-  rocksdb::DB* opened = nullptr;
-  ASSERT_TRUE(rocksdb::DB::OpenForReadOnly(MakeRocksDbOptions({}, env.get()),
-                                           StoreDirPath(kMemberDir, 1), &opened)
+  std::unique_ptr<rocksdb::DB> db;
+  ASSERT_TRUE(OpenDb(MakeRocksDbOptions({}, env.get()), StoreDirPath(kMemberDir, 1),
+                     DbAccess::kReadOnly, &db)
                   .ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
   std::vector<rocksdb::LiveFileMetaData> files;
   db->GetLiveFilesMetaData(&files);
   // The number varies, because a late flush merges the waiting memtables into one file.

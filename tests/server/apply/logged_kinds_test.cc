@@ -19,7 +19,7 @@ namespace {
 class LoggedKinds {
  public:
   void Visit(const google::protobuf::Descriptor& message) {
-    if (!seen_.insert(message.full_name()).second) return;
+    if (!seen_.emplace(message.full_name()).second) return;
     Check(message.full_name(), message.options().GetExtension(versionpb::etcd_version_msg));
     for (int i = 0; i < message.field_count(); ++i) {
       const google::protobuf::FieldDescriptor& field = *message.field(i);
@@ -39,7 +39,7 @@ class LoggedKinds {
       Check(value.full_name(), value.options().GetExtension(versionpb::etcd_version_enum_value));
     }
   }
-  void Check(const std::string& name, const std::string& release) {
+  void Check(std::string_view name, const std::string& release) {
     if (release.empty()) return;
     ++named_;
     EXPECT_LT(ParseMinorVersion(release), ParseMinorVersion(kServerVersion)) << name;

@@ -93,7 +93,7 @@ bool Undoes(const Operation& revocation, const Operation* grant) {
 
 // Returns true for the requests that change users, roles or the state of authentication.
 bool ChangesAuth(const Operation& operation) {
-  const std::string& type = operation.request->GetDescriptor()->name();
+  const std::string_view type = operation.request->GetDescriptor()->name();
   return type.starts_with("Auth") && type != "AuthenticateRequest" && type != "AuthStatusRequest" &&
          !type.ends_with("GetRequest") && !type.ends_with("ListRequest");
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/strings.h"
 #include "features/backup/format/segment.h"
 #include "proto/raft.pb.h"
 #include "proto/raft_internal.pb.h"
@@ -131,7 +132,7 @@ TEST(WithoutSecrets, KnowsEverySecretFieldOfARequest) {
         }
       } else if (::testing::Value(field.lowercase_name(),
                                   ::testing::ContainsRegex("password|token|secret"))) {
-        found.push_back(types[i]->name() + "." + field.name());
+        found.push_back(StrCat(types[i]->name(), ".", field.name()));
       }
     }
   }
