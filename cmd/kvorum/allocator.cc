@@ -8,12 +8,21 @@
 // before the CPU budget can be read. It creates an arena only for a thread that would otherwise
 // share one, so the arenas in use follow the budget as the threads do.
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
 
 #include "base/metrics/jemalloc.h"
 #include "base/threads/cpu_budget.h"
+
+// conda-forge's jemalloc replaces free but not aligned_alloc, so it would free blocks of the C
+// library's allocator and crash. In a static program, jemalloc's own definition overrides this one.
+// NOLINTNEXTLINE(readability-identifier-naming): the name belongs to the C library.
+extern "C" [[gnu::weak]] void* aligned_alloc(size_t alignment, size_t size) noexcept {
+  return memalign(alignment, size);
+}
 
 namespace kvorum {
 namespace {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "proto/raft_internal.pb.h"
+#include "tests/testing/proto_text.h"
 
 namespace kvorum::server {
 namespace {
@@ -37,7 +38,7 @@ TEST(ParseLenientlyTest, AcceptsUnknownFieldsThatOnlyGoDecodes) {
        }) {
     etcdserverpb::InternalRaftRequest request;
     ASSERT_TRUE(ParseLeniently(PutEntryWith(fields), &request));
-    EXPECT_EQ(request.ShortDebugString(), R"(put { key: "k" value: "v" } header { ID: 7 })");
+    EXPECT_EQ(ProtoText(request), R"(put { key: "k" value: "v" } header { ID: 7 })");
   }
 }
 

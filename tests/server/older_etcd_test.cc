@@ -14,6 +14,7 @@
 #include "tests/server/apply/applier_fixture.h"
 #include "tests/server/cluster_harness.h"
 #include "tests/testing/captured_log.h"
+#include "tests/testing/proto_text.h"
 
 namespace kvorum::server {
 namespace {
@@ -187,7 +188,7 @@ TEST_F(OlderEtcdTest, ANestedPutIsReplacedDuringTheNoSpaceAlarm) {
   ASSERT_TRUE(ScreenForOlderEtcd(&request, leader().state()).rewritten);
   ASSERT_TRUE(request.txn().success(0).has_request_put());
   SetAlarm("DEACTIVATE", "NOSPACE");
-  EXPECT_EQ(Propose("txn { " + request.txn().ShortDebugString() + " }"), Error::kKeyNotFound);
+  EXPECT_EQ(Propose("txn { " + ProtoText(request.txn()) + " }"), Error::kKeyNotFound);
 }
 
 TEST_F(OlderEtcdTest, ANestedPutDuringTheNoSpaceAlarmIsReportedBeside370) {

@@ -252,8 +252,13 @@ TEST_F(PeerClientTest, AcceptsResponsesWithLongFieldsAndTrailers) {
     return client_.GetVersions(other.urls(), kResponseWaitTimeout);
   };
   EXPECT_CODE(kUnavailable, ask("HTTP/1.1 200 OK\r\n" + large + "Content-Length: 2\r\n\r\n{}"));
-  EXPECT_OK(ask("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n" + large +
-                "\r\n"));
+  const std::string chunks =
+      "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n";
+  EXPECT_OK(ask(chunks + "A: " + std::string(60'000, 'x') + "\r\n\r\n"));
+  // Recent versions of Beast apply the header limit to trailers too.
+  const Status oversized = ask(chunks + large + "\r\n").status();
+  EXPECT_TRUE(oversized.ok() || oversized.message().find("header limit") != std::string::npos)
+      << oversized;
 }
 
 TEST_F(PeerClientTest, ConsecutiveRequestsShareAConnection) {

@@ -112,17 +112,25 @@ TEST_F(RoutesTest, AcceptsLongFieldsAndTrailers) {
   RawConnection other(address());
   other.Send("GET /version HTTP/1.1\r\nHost: x\r\n\r\n");
   EXPECT_TRUE(other.ReadUntil("}").starts_with("HTTP/1.1 200 OK\r\n"));
+  const auto send_trailer = [this](const std::string& field) {
+    RawConnection connection(address());
+    connection.Send(
+        "GET /members/hashkv HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n"
+        "Connection: close\r\n\r\n2\r\n{}\r\n0\r\n" +
+        field + "\r\n");
+    return connection.ReadToEnd();
+  };
+  EXPECT_TRUE(
+      send_trailer("A: " + std::string(60'000, 'x') + "\r\n").starts_with("HTTP/1.1 200 OK\r\n"));
   for (const size_t size : {65'533, 65'534, 70'000}) {
     const std::string large = "A: " + std::string(size, 'x') + "\r\n";
     RawConnection head(address());
     head.Send("GET /version HTTP/1.1\r\nHost: x\r\n" + large + "\r\n");
     EXPECT_TRUE(head.ReadToEnd().starts_with("HTTP/1.1 431 Request Header Fields Too Large\r\n"));
-    RawConnection trailer(address());
-    trailer.Send(
-        "GET /members/hashkv HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
-        "2\r\n{}\r\n0\r\n" +
-        large + "\r\n");
-    EXPECT_TRUE(trailer.ReadUntil("}").starts_with("HTTP/1.1 200 OK\r\n"));
+    // Recent versions of Beast apply the header limit to trailers too.
+    const std::string response = send_trailer(large);
+    EXPECT_TRUE(response.starts_with("HTTP/1.1 200 ") || response.starts_with("HTTP/1.1 400 "))
+        << response;
   }
   other.Send("GET /version HTTP/1.1\r\nHost: x\r\n\r\n");
   EXPECT_TRUE(other.ReadUntil("}").starts_with("HTTP/1.1 200 OK\r\n"));

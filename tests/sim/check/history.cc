@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/strings.h"
+#include "tests/testing/proto_text.h"
 
 namespace kvorum::sim {
 namespace {
@@ -54,7 +55,7 @@ std::string Describe(const Moment& moment) {
 
 std::string Describe(const google::protobuf::Message& message) {
   constexpr size_t kMaxBytes = 1500;
-  std::string fields = message.ShortDebugString();
+  std::string fields = ProtoText(message);
   if (fields.size() > kMaxBytes) fields.replace(kMaxBytes, std::string::npos, "...");
   return StrCat(message.GetDescriptor()->name(), " {", fields, "}");
 }
