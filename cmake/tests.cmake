@@ -2,11 +2,11 @@
 # program, so that they are compiled together (unity.cmake). Each entry still runs in its own
 # process.
 
-# ctest starts these slow tests first, in this order, so that no test runs alone at the end.
-set(KVORUM_SLOW_TESTS
-  server_cluster_test e2e_health_test lost_directory_test auto_join_runbook certs_test
-  snapshot_crash_test mvcc_test pages_runbook server_io_error_sweep_test restored_directory_test
-  join_test full_disk_test api_grpc_test wal_test tls_test restore_crash_test server_test)
+# ctest starts these long tests first, in this order, so that no test runs alone at the end.
+set(KVORUM_FIRST_TESTS
+  snapshot_crash_test e2e_health_test join_test_slow auto_join_runbook lost_directory_test
+  restored_directory_test_slow certs_test full_disk_test pages_runbook server_io_error_sweep_test
+  restore_crash_test mvcc_test api_grpc_test server_cluster_test server_test tls_test peer_tls_test)
 
 # kvorum_test_program(<program>) adds a gtest binary for the tests of this folder and its
 # subfolders.
@@ -23,28 +23,19 @@ function(kvorum_finish_test_program program)
   target_link_libraries(${program} PRIVATE GTest::gmock GTest::gtest_main)
 endfunction()
 
-# kvorum_test(<name> [PROGRAM <program>] SOURCES <file>... DEPS <library>... [TIMEOUT s] [LABELS
-# l...]) adds a ctest entry for the suites in these files, and a target that builds it. Without
-# PROGRAM, the test gets its own program named <name>. The repository root is on the include path,
-# so tests include the fakes as "tests/testing/...".
-function(kvorum_test name)
-  cmake_parse_arguments(ARG "" "PROGRAM;TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
-  if(ARG_PROGRAM)
-    kvorum_filter_of(filter ${ARG_SOURCES})
-    add_test(NAME ${name} COMMAND ${ARG_PROGRAM} --gtest_filter=${filter})
+# kvorum_test_entry(<name> COMMAND <argument>... [NEEDS <target>...] [SLOW] [TIMEOUT s] [LABELS
+# l...]) adds a ctest entry, and a target of the same name with which ./dev test builds it. The
+# default label is "unit". Unless the entry is SLOW, it also gets the label "quick", which plain
+# ./dev test selects. CI runs the label "asan" under AddressSanitizer, and "threads" under TSan.
+function(kvorum_test_entry name)
+  cmake_parse_arguments(ARG "SLOW" "TIMEOUT" "COMMAND;NEEDS;LABELS" ${ARGN})
+  add_test(NAME ${name} COMMAND ${ARG_COMMAND})
+  if(NOT TARGET ${name})
     add_custom_target(${name})
-    add_dependencies(${name} ${ARG_PROGRAM})
-  else()
-    set(ARG_PROGRAM ${name})
-    kvorum_test_program(${name})
-    add_test(NAME ${name} COMMAND ${name})
+    if(ARG_NEEDS)
+      add_dependencies(${name} ${ARG_NEEDS})
+    endif()
   endif()
-  get_target_property(folder ${ARG_PROGRAM} SOURCE_DIR)
-  foreach(source ${ARG_SOURCES})
-    file(RELATIVE_PATH source ${folder} ${CMAKE_CURRENT_SOURCE_DIR}/${source})
-    set_property(TARGET ${ARG_PROGRAM} APPEND PROPERTY KVORUM_SOURCES ${source})
-  endforeach()
-  target_link_libraries(${ARG_PROGRAM} PRIVATE ${ARG_DEPS})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 600)
   endif()
@@ -54,26 +45,74 @@ function(kvorum_test name)
   if(NOT ARG_LABELS)
     set(ARG_LABELS unit)
   endif()
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
-  list(FIND KVORUM_SLOW_TESTS ${name} rank)
+  if(NOT ARG_SLOW)
+    list(APPEND ARG_LABELS quick)
+  endif()
+  # GoogleTest succeeds if its filter matches no test.
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}"
+    FAIL_REGULAR_EXPRESSION "Running 0 tests from")
+  list(FIND KVORUM_FIRST_TESTS ${name} rank)
   if(rank GREATER_EQUAL 0)
     # The cost of any other test is the number of seconds that its last run lasted.
     math(EXPR cost "1000 - ${rank}")
     set_tests_properties(${name} PROPERTIES COST ${cost})
   endif()
-  kvorum_label(${name} ${ARG_LABELS})
 endfunction()
 
-# kvorum_test_parts(<program> DEPS <library>... LABELS l... PARTS <name> <file> <seconds>...) adds a
-# program with one ctest entry per file, each with its own timeout.
+# kvorum_test(<name> [PROGRAM <program>] SOURCES <file>... DEPS <library>... [SLOW | SLOW_CASES
+# <pattern>...] [TIMEOUT s] [LABELS l...]) adds a ctest entry for the suites in these files. Without
+# PROGRAM, the test gets its own program named <name>. The cases that match SLOW_CASES form a second
+# entry, <name>_slow. The repository root is on the include path, so tests include the fakes as
+# "tests/testing/...".
+function(kvorum_test name)
+  cmake_parse_arguments(ARG "SLOW" "PROGRAM;TIMEOUT" "SOURCES;DEPS;LABELS;SLOW_CASES" ${ARGN})
+  if(ARG_PROGRAM)
+    kvorum_filter_of(filter ${ARG_SOURCES})
+  else()
+    set(ARG_PROGRAM ${name})
+    set(filter *)
+    kvorum_test_program(${name})
+  endif()
+  get_target_property(folder ${ARG_PROGRAM} SOURCE_DIR)
+  foreach(source ${ARG_SOURCES})
+    file(RELATIVE_PATH source ${folder} ${CMAKE_CURRENT_SOURCE_DIR}/${source})
+    set_property(TARGET ${ARG_PROGRAM} APPEND PROPERTY KVORUM_SOURCES ${source})
+  endforeach()
+  target_link_libraries(${ARG_PROGRAM} PRIVATE ${ARG_DEPS})
+
+  set(options NEEDS ${ARG_PROGRAM})
+  if(ARG_TIMEOUT)
+    list(APPEND options TIMEOUT ${ARG_TIMEOUT})
+  endif()
+  if(ARG_SLOW_CASES)
+    list(JOIN ARG_SLOW_CASES ":" slow_cases)
+    string(APPEND filter "-${slow_cases}")
+    set(labels ${ARG_LABELS})
+    list(REMOVE_ITEM labels asan)
+    kvorum_test_entry(${name}_slow COMMAND ${ARG_PROGRAM} --gtest_filter=${slow_cases}
+      ${options} LABELS ${labels} SLOW)
+  endif()
+  if(ARG_SLOW)
+    list(APPEND options SLOW)
+  endif()
+  kvorum_test_entry(${name} COMMAND ${ARG_PROGRAM} --gtest_filter=${filter}
+    ${options} LABELS ${ARG_LABELS})
+endfunction()
+
+# kvorum_test_parts(<program> DEPS <library>... LABELS l... [PARTS <name> <file> <seconds>...]
+# [SLOW_PARTS ...]) adds a program with one ctest entry per file, each with its own timeout.
 function(kvorum_test_parts program)
-  cmake_parse_arguments(ARG "" "" "DEPS;LABELS;PARTS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "DEPS;LABELS;PARTS;SLOW_PARTS" ${ARGN})
   kvorum_test_program(${program})
   target_link_libraries(${program} PRIVATE ${ARG_DEPS})
-  while(ARG_PARTS)
-    list(POP_FRONT ARG_PARTS name file timeout)
-    kvorum_test(${name} PROGRAM ${program} SOURCES ${file} TIMEOUT ${timeout} LABELS ${ARG_LABELS})
-  endwhile()
+  foreach(pace "" SLOW)
+    while(ARG_PARTS)
+      list(POP_FRONT ARG_PARTS name file timeout)
+      kvorum_test(${name} ${pace} PROGRAM ${program} SOURCES ${file} TIMEOUT ${timeout}
+        LABELS ${ARG_LABELS})
+    endwhile()
+    set(ARG_PARTS ${ARG_SLOW_PARTS})
+  endforeach()
 endfunction()
 
 # kvorum_filter_of(<variable> <file>...) computes the gtest filter for the plain, typed and
@@ -95,15 +134,4 @@ function(kvorum_filter_of variable)
     message(FATAL_ERROR "No test in ${ARGN}")
   endif()
   set(${variable} ${filter} PARENT_SCOPE)
-endfunction()
-
-# kvorum_label(<test> <label>...) adds the test to the target <label>_tests, which builds only the
-# tests with that label.
-function(kvorum_label name)
-  foreach(label ${ARGN})
-    if(NOT TARGET ${label}_tests)
-      add_custom_target(${label}_tests)
-    endif()
-    add_dependencies(${label}_tests ${name})
-  endforeach()
 endfunction()

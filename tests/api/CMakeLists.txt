@@ -47,7 +47,8 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     wire/splice_test.cc
     wire/wire_test.cc
   DEPS kvorum_api_testing
-  TIMEOUT 600)
+  TIMEOUT 600
+  LABELS unit asan)
 
 kvorum_test(api_tracing_test PROGRAM api_tests
   SOURCES
@@ -65,7 +66,8 @@ kvorum_test(api_transport_test PROGRAM api_tests
     transport/grpc_headers_test.cc
     transport/grpc_session_test.cc
     transport/output_buffer_test.cc
-  DEPS kvorum_api)
+  DEPS kvorum_api
+  LABELS unit asan)
 
 # This program is small, because CI also builds it with ThreadSanitizer.
 kvorum_test(api_threads_test
@@ -83,7 +85,7 @@ kvorum_test(featureless_member_test
   SOURCES main/featureless_member_test.cc
   DEPS kvorum_api kvorum_proto_grpc)
 
-kvorum_test(api_session_property_test
+kvorum_test(api_session_property_test SLOW
   SOURCES transport/grpc_session_property_test.cc
   DEPS kvorum_api)
 
@@ -93,7 +95,8 @@ kvorum_test(api_tls_test PROGRAM api_tests
     main/graceful_close_test.cc
     main/tls_front_end_test.cc
   DEPS kvorum_api_testing kvorum_testing
-  TIMEOUT 300)
+  TIMEOUT 300
+  LABELS unit asan)
 
 kvorum_test(api_http_test PROGRAM api_tests
   SOURCES
@@ -104,4 +107,5 @@ kvorum_test(api_http_test PROGRAM api_tests
     http/http2_requests_test.cc
     http/http_server_test.cc
     http/profiles_test.cc
-  DEPS kvorum_api_testing)
+  DEPS kvorum_api_testing
+  LABELS unit asan)

@@ -8,11 +8,6 @@ target_compile_definitions(kvorum_e2e
 add_dependencies(kvorum_e2e kvorum)
 
 kvorum_test_program(disk_tests)
-kvorum_test(kill_test PROGRAM disk_tests
-  SOURCES kill_test.cc
-  DEPS kvorum_e2e_crash
-  LABELS e2e crash
-  TIMEOUT 1200)
 
 # Crash tests, which kill a process before a chosen disk operation.
 add_library(halting_library MODULE halting_library.cc)
@@ -23,50 +18,50 @@ kvorum_library(kvorum_e2e_crash
 target_compile_definitions(kvorum_e2e_crash
   PRIVATE HALTING_LIBRARY="$<TARGET_FILE:halting_library>")
 add_dependencies(kvorum_e2e_crash halting_library)
-kvorum_test(compaction_crash_test PROGRAM disk_tests
+kvorum_test(compaction_crash_test PROGRAM disk_tests SLOW
   SOURCES compaction_crash_test.cc
   DEPS kvorum_base kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 1200)
-kvorum_test(defragment_crash_test PROGRAM disk_tests
+kvorum_test(defragment_crash_test PROGRAM disk_tests SLOW
   SOURCES defragment_crash_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 1200)
-kvorum_test(full_disk_test PROGRAM disk_tests
+kvorum_test(full_disk_test PROGRAM disk_tests SLOW
   SOURCES full_disk_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e
   TIMEOUT 1200)
-kvorum_test(file_system_test PROGRAM disk_tests
+kvorum_test(file_system_test PROGRAM disk_tests SLOW
   SOURCES file_system_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e
   TIMEOUT 600)
-kvorum_test(lost_directory_test PROGRAM disk_tests
+kvorum_test(lost_directory_test PROGRAM disk_tests SLOW
   SOURCES lost_directory_test.cc
   DEPS kvorum_base kvorum_e2e_crash
   LABELS e2e
   TIMEOUT 900)
-kvorum_test(snapshot_crash_test PROGRAM disk_tests
+kvorum_test(snapshot_crash_test PROGRAM disk_tests SLOW
   SOURCES snapshot_crash_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 2400)
-# This test runs for minutes: `./dev test --label crash`.
-kvorum_test(snapshot_space_test PROGRAM disk_tests
+# This test runs for minutes, so only `./dev test --label crash` selects it.
+kvorum_test(snapshot_space_test PROGRAM disk_tests SLOW
   SOURCES snapshot_space_test.cc
   DEPS kvorum_e2e_crash
   LABELS crash
   TIMEOUT 1200)
-kvorum_test(restore_crash_test PROGRAM disk_tests
+kvorum_test(restore_crash_test PROGRAM disk_tests SLOW
   SOURCES restore_crash_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 1200)
 target_compile_definitions(disk_tests PRIVATE KVORUMUTL="$<TARGET_FILE:kvorumutl>")
 add_dependencies(disk_tests kvorumutl)
-kvorum_test(e2e_health_test
+kvorum_test(e2e_health_test SLOW
   SOURCES frozen_disk.cc health_test.cc
   DEPS kvorum_e2e_crash GTest::gmock nlohmann_json::nlohmann_json
   LABELS e2e
@@ -76,21 +71,21 @@ target_compile_definitions(e2e_health_test PRIVATE
   STALLED_DISK_LIBRARY="$<TARGET_FILE:stalled_disk>")
 add_dependencies(e2e_health_test kvorumctl stalled_disk)
 if(KVORUM_FAILPOINTS)
-  kvorum_test(failpoint_crash_test
+  kvorum_test(failpoint_crash_test SLOW
     SOURCES failpoint_crash_test.cc
     DEPS kvorum_e2e_crash
     LABELS e2e crash
     TIMEOUT 1200)
 endif()
 
-kvorum_test(copies_test PROGRAM disk_tests
+kvorum_test(copies_test PROGRAM disk_tests SLOW
   SOURCES copies_test.cc
   DEPS kvorum_e2e GTest::gmock
   LABELS e2e
   TIMEOUT 600)
 
 add_library(stepped_clock MODULE stepped_clock.cc)
-kvorum_test(clock_step_test PROGRAM disk_tests
+kvorum_test(clock_step_test PROGRAM disk_tests SLOW
   SOURCES clock_step_test.cc
   DEPS kvorum_e2e
   LABELS e2e
@@ -110,24 +105,26 @@ kvorum_test_parts(e2e_test
   LABELS e2e
   PARTS
     auto_compaction_test auto_compaction_test.cc 120
-    backup_test backup_test.cc 120
     bad_input_test bad_input_test.cc 300
-    certs_test certs_test.cc 300
-    check_config_test check_config_test.cc 300
     waiter_queue_test waiter_queue_test.cc 120
     e2e_cluster_test cluster_test.cc 900
     e2e_cpu_budget_test cpu_budget_test.cc 120
-    e2e_discovery_test discovery_test.cc 300
     e2e_flags_test flags_test.cc 120
-    e2e_quota_test quota_test.cc 120
     etcdctl_test etcdctl_test.cc 300
     format_test format_test.cc 120
-    e2e_log_test log_test.cc 300
     peer_tls_test peer_tls_test.cc 300
-    scraper_test scraper_test.cc 300
     start_test start_test.cc 120
+  SLOW_PARTS
+    backup_test backup_test.cc 120
+    certs_test certs_test.cc 300
+    check_config_test check_config_test.cc 300
+    e2e_discovery_test discovery_test.cc 300
+    e2e_quota_test quota_test.cc 120
+    e2e_log_test log_test.cc 300
+    scraper_test scraper_test.cc 300
     e2e_tracing_test tracing_test.cc 300
     units_test units_test.cc 120)
+kvorum_test(kill_test PROGRAM e2e_test SOURCES kill_test.cc LABELS e2e crash TIMEOUT 1200)
 target_compile_definitions(e2e_test PRIVATE
   KVORUMUTL_PROGRAM="$<TARGET_FILE:kvorumutl>"
   LARGE_HOST_LIBRARY="$<TARGET_FILE:large_host>"
@@ -145,7 +142,7 @@ target_link_libraries(fast_clock PRIVATE ${CMAKE_DL_LIBS})
 kvorum_test_parts(runbooks
   DEPS kvorum_e2e_runbook
   LABELS e2e
-  PARTS
+  SLOW_PARTS
     auto_join_runbook auto_join_runbook.cc 900
     backup_runbook backup_runbook.cc 300
     compaction_runbook compaction_runbook.cc 300

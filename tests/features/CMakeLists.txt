@@ -12,7 +12,10 @@ kvorum_test(join_test PROGRAM features_tests
     join/newcomer_test.cc
     join/replacement_test.cc
     join/settings_test.cc
-  DEPS kvorum_features kvorum_testing)
+  DEPS kvorum_features kvorum_testing
+  SLOW_CASES
+    JoinerTest.*AfterACrashAtAnyPoint
+    BackupJoinerTest.*SurvivesACrashAtEveryStep)
 kvorum_test(leadership_test PROGRAM features_tests
   SOURCES leadership/transfer_policy_test.cc leadership/voter_reports_test.cc
   DEPS kvorum_features)
@@ -23,10 +26,12 @@ kvorum_test(relay_test PROGRAM features_tests
   DEPS kvorum_features)
 kvorum_test(feature_services_test PROGRAM api_tests
   SOURCES console/console_endpoint_test.cc lease_keys/lease_keys_service_test.cc
-  DEPS kvorum_api_testing kvorum_features)
+  DEPS kvorum_api_testing kvorum_features
+  LABELS unit asan)
 kvorum_test(join_port_test PROGRAM network_tests
   SOURCES join/join_port_test.cc
-  DEPS kvorum_features)
+  DEPS kvorum_features
+  LABELS unit asan)
 
 foreach(part audit backup console health)
   add_subdirectory(${part})

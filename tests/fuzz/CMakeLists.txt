@@ -17,12 +17,8 @@ function(kvorum_fuzz source)
     return()
   endif()
   set(replayed_sources ${replayed_sources} ${source} PARENT_SCOPE)
-  add_custom_target(${name}_fuzz)
-  add_dependencies(${name}_fuzz fuzz_replay)
-  add_test(NAME ${name}_fuzz
+  kvorum_test_entry(${name}_fuzz SLOW NEEDS fuzz_replay TIMEOUT 300 LABELS unit asan
     COMMAND fuzz_replay ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
-  set_tests_properties(${name}_fuzz PROPERTIES TIMEOUT 300 LABELS unit)
-  kvorum_label(${name}_fuzz unit)
 endfunction()
 
 kvorum_fuzz(backup_fuzz.cc DEPS kvorum_backup_format)

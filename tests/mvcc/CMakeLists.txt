@@ -10,7 +10,8 @@ kvorum_test(watch_test PROGRAM mvcc_tests
     watch/watch_property_test.cc
     watch/watch_store_test.cc
     watch/watchable_store_test.cc
-  DEPS kvorum_mvcc kvorum_testing)
+  DEPS kvorum_mvcc kvorum_testing
+  LABELS unit asan)
 kvorum_test(mvcc_test PROGRAM mvcc_tests
   SOURCES
     backend/checkpoint_test.cc
@@ -46,13 +47,14 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     store/store_load_test.cc
     store/store_property_test.cc
     store/store_test.cc
-  DEPS kvorum_mvcc kvorum_testing)
+  DEPS kvorum_mvcc kvorum_testing
+  SLOW_CASES
+    Seeds/StoreCrashTest.*)
 kvorum_test(store_concurrency_test
   SOURCES store/store_concurrency_test.cc
   DEPS kvorum_mvcc kvorum_testing
   LABELS unit threads)
 
-find_package(rapidcheck CONFIG REQUIRED)
 kvorum_test(boltfile_test PROGRAM mvcc_tests
   SOURCES
     boltfile/checker_test.cc
@@ -64,7 +66,8 @@ kvorum_test(boltfile_test PROGRAM mvcc_tests
     boltfile/reader_test.cc
     boltfile/round_trip_test.cc
     boltfile/writer_test.cc
-  DEPS kvorum_mvcc kvorum_testing rapidcheck rapidcheck_gtest)
+  DEPS kvorum_mvcc kvorum_testing rapidcheck rapidcheck_gtest
+  LABELS unit asan)
 
 # For tests/compat.
 add_executable(boltfile_tool boltfile/boltfile_tool.cc)

@@ -39,7 +39,7 @@ kvorum_test(raft_scenario_test PROGRAM raft_tests
     snapshot_test.cc
     transfer_test.cc
   DEPS kvorum_raft_testing)
-kvorum_test(raft_simulation_test PROGRAM raft_tests
+kvorum_test(raft_simulation_test PROGRAM raft_tests SLOW
   SOURCES simulation_test.cc
   DEPS kvorum_raft_testing)
 kvorum_test(raft_transcript_test PROGRAM raft_tests

@@ -104,7 +104,12 @@ kvorum_test(restored_directory_test PROGRAM server_tests
     bootstrap/restored_directory_test.cc
     bootstrap/returned_directory_test.cc
     bootstrap/takeover_plan_test.cc
-  DEPS kvorum_server kvorum_utl kvorum_testing)
+  DEPS kvorum_server kvorum_utl kvorum_testing
+  SLOW_CASES
+    EtcdDirectoryTest.InterruptedStartIsRedoneOrCompleted
+    RestoredDirectoryTest.InterruptedFirstStartIsRedone
+    ReturnedDirectoryTest.InterruptedStoreSwapIsCompletedByTheNextStart
+    TakeoverPlanTest.AfterAnyCrash*)
 # Cluster tests on a manual clock. They simulate long periods and are slow on a busy host.
 kvorum_test(server_cluster_test PROGRAM server_tests
   SOURCES
@@ -121,7 +126,11 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     log_catch_up_test.cc
     stages/disk_stall_test.cc
   DEPS kvorum_server kvorum_testing
-  TIMEOUT 600)
+  TIMEOUT 600
+  SLOW_CASES
+    ForceNewClusterCrashTest.PowerCutsLeaveADirectoryThatStarts
+    SnapshotTest.PowerCutsDuringTheInstallation
+    StoreExchangeTest.PowerLossAtAnyPointNeedsNoExtraSpace)
 # Runs 100 rounds of load, power cut and recovery.
 kvorum_test(server_crash_test PROGRAM server_tests
   SOURCES
@@ -130,16 +139,16 @@ kvorum_test(server_crash_test PROGRAM server_tests
   TIMEOUT 600
   LABELS unit crash)
 # Power cuts that leave torn WAL tails; 1,000 and more of them with KVORUM_ALL_STEPS=1.
-kvorum_test(server_power_cut_test PROGRAM server_fault_tests
+kvorum_test(server_power_cut_test PROGRAM server_fault_tests SLOW
   SOURCES power_cut_test.cc
   DEPS kvorum_server kvorum_testing
   TIMEOUT 900
   LABELS unit crash)
-kvorum_test(server_aging_test PROGRAM server_fault_tests
+kvorum_test(server_aging_test PROGRAM server_fault_tests SLOW
   SOURCES aging_test.cc
   DEPS kvorum_features kvorum_testing)
 # Fails each disk operation in turn; in eight ways each with KVORUM_ALL_STEPS=1.
-kvorum_test(server_io_error_sweep_test PROGRAM server_fault_tests
+kvorum_test(server_io_error_sweep_test PROGRAM server_fault_tests SLOW
   SOURCES io_error_sweep_test.cc
   DEPS kvorum_server kvorum_testing
   TIMEOUT 2400

@@ -56,18 +56,16 @@ foreach(target kvorum_sim kvorum_sim_backend kvorum_sim_check kvorum_sim_clients
   target_compile_options(${target} PRIVATE -O1)
 endforeach()
 
-kvorum_test(sim_scheduler_test SOURCES seeded_scheduler_test.cc DEPS kvorum_sim_scheduler)
+kvorum_test(sim_scheduler_test SLOW SOURCES seeded_scheduler_test.cc DEPS kvorum_sim_scheduler)
 
-add_test(NAME sim_replay_test COMMAND ${CMAKE_COMMAND} -DSIMULATOR=$<TARGET_FILE:kvorum_sim>
-  -P ${CMAKE_CURRENT_SOURCE_DIR}/replay_test.cmake)
-set_tests_properties(sim_replay_test PROPERTIES TIMEOUT 600 LABELS unit)
-kvorum_label(kvorum_sim unit)
+kvorum_test_entry(sim_replay_test SLOW NEEDS kvorum_sim
+  COMMAND ${CMAKE_COMMAND} -DSIMULATOR=$<TARGET_FILE:kvorum_sim>
+    -P ${CMAKE_CURRENT_SOURCE_DIR}/replay_test.cmake)
 
 # The leader exits after its removal, and the others need the vote of a member that has not started.
 # The case is too rare for a coverage point. If this seed no longer reaches it, find one that does.
-add_test(NAME sim_removed_leader_test COMMAND bash -o pipefail -c
-  "'$<TARGET_FILE:kvorum_sim>' 7233 --trace | grep -c 'gets the list of a remaining member'")
-set_tests_properties(sim_removed_leader_test PROPERTIES LABELS unit)
+kvorum_test_entry(sim_removed_leader_test SLOW NEEDS kvorum_sim
+  COMMAND bash -o pipefail -c
+    "'$<TARGET_FILE:kvorum_sim>' 7233 --trace | grep -c 'gets the list of a remaining member'")
 
-add_test(NAME sim_planted_patches_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/run --check)
-set_tests_properties(sim_planted_patches_test PROPERTIES LABELS unit)
+kvorum_test_entry(sim_planted_patches_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/run --check)

@@ -14,5 +14,9 @@ kvorum_test(wal_test
     tail_writer_test.cc
     wal_crash_test.cc
     wal_test.cc
-  DEPS kvorum_wal kvorum_testing)
+  DEPS kvorum_wal kvorum_testing
+  LABELS unit asan
+  SLOW_CASES
+    Ends/WalCrashTest.*
+    RepairTest.*IsJudgedAsByEtcd)
 target_compile_definitions(wal_test PRIVATE WAL_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

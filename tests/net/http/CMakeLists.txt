@@ -8,4 +8,5 @@ kvorum_test(http1_test PROGRAM network_tests
     parser_test.cc
     proxy_rules_test.cc
     tls_handshaker_test.cc
-  DEPS kvorum_http)
+  DEPS kvorum_http
+  LABELS unit asan)

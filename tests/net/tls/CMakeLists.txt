@@ -13,7 +13,8 @@ kvorum_test(tls_test PROGRAM network_tests
     session_test.cc
     stream_test.cc
     verify_test.cc
-  DEPS kvorum_tls kvorum_testing)
+  DEPS kvorum_tls kvorum_testing
+  LABELS unit asan)
 # One end of a connection; the other is Go's.
 add_executable(tls_echo tls_echo.cc)
 target_link_libraries(tls_echo PRIVATE kvorum_tls)

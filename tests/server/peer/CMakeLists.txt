@@ -20,7 +20,8 @@ kvorum_test(peer_test PROGRAM network_tests
     tls_reload_test.cc
     transport_test.cc
     transport_tls_test.cc
-  DEPS kvorum_server_peer kvorum_testing)
+  DEPS kvorum_server_peer kvorum_testing
+  LABELS unit asan)
 # The other end of tests/compat/peer_test.go.
 add_executable(peer_echo)
 kvorum_sources(peer_echo fake_handler.cc peer_echo.cc)

@@ -5,7 +5,7 @@ kvorum_library(kvorum_sim_backend
   DEPS kvorum_mvcc)
 kvorum_allow_own_types(kvorum_sim_backend)
 
-kvorum_test(sim_backend_test
+kvorum_test(sim_backend_test SLOW
   SOURCES
     backend_contract_test.cc
     memory_backend_test.cc

@@ -17,7 +17,7 @@ kvorum_library(kvorum_sim_check
   DEPS kvorum_mvcc kvorum_proto kvorum_raft)
 kvorum_allow_own_types(kvorum_sim_check)
 
-kvorum_test(sim_check_test
+kvorum_test(sim_check_test SLOW
   SOURCES
     identity_checker_test.cc
     leases_test.cc

@@ -15,6 +15,6 @@ kvorum_library(kvorum_sim_clients
   DEPS kvorum_sim_check kvorum_api)
 kvorum_allow_own_types(kvorum_sim_clients)
 
-kvorum_test(sim_event_loop_test
+kvorum_test(sim_event_loop_test SLOW
   SOURCES event_loop_task_test.cc
   DEPS kvorum_sim_scheduler kvorum_api)

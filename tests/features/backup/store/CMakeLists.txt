@@ -18,7 +18,7 @@ kvorum_test(backup_store_test
     timed_calls_test.cc
     xml_test.cc
   DEPS kvorum_backup_store kvorum_testing)
-kvorum_test(backup_minio_test
+kvorum_test(backup_minio_test SLOW
   SOURCES minio_test.cc
   DEPS kvorum_backup_store kvorum_e2e
   LABELS e2e)
