@@ -1,8 +1,9 @@
-// Tests which packages ./dev installs on each system, with fake apt and CMake commands.
+// Tests which toolchain ./dev chooses, and what it installs and runs, with fake package managers.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 
@@ -15,76 +16,187 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
+// By default, the system is Debian with sudo. It has no package installed, and apt offers version
+// 99 of each. The files "installed" and "offered" override that with lines of "NAME VERSION".
 class DevTest : public ::testing::Test {
  protected:
   DevTest() {
     std::filesystem::copy_file(KVORUM_SOURCE_DIR "/dev", dir_.path() + "/dev");
-    std::filesystem::create_directory_symlink(KVORUM_SOURCE_DIR "/docs", dir_.path() + "/docs");
-    Fake("dpkg-query", "exit 1");
-    Fake("sudo", R"(exec "$@")");
-    Fake("apt-cache", R"(case $* in *clang*) exit 100 ;; esac; echo "Package: $2")");
-    Fake("apt-get", R"(echo "apt-get $*")");
-    Fake("cmake", R"(echo "cmake $*")");
+    std::filesystem::create_directory_symlink(KVORUM_SOURCE_DIR "/cmake", dir_.path() + "/cmake");
+    // The PATH of ./dev has only these programs of the host.
+    EXPECT_EQ(Shell("mkdir bin && ln -s $(type -P bash cat cmp cp cut dirname env flock grep head "
+                    "mkdir mv nproc rm sed sort tr) bin"),
+              "");
+    Write("os-release", "ID=debian");
+    Write("installed", "");
+    Write("offered", "");
+    Fake("bin/sudo", R"([[ $1 == -n ]] || exec "$@")");
+    Fake("bin/dpkg", R"(printf '%s\n' "$4" "$2" | sort -VC)");
+    Fake("bin/dpkg-query", R"(for name in "${@:3}"; do
+        version=$(sed -n "s/^\($name\|all\) //p" installed | head -n 1)
+        [[ ${version:--} == - ]] || echo "installed $name $version"
+      done)");
+    Fake("bin/apt-cache", R"(for name in "${@:2}"; do
+        version=$(sed -n "s/^$name //p" offered)
+        printf '%s:\n  Installed: (none)\n  Candidate: %s\n' "$name" "${version:-1:99}"
+      done)");
+    Fake("bin/apt-get", R"(echo "apt-get $* ")");
+    Fake("bin/cmake", R"(echo "cmake $*")");
+    Fake("bin/npm", R"(echo "npm $*")");
+    Fake("bin/sleep", "exit 1");  // Ends the wait for the server before its first connection.
+  }
+  void Write(const std::string& name, const std::string& text) const {
+    const std::filesystem::path path = dir_.path() + "/" + name;
+    std::filesystem::create_directories(path.parent_path());
+    std::filesystem::remove(path);  // A write would follow a link to one of the host's programs.
+    std::ofstream(path) << text << "\n";
   }
   void Fake(const std::string& name, const std::string& script) const {
-    const std::string path = dir_.path() + "/" + name;
-    std::ofstream(path) << "#!/bin/sh\n" << script << "\n";
-    std::filesystem::permissions(path, std::filesystem::perms::owner_all);
+    Write(name, "#!/usr/bin/env bash\n" + script);
+    std::filesystem::permissions(dir_.path() + "/" + name, std::filesystem::perms::owner_all);
   }
-  // Runs ./dev on the system with this ID and VERSION_ID, and returns all of its output.
-  std::string Dev(const std::string& id, const std::string& version, const std::string& command) {
-    std::ofstream(dir_.path() + "/os-release") << "ID=" << id << "\nVERSION_ID=" << version << "\n";
-    return RunCommand(
-               {"env", "--chdir=" + dir_.path(), "bash", "-c",
-                "PATH=$PWD:$PATH KVORUM_OS_RELEASE=$PWD/os-release ./dev " + command + " 2>&1"},
-               {})
+  void FakeConda(const std::string& name) const {
+    Fake("bin/" + name, R"(echo "${0##*/} $* " && mkdir -p build/toolchain)");
+  }
+  // Returns all output of the script.
+  std::string Shell(const std::string& script) const {
+    return RunCommand({"env", "--chdir=" + dir_.path(), "bash", "-c", "exec 2>&1; " + script}, {})
         .out;
+  }
+  // Runs ./dev as a user other than root. bash takes EUID from the environment.
+  std::string Dev(const std::string& command, const std::string& variables = "") const {
+    return Shell("env -i EUID=1000 PATH=$PWD/bin KVORUM_OS_RELEASE=$PWD/os-release " + variables +
+                 " ./dev " + command + " </dev/null");
   }
 
   ScratchDir dir_;
 };
 
-TEST_F(DevTest, InstallsThePackagesOfTheDebianRelease) {
-  EXPECT_THAT(Dev("debian", "12", "build"),
-              AllOf(HasSubstr("apt-get install"), HasSubstr(" libboost1.81-dev ")));
-  EXPECT_THAT(Dev("debian", "13", "build"),
-              AllOf(HasSubstr("apt-get install"), HasSubstr(" libboost1.83-dev ")));
+TEST_F(DevTest, ChoosesPackageNamesByWhatAptOffers) {
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("apt-get install"), HasSubstr(" libboost-dev ")));
+
+  Write("os-release", "ID=linuxmint\nID_LIKE='ubuntu debian'");
+  Write("offered", "libboost-dev 1.74.0.3\nlibboost1.83-dev (none)\nlibboost1.81-dev 1.81.0-5");
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr(" libboost1.81-dev "), Not(HasSubstr(" libboost-dev ")),
+                                  Not(HasSubstr("apt-get update")), HasSubstr("cmake --build")));
 }
 
-TEST_F(DevTest, ListsRequirementsAndBuildsWithoutAptOnUnknownSystem) {
-  EXPECT_THAT(Dev("ubuntu", "24.04", "build"),
-              AllOf(HasSubstr("RocksDB"), HasSubstr("librocksdb-dev"), HasSubstr("cmake --build"),
-                    Not(HasSubstr("apt-get"))));
+TEST_F(DevTest, UpgradesOnlyThePackageThatIsTooOld) {
+  Write("installed", "libnghttp2-dev 1.52.0-1\nall 99");
+  EXPECT_THAT(Dev("build"), HasSubstr("--no-install-recommends libnghttp2-dev \n"));
+}
+
+TEST_F(DevTest, UpInstallsNothingForTests) {
+  EXPECT_THAT(Dev("up"), AllOf(HasSubstr(" librocksdb-dev "), HasSubstr(" esbuild "),
+                               Not(HasSubstr("gtest")), Not(HasSubstr("btrfs"))));
+}
+
+TEST_F(DevTest, NeedsNoRootIfNothingIsMissing) {
+  Fake("bin/sudo", "exit 1");
+  Write("installed", "all 99");
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("cmake --build"), Not(HasSubstr("apt-get")),
+                                  Not(HasSubstr("conda"))));
+}
+
+TEST_F(DevTest, UsesCondaForgeIfSudoIsRefused) {
+  Fake("bin/sudo", "exit 1");
+  FakeConda("micromamba");
+  EXPECT_THAT(Dev("build"),
+              AllOf(HasSubstr("micromamba create"), HasSubstr(" rocksdb="), HasSubstr("npm ci"),
+                    HasSubstr("conda.cmake"), Not(HasSubstr("apt-get"))));
+}
+
+TEST_F(DevTest, UsesCondaForgeIfAptOffersOnlyAnOldVersion) {
+  Write("offered", "cmake 3.22.1-1ubuntu1");
+  FakeConda("mamba");
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("apt does not offer cmake 3.25"),
+                                  HasSubstr("mamba create"), Not(HasSubstr("apt-get install"))));
+}
+
+TEST_F(DevTest, SaysInTwoLinesWhatToInstallOnAnotherSystem) {
+  Write("os-release", "ID=fedora");
+  const std::string output = Dev("up");
+  EXPECT_THAT(output, HasSubstr("install micromamba, mamba or conda"));
+  EXPECT_EQ(std::ranges::count(output, '\n'), 2) << output;
+
+  EXPECT_THAT(Dev("build", "KVORUM_TOOLCHAIN=system"),
+              AllOf(HasSubstr("cmake --build"), Not(HasSubstr("conda"))));
+}
+
+TEST_F(DevTest, KeepsThePrivateToolchainAndAddsWhatIsMissing) {
+  FakeConda("conda");
+  Write("build/release/CMakeCache.txt", "");
+  EXPECT_THAT(Dev("up", "KVORUM_TOOLCHAIN=conda"),
+              AllOf(HasSubstr("conda create"), HasSubstr("--fresh"), Not(HasSubstr("gtest"))));
+
+  Write("build/release/CMakeCache.txt",
+        "KVORUM_CONDA_PREFIX:UNINITIALIZED=" + Shell("echo -n $PWD") + "/build/toolchain");
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("conda install"), HasSubstr(" gtest="),
+                                  Not(HasSubstr("--fresh")), Not(HasSubstr("npm ci"))));
+  EXPECT_THAT(Dev("up"), AllOf(HasSubstr("conda.cmake"), Not(HasSubstr("conda install"))));
+  EXPECT_THAT(Dev("up", "KVORUM_TOOLCHAIN=apt"),
+              AllOf(HasSubstr("--fresh"), Not(HasSubstr("conda"))));
+}
+
+TEST_F(DevTest, RepeatsAFailedInstallationOfTheToolchain) {
+  Write("os-release", "ID=arch");
+  Fake("bin/micromamba", "mkdir -p build/toolchain && exit 1");
+  EXPECT_THAT(Dev("up"), AllOf(HasSubstr("could not install"), Not(HasSubstr("cmake --preset"))));
+  FakeConda("micromamba");
+  EXPECT_THAT(Dev("up"), HasSubstr("micromamba create"));
 }
 
 TEST_F(DevTest, UpAddsTheConsoleAndAnAuditLogUnlessTheUserDecides) {
-  std::filesystem::create_directories(dir_.path() + "/build/release/features/console/bundle");
   Fake("build/release/kvorum", R"(echo "<$*>")");
-  Fake("curl", "exit 1");
-  const auto up = [this](const std::string& flags) { return Dev("debian", "12", "up " + flags); };
-  EXPECT_THAT(up(""), HasSubstr("<--data-dir ./data --audit-log ./data/audit/audit.log>"));
+  EXPECT_THAT(Dev("up"), HasSubstr("<--data-dir ./data --audit-log ./data/audit/audit.log>"));
 
-  Fake("build/release/features/console/bundle/console.js", "");
-  EXPECT_THAT(up(""), HasSubstr("audit.log --enable-console>"));
-  EXPECT_THAT(up("--data-dir=d"), HasSubstr("<--enable-console --data-dir=d>"));
-  EXPECT_THAT(up("--audit-log=a -enable-grpc-gateway=false"),
+  Write("build/release/features/console/bundle/console.js", "");
+  EXPECT_THAT(Dev("up"), HasSubstr("audit.log --enable-console>"));
+  EXPECT_THAT(Dev("up --data-dir=d"), HasSubstr("<--enable-console --data-dir=d>"));
+  EXPECT_THAT(Dev("up --audit-log=a -enable-grpc-gateway=false"),
               HasSubstr("<--data-dir ./data --audit-log=a -enable-grpc-gateway=false>"));
-  EXPECT_THAT(up("--config-file c"), HasSubstr("<--config-file c>"));
+  EXPECT_THAT(Dev("up --config-file c"), HasSubstr("<--config-file c>"));
+}
+
+TEST_F(DevTest, UpSaysWhereTheToolsAreOrHowToGetThem) {
+  Fake("build/release/kvorum", "");
+  EXPECT_THAT(Dev("up --config-file c"),
+              AllOf(HasSubstr("./dev etcdctl installs"), HasSubstr("./dev kvorumctl builds")));
+  Fake("bin/etcdctl", "");
+  Fake("build/release/kvorumctl", "");
+  EXPECT_THAT(Dev("up --config-file c"),
+              AllOf(HasSubstr("/bin/etcdctl"), HasSubstr("/build/release/kvorumctl")));
+}
+
+TEST_F(DevTest, AToolThatIsBuiltPrintsOnlyItsOwnOutput) {
+  Fake("build/release/kvorumctl", R"(echo "<$*>")");
+  EXPECT_EQ(Dev("kvorumctl status -w json"), "<status -w json>\n");
+}
+
+TEST_F(DevTest, TestBuildsOnlyTheSelectedTests) {
+  Write("installed", "all 99");
+  Fake("bin/ctest", R"(echo "ctest $*"; echo '  Test   #7: a_test'; echo '  Test #12: b_test')");
+  EXPECT_THAT(Dev("test"), AllOf(HasSubstr("--target a_test b_test\n"), HasSubstr("-L quick\n")));
+  EXPECT_THAT(Dev("test --preset tsan"), HasSubstr("-L threads\n"));
+  EXPECT_THAT(Dev("test --preset asan --all"), HasSubstr("-L unit\n"));
+
+  Fake("bin/ctest", "");
+  EXPECT_THAT(Dev("test -R typo"), AllOf(HasSubstr("no test matches"), Not(HasSubstr("--build"))));
 }
 
 TEST_F(DevTest, InstallsABrowserUnlessOnlyTheConsolesUnitTestsRun) {
-  const auto test = [this](const std::string& suites) {
-    return Dev("debian", "12", "console test " + suites);
-  };
-  EXPECT_THAT(test(""), HasSubstr(" chromium "));
-  EXPECT_THAT(test("unit browser"), HasSubstr(" chromium "));
-  EXPECT_THAT(test("unit"), Not(HasSubstr(" chromium ")));
-  EXPECT_THAT(test("unit treemap"), Not(HasSubstr(" chromium ")));
+  Write("offered", "etcd-server (none)");
+  Fake("build/nginx/usr/sbin/nginx", "");
+  EXPECT_THAT(Dev("console test"), HasSubstr(" chromium "));
+  EXPECT_THAT(Dev("console test unit browser"), HasSubstr(" chromium "));
+  EXPECT_THAT(Dev("console test unit"), Not(HasSubstr(" chromium ")));
+  EXPECT_THAT(Dev("console test unit treemap"), Not(HasSubstr(" chromium ")));
 }
 
-TEST_F(DevTest, NamesPackageThatTheReleaseLacks) {
-  EXPECT_THAT(Dev("debian", "13", "fmt"), AllOf(HasSubstr("needs the package clang-format-14"),
-                                                Not(HasSubstr("apt-get install"))));
+TEST_F(DevTest, NamesAToolThatAptDoesNotOffer) {
+  Write("offered", "clang-format-14 (none)");
+  EXPECT_THAT(Dev("fmt"), AllOf(HasSubstr("apt does not offer clang-format-14"),
+                                Not(HasSubstr("apt-get install"))));
 }
 
 }  // namespace

@@ -1,0 +1,220 @@
+# Provides ./dev with a compiler, libraries and tools, from apt or from conda-forge. packages.txt
+# lists them, and docs/design/building.md describes the choice. ./dev sources this file in the root
+# of the repository, and defines `die`.
+# shellcheck shell=bash
+
+toolchain_files=cmake/toolchain
+conda_prefix=$PWD/build/toolchain
+
+# Prints the rows of packages.txt that belong to the groups, without the first column.
+package_rows() { # <group>...
+  local group row
+  while read -r group row; do
+    if [[ " $* " == *" $group "* ]]; then echo "$row"; fi
+  done <"$toolchain_files/packages.txt"
+}
+
+# ---- apt ----
+
+has_apt() {
+  local family
+  # shellcheck source=/dev/null
+  family=$(. "${KVORUM_OS_RELEASE:-/etc/os-release}" 2>/dev/null && echo "${ID:-} ${ID_LIKE:-}")
+  [[ " $family " =~ \ (debian|ubuntu)\  ]] && command -v apt-get >/dev/null
+}
+
+# Succeeds if as_root would. sudo may prompt for a password.
+can_become_root() {
+  ((EUID == 0)) || sudo -n true 2>/dev/null || { [[ -t 0 ]] && sudo -v; } 2>/dev/null
+}
+
+as_root() {
+  if ((EUID == 0)); then
+    "$@"
+  elif command -v sudo >/dev/null; then
+    sudo "$@"
+  else
+    die "this step requires root, and sudo is not installed. Run as root: $*"
+  fi
+}
+
+# Print "NAME VERSION" for each of the packages that is installed, or that apt offers.
+installed_versions() { # <package>...
+  # shellcheck disable=SC2016  # dpkg-query expands these fields.
+  { dpkg-query -W -f='${db:Status-Status} ${Package} ${Version}\n' "$@" 2>/dev/null || true; } |
+    sed -n 's/^installed //p'
+}
+offered_versions() { # <package>...
+  { LC_ALL=C apt-cache policy "$@" 2>/dev/null || true; } |
+    sed -n '/^[^ ].*:$/{s/:$//;h}; /^  Candidate: [0-9]/{s/.*: //;H;g;s/\n/ /p}'
+}
+
+# Prints the first alternative whose version is sufficient, and fails if there is none.
+first_sufficient() { # <versions> <alternatives> <oldest version>
+  local name version
+  for name in ${2//,/ }; do
+    [[ $'\n'$1 =~ $'\n'"$name "([0-9]+:)?([^$'\n']+) ]] || continue
+    version=${BASH_REMATCH[2]}
+    if [[ $3 == - ]] || dpkg --compare-versions "$version" ge "$3"; then
+      echo "$name"
+      return
+    fi
+  done
+  return 1
+}
+
+# Sets $to_install to the packages that apt must install for the rows, and $not_offered to the
+# requirements that it cannot meet.
+plan_apt() { # <rows>
+  local alternatives oldest name names installed offered='' has_queried=false
+  to_install=() not_offered=()
+  mapfile -t names < <(cut -d ' ' -f 1 <<<"$1" | tr , '\n')
+  installed=$(installed_versions "${names[@]}")
+  while read -r alternatives oldest _; do
+    if first_sufficient "$installed" "$alternatives" "${oldest:=-}" >/dev/null; then continue; fi
+    $has_queried || offered=$(offered_versions "${names[@]}")
+    has_queried=true
+    if name=$(first_sufficient "$offered" "$alternatives" "$oldest"); then
+      to_install+=("$name")
+    elif [[ $oldest == - ]]; then
+      not_offered+=("${alternatives%%,*}")
+    else
+      not_offered+=("${alternatives%%,*} $oldest")
+    fi
+  done <<<"$1"
+}
+
+install_planned() {
+  echo "dev: installing ${to_install[*]}"
+  as_root env DEBIAN_FRONTEND=noninteractive \
+    apt-get install -y --no-install-recommends "${to_install[@]}" </dev/null
+}
+
+# Installs the missing packages of the rows. If apt cannot provide them, installs nothing, sets
+# $apt_obstacle to the reason and fails. The package lists are fetched only if they lack a package,
+# or if an installation with the old lists has failed.
+provide_with_apt() { # <rows>
+  apt_obstacle='this system is not Debian or one of its derivatives'
+  has_apt || return 1
+  plan_apt "$1"
+  ((${#to_install[@]} + ${#not_offered[@]} > 0)) || return 0
+  apt_obstacle='packages are missing, and apt requires root or sudo'
+  can_become_root || return 1
+  if ((${#not_offered[@]} == 0)) && install_planned; then return 0; fi
+  as_root apt-get update || echo "dev: apt could not update all of its package lists" >&2
+  plan_apt "$1"
+  if ((${#not_offered[@]} > 0)); then
+    printf -v apt_obstacle '%s, ' "${not_offered[@]}"
+    apt_obstacle="apt does not offer ${apt_obstacle%, }"
+    return 1
+  fi
+  ((${#to_install[@]} == 0)) || install_planned ||
+    die "apt failed. To build without it, set KVORUM_TOOLCHAIN=conda."
+}
+
+# Installs the tools of commands for which conda-forge is no alternative. An argument may list
+# alternatives, as in packages.txt. Without apt or root, the tools must be present already.
+install_packages() { # <package>...
+  (($# > 0)) || return 0
+  provide_with_apt "$(printf '%s\n' "$@")" && return
+  [[ $apt_obstacle != 'apt does not offer'* ]] || die "$apt_obstacle, which this command needs"
+  echo "dev: $apt_obstacle. Assuming that these tools are present: $*" >&2
+}
+
+# Prints the names of the packages that apt has installed for a group.
+installed_packages() { # <group>
+  local alternatives oldest
+  while read -r alternatives oldest _; do
+    # shellcheck disable=SC2086  # Each alternative is an argument.
+    first_sufficient "$(installed_versions ${alternatives//,/ })" "$alternatives" "$oldest"
+  done < <(package_rows "$1")
+}
+
+# ---- conda-forge ----
+
+# Installs packages in the private toolchain, whose file "installed" lists those of earlier calls.
+# That file begins with the toolchain's path, because an environment cannot be moved.
+install_with_conda() { # <package>...
+  local record=$conda_prefix/installed action=create installed=() program
+  if [[ -e $record ]]; then mapfile -t installed <"$record"; fi
+  if [[ ${installed[0]:-} == "$conda_prefix" ]]; then
+    action=install
+    printf '%s\n' "$@" | grep -qvxFf "$record" || return 0
+  else
+    installed=("$conda_prefix")
+  fi
+  program=$(type -P micromamba mamba conda | head -n 1) || true
+  if [[ -z $program ]]; then
+    echo "dev: $apt_obstacle, so the compiler and libraries must come from conda-forge." >&2
+    die "install micromamba, mamba or conda, put it in the PATH, and run this command again."
+  fi
+  echo "dev: $apt_obstacle. Installing from conda-forge in $conda_prefix: $*"
+  if [[ $action == create ]]; then rm -rf "$conda_prefix"; fi
+  "$program" "$action" --yes --quiet --prefix "$conda_prefix" \
+    --override-channels --channel conda-forge "$@" </dev/null ||
+    die "${program##*/} could not install the toolchain"
+  # A package's record is dropped when another version of it is installed.
+  printf '%s\n' "${installed[0]}" >"$record.new"
+  printf '%s\n' "$@" "${installed[@]:1}" | sort --stable --unique -t = -k 1,1 >>"$record.new"
+  mv "$record.new" "$record"
+}
+
+install_console_libraries() {
+  local directory=$conda_prefix/console
+  cmp -s "$toolchain_files/package-lock.json" "$directory/installed" && return
+  mkdir -p "$directory"
+  cp "$toolchain_files"/package{,-lock}.json "$directory"
+  npm ci --prefix "$directory" --ignore-scripts --no-audit --no-fund --no-update-notifier ||
+    die "npm could not install the libraries of the web console"
+  cp "$toolchain_files/package-lock.json" "$directory/installed"
+}
+
+provide_with_conda() { # <rows>
+  local packages=() row
+  while read -ra row; do
+    if [[ ${row[2]} != - ]]; then packages+=("${row[@]:2}"); fi
+  done <<<"$1"
+  [[ $PATH == "$conda_prefix/bin:"* ]] || PATH=$conda_prefix/bin:$PATH
+  mkdir -p build
+  {
+    flock 9
+    install_with_conda "${packages[@]}"
+    if [[ $1 == *nodejs* ]]; then install_console_libraries; fi
+  } 9>"$conda_prefix.lock"
+}
+
+# ---- The choice ----
+
+# Installs the groups of packages.txt, and sets $toolchain to apt, conda or system. A checkout that
+# has a private compiler keeps it.
+use_toolchain() { # <group>...
+  local rows
+  rows=$(package_rows "$@")
+  toolchain=${KVORUM_TOOLCHAIN:-auto} apt_obstacle='KVORUM_TOOLCHAIN is conda'
+  case $toolchain in
+    auto)
+      toolchain=conda apt_obstacle='this checkout has a private toolchain'
+      if ! grep -qs '^gxx=' "$conda_prefix/installed" && provide_with_apt "$rows"; then
+        toolchain=apt
+      fi
+      ;;
+    apt) provide_with_apt "$rows" || die "$apt_obstacle" ;;
+    conda | system) ;;
+    *) die "KVORUM_TOOLCHAIN must be auto, apt, conda or system, not '$toolchain'" ;;
+  esac
+  if [[ $toolchain == conda ]]; then provide_with_conda "$rows"; fi
+}
+
+# Sets $toolchain_options to the arguments with which CMake configures a build directory.
+choose_cmake_options() { # <build directory>
+  local wanted='' configured=''
+  toolchain_options=()
+  if [[ $toolchain == conda ]]; then
+    wanted=$conda_prefix
+    toolchain_options+=("-DKVORUM_CONDA_PREFIX=$conda_prefix")
+    toolchain_options+=(--toolchain "$PWD/$toolchain_files/conda.cmake")
+  fi
+  [[ -e $1/CMakeCache.txt ]] || return 0
+  configured=$(sed -n 's/^KVORUM_CONDA_PREFIX:[A-Z]*=//p' "$1/CMakeCache.txt")
+  if [[ $configured != "$wanted" ]]; then toolchain_options+=(--fresh); fi
+}
