@@ -9,13 +9,6 @@ function fail(test) { if (!(test in failed)) order[++count] = test; failed[test]
 
 function ended_early() { if (open != "") fail(open); open = "" }
 
-# A test of etcd's suites that is retried is judged by its second run. Its own output names it without
-# the package.
-/^--- RETRY: / {
-  short = substr($3, index($3, "/") + 1)
-  for (test in failed) if (index(test "/", $3 "/") == 1 || index(test "/", short "/") == 1) failed[test] = 0
-  next
-}
 /^=== (RUN|CONT|NAME|PAUSE) / { name = $3; next }
 /^ *--- FAIL: / { fail($3); next }
 /^ *--- (PASS|SKIP): / { next }
@@ -33,7 +26,6 @@ END {
   for (i = 1; i <= count; i++) {
     test = order[i]
     n = lines[test]
-    if (!failed[test]) continue
     if (n == 0) continue # one that only has parts, of which one failed
     print "---- failed: " test
     for (line = 1; line <= n; line++) {
@@ -42,5 +34,5 @@ END {
     }
   }
   # The names come last, so that they survive when only the end of the output is kept.
-  for (i = 1; i <= count; i++) if (failed[order[i]]) print "--- FAIL: " order[i]
+  for (i = 1; i <= count; i++) print "--- FAIL: " order[i]
 }
