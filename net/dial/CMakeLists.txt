@@ -2,7 +2,7 @@
 # comes with gRPC.
 kvorum_library(kvorum_dial COLD
   SOURCES channels.cc grpc_log.cc srv_lookup.cc
-  DEPS kvorum_base kvorum_tls gRPC::grpc++ PkgConfig::PC_CARES absl::strings)
+  DEPS kvorum_base kvorum_tls gRPC::grpc++ protobuf::libprotobuf PkgConfig::PC_CARES absl::strings)
 if(TARGET absl::log_initialize)
   target_link_libraries(kvorum_dial PRIVATE
     absl::log_globals absl::log_initialize absl::log_sink_registry)

@@ -1,7 +1,13 @@
 #include "net/dial/grpc_log.h"
 
+#include <google/protobuf/stubs/common.h>
+#include <grpc/grpc.h>
 #include <grpc/support/log.h>
 #include <grpcpp/version_info.h>
+
+#if GOOGLE_PROTOBUF_VERSION < 4022000
+#include <google/protobuf/stubs/logging.h>
+#endif
 
 // Since version 1.65, gRPC logs through Abseil.
 #define KVORUM_GRPC_USES_ABSL_LOG (GRPC_CPP_VERSION_MAJOR > 1 || GRPC_CPP_VERSION_MINOR >= 65)
@@ -13,6 +19,7 @@
 #endif
 
 #include <atomic>
+#include <string>
 #include <string_view>
 
 #include "base/log/log.h"
@@ -20,7 +27,10 @@
 namespace kvorum::dial {
 namespace {
 
+std::atomic<bool> forwards_library_errors = false;
+
 void ForwardGrpcError(std::string_view message, std::string_view file, int line) {
+  if (!forwards_library_errors) return;
   constexpr size_t kMaxBytes = 1 << 10;
   LOG_WARN("gRPC", {"error", message.substr(0, kMaxBytes)}, {"file", file}, {"line", line});
 }
@@ -33,38 +43,39 @@ class ErrorSink final : public absl::LogSink {
     absl::AddLogSink(this);
   }
   void Send(const absl::LogEntry& entry) override {
-    if (!enabled_ || entry.log_severity() < absl::LogSeverity::kError) return;
+    if (entry.log_severity() < absl::LogSeverity::kError) return;
     ForwardGrpcError(entry.text_message(), entry.source_filename(), entry.source_line());
   }
-  void set_enabled(bool enabled) { enabled_ = enabled; }
-
- private:
-  std::atomic<bool> enabled_ = false;
 };
 #endif
 
 }  // namespace
 
 void SetGrpcLog(GrpcLog mode) {
+  forwards_library_errors = mode == GrpcLog::kErrorsToServerLog;
+#if GOOGLE_PROTOBUF_VERSION < 4022000  // Later versions log through Abseil.
+  using google::protobuf::LogLevel;
+  static google::protobuf::LogHandler* const to_stderr = google::protobuf::SetLogHandler(
+      [](LogLevel level, const char* file, int line, const std::string& message) {
+        if (level == LogLevel::LOGLEVEL_FATAL) to_stderr(level, file, line, message);
+        if (level == LogLevel::LOGLEVEL_ERROR) ForwardGrpcError(message, file, line);
+      });
+#endif
 #if KVORUM_GRPC_USES_ABSL_LOG
-  static ErrorSink* const sink = new ErrorSink;  // gRPC's threads may log during the exit.
-  sink->set_enabled(mode == GrpcLog::kErrorsToServerLog);
+  [[maybe_unused]] static auto* const sink = new ErrorSink;  // Threads may log during the exit.
   const bool debug = mode == GrpcLog::kDebugToStderr;
   absl::SetStderrThreshold(debug ? absl::LogSeverityAtLeast::kInfo
                                  : absl::LogSeverityAtLeast::kFatal);
-  if (debug) absl::SetGlobalVLogLevel(2);
-#else
-  switch (mode) {
-    case GrpcLog::kSilent:
-      return gpr_set_log_function([](gpr_log_func_args*) {});
-    case GrpcLog::kErrorsToServerLog:
-      return gpr_set_log_function([](gpr_log_func_args* entry) {
-        if (entry->severity != GPR_LOG_SEVERITY_ERROR) return;
-        ForwardGrpcError(entry->message, entry->file, entry->line);
-      });
-    case GrpcLog::kDebugToStderr:
-      return gpr_set_log_verbosity(GPR_LOG_SEVERITY_DEBUG);
+  if (debug) {
+    absl::SetGlobalVLogLevel(2);
+    grpc_tracer_set_enabled("subchannel", 1);  // Logs each connection attempt and its failure.
   }
+#else
+  if (mode == GrpcLog::kDebugToStderr) return gpr_set_log_verbosity(GPR_LOG_SEVERITY_DEBUG);
+  gpr_set_log_function([](gpr_log_func_args* entry) {
+    if (entry->severity != GPR_LOG_SEVERITY_ERROR) return;
+    ForwardGrpcError(entry->message, entry->file, entry->line);
+  });
 #endif
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Controls the log of the gRPC library, which by default writes plain text to stderr.
+// Controls the logs of gRPC and Protobuf, which by default write plain text to stderr.
 
 namespace kvorum::dial {
 

@@ -187,6 +187,15 @@ TEST_F(BadInputTest, PutOptionsThatContradictEachOtherAreRefused) {
               "etcdserver: requested lease not found");
 }
 
+TEST_F(BadInputTest, InvalidUtf8IsLoggedAsJson) {
+  grpc::ClientContext context;
+  etcdserverpb::AuthUserGetRequest request;
+  request.GetReflection()->MutableUnknownFields(&request)->AddLengthDelimited(1, "\xff\xfe");
+  etcdserverpb::AuthUserGetResponse response;
+  EXPECT_FALSE(etcdserverpb::Auth::NewStub(channel_)->UserGet(&context, request, &response).ok());
+  EXPECT_TRUE(member_.process().WaitForOutput(R"("error":"String field)"));
+}
+
 TEST_F(BadInputTest, AnUnknownMethodIsUnimplemented) {
   grpc::GenericStub stub(channel_);
   grpc::CompletionQueue queue;
