@@ -95,7 +95,7 @@ void PinDefaults(rocksdb::Options* o, rocksdb::BlockBasedTableOptions* table) {
   // file_purger.h relies on level 0 being compacted into level 1.
   o->level_compaction_dynamic_level_bytes = false;
   o->compaction_readahead_size = 0;  // The kernel reads ahead.
-#if KVORUM_ROCKSDB_SINCE(10, 9)
+#if KVORUM_ROCKSDB_SINCE(10, 8)
   o->max_manifest_space_amp_pct = 0;  // Otherwise the MANIFEST exceeds max_manifest_file_size.
 #endif
 #if !KVORUM_ROCKSDB_SINCE(10, 2)
