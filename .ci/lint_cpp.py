@@ -39,6 +39,7 @@ TOKEN = re.compile(r"""
     | '(?:\\.|[^'\\])*'     # A character literal.
     | \S
     """, re.VERBOSE | re.DOTALL)
+SUPPRESSION = re.compile(r"NOLINT\w*(?:\(.*?\))?")
 PROJECT_INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 DROPPED_FLAG = re.compile(
     r"-Werror|-Winvalid-pch|-fpch-instantiate-templates|-fclang-abi-compat=.*")
@@ -48,12 +49,13 @@ DIAGNOSTIC = re.compile(r"^(?:(\S+):\d+:\d+: )?(?:warning|error): .*\[([\w.,-]+)
 def fingerprint(text: str, config: str) -> str:
     """Returns a hash of a C++ file and of clang-tidy's configuration.
 
-    It ignores the file's layout, comments and includes, and the contents of its strings.
+    It ignores the file's layout, includes and string contents, and comments except for NOLINT.
     """
     tokens = [config]
     for match in TOKEN.finditer(text):
         token = match[0]
         if match["ignored"]:
+            tokens += SUPPRESSION.findall(token)
             continue
         if match["string"]:
             token = '""'

@@ -39,6 +39,7 @@ class FingerprintTest(unittest.TestCase):
             ("absl::%s lock(&mutex_);", "MutexLock", "ReaderMutexLock"),
             ("f(%smove(a));", "std::", "absl::"),
             ("f(%smove(a));", "std::", ""),
+            ("int BadName;  // %s", "NOLINT(readability-identifier-naming)", "A name."),
             ("%s (a) f();", "if", "while"),
             ("a = %s;", "1'000", "1'001"),
             ("a = '%s';", "x", "y"),
