@@ -35,7 +35,8 @@ STOP_TIMEOUT_SECONDS = 60
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 # The closing lines of ctest, and of ./dev compat and ./dev console test.
 COUNTS = re.compile(
-    r"^(?:\d+% tests passed, \d+ tests failed out of \d+|\d+ passed, \d+ failed, \d+ retried)$",
+    r"^(?:\d+% tests passed(?:, \d+ tests failed)? out of \d+"
+    r"|\d+ passed, \d+ failed, \d+ retried)$",
     re.MULTILINE,
 )
 

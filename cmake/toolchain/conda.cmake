@@ -9,8 +9,9 @@ set(CMAKE_IGNORE_PREFIX_PATH / /usr /usr/local)
 set(ENV{PKG_CONFIG_LIBDIR} ${KVORUM_CONDA_PREFIX}/lib/pkgconfig)
 unset(ENV{PKG_CONFIG_PATH})
 
-# The programs load their libraries from the toolchain, also after they have been installed.
-set(CMAKE_BUILD_RPATH ${KVORUM_CONDA_PREFIX}/lib)
+# The programs load their libraries from the toolchain, also after they have been installed. A
+# separate RPATH for the build tree would end in an empty entry, which means the current directory.
+set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
 set(CMAKE_INSTALL_RPATH ${KVORUM_CONDA_PREFIX}/lib)
 
 set(KVORUM_NODE_PATH ${KVORUM_CONDA_PREFIX}/console/node_modules CACHE PATH "")

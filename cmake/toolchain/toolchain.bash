@@ -14,6 +14,8 @@ package_rows() { # <group>...
   done <"$toolchain_files/packages.txt"
 }
 
+may_install() { [[ ${KVORUM_TOOLCHAIN:-} != system ]]; }
+
 # ---- apt ----
 
 has_apt() {
@@ -25,7 +27,7 @@ has_apt() {
 
 # Succeeds if as_root would. sudo may prompt for a password.
 can_become_root() {
-  ((EUID == 0)) || sudo -n true 2>/dev/null || { [[ -t 0 ]] && sudo -v; } 2>/dev/null
+  ((EUID == 0)) || sudo -n true 2>/dev/null || { : </dev/tty && sudo -v; } 2>/dev/null
 }
 
 as_root() {
@@ -115,7 +117,7 @@ provide_with_apt() { # <rows>
 # Installs the tools of commands for which conda-forge is no alternative. An argument may list
 # alternatives, as in packages.txt. Without apt or root, the tools must be present already.
 install_packages() { # <package>...
-  (($# > 0)) || return 0
+  if (($# == 0)) || ! may_install; then return 0; fi
   provide_with_apt "$(printf '%s\n' "$@")" && return
   [[ $apt_obstacle != 'apt does not offer'* ]] || die "$apt_obstacle, which this command needs"
   echo "dev: $apt_obstacle. Assuming that these tools are present: $*" >&2
@@ -139,7 +141,7 @@ install_with_conda() { # <package>...
   if [[ -e $record ]]; then mapfile -t installed <"$record"; fi
   if [[ ${installed[0]:-} == "$conda_prefix" ]]; then
     action=install
-    printf '%s\n' "$@" | grep -qvxFf "$record" || return 0
+    grep -qvxFf "$record" < <(printf '%s\n' "$@") || return 0
   else
     installed=("$conda_prefix")
   fi
@@ -203,6 +205,18 @@ use_toolchain() { # <group>...
     *) die "KVORUM_TOOLCHAIN must be auto, apt, conda or system, not '$toolchain'" ;;
   esac
   if [[ $toolchain == conda ]]; then provide_with_conda "$rows"; fi
+}
+
+# Adds a group to the chosen toolchain. Unlike use_toolchain, it keeps that toolchain if apt cannot
+# install the group.
+add_optional_packages() { # <group>
+  local names
+  if [[ $toolchain == conda ]]; then
+    provide_with_conda "$(package_rows "$1")"
+  else
+    mapfile -t names < <(package_rows "$1" | cut -d ' ' -f 1)
+    install_packages "${names[@]}"
+  fi
 }
 
 # Sets $toolchain_options to the arguments with which CMake configures a build directory.

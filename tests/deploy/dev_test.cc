@@ -130,10 +130,12 @@ TEST_F(DevTest, KeepsThePrivateToolchainAndAddsWhatIsMissing) {
               AllOf(HasSubstr("conda create"), HasSubstr("--fresh"), Not(HasSubstr("gtest"))));
 
   Write("build/release/CMakeCache.txt",
-        "KVORUM_CONDA_PREFIX:UNINITIALIZED=" + Shell("echo -n $PWD") + "/build/toolchain");
+        "KVORUM_CONDA_PREFIX:UNINITIALIZED=" + Shell("echo -n $(pwd -P)") + "/build/toolchain");
   EXPECT_THAT(Dev("build"), AllOf(HasSubstr("conda install"), HasSubstr(" gtest="),
                                   Not(HasSubstr("--fresh")), Not(HasSubstr("npm ci"))));
   EXPECT_THAT(Dev("up"), AllOf(HasSubstr("conda.cmake"), Not(HasSubstr("conda install"))));
+  EXPECT_THAT(Shell("ln -s . link && cd link && env PATH=$PWD/bin ./dev up"),
+              AllOf(HasSubstr("conda.cmake"), Not(HasSubstr("conda create"))));
   EXPECT_THAT(Dev("up", "KVORUM_TOOLCHAIN=apt"),
               AllOf(HasSubstr("--fresh"), Not(HasSubstr("conda"))));
 }
@@ -175,13 +177,25 @@ TEST_F(DevTest, AToolThatIsBuiltPrintsOnlyItsOwnOutput) {
 
 TEST_F(DevTest, TestBuildsOnlyTheSelectedTests) {
   Write("installed", "all 99");
-  Fake("bin/ctest", R"(echo "ctest $*"; echo '  Test   #7: a_test'; echo '  Test #12: b_test')");
+  Fake("bin/ctest", R"(echo "ctest $*"
+      [[ $* == *-LE* ]] || printf '  Test   #7: a_test\n  Test #12: b_test\n')");
   EXPECT_THAT(Dev("test"), AllOf(HasSubstr("--target a_test b_test\n"), HasSubstr("-L quick\n")));
   EXPECT_THAT(Dev("test --preset tsan"), HasSubstr("-L threads\n"));
   EXPECT_THAT(Dev("test --preset asan --all"), HasSubstr("-L unit\n"));
 
+  EXPECT_THAT(Dev("test --all --preset asan"), HasSubstr("give --preset first"));
+
   Fake("bin/ctest", "");
   EXPECT_THAT(Dev("test -R typo"), AllOf(HasSubstr("no test matches"), Not(HasSubstr("--build"))));
+}
+
+TEST_F(DevTest, AMissingToolOfTheSlowTestsDoesNotChangeTheToolchain) {
+  Fake("bin/sudo", "exit 1");
+  Write("installed", "xfsprogs -\nall 99");
+  Write("offered", "etcd-server (none)\npromtool (none)\nprometheus (none)");
+  Fake("bin/ctest", R"(echo "ctest $*"; echo '  Test #1: a_test')");
+  EXPECT_THAT(Dev("test --all"), AllOf(HasSubstr("Assuming that"), HasSubstr("-L unit|e2e\n"),
+                                       Not(HasSubstr("conda"))));
 }
 
 TEST_F(DevTest, InstallsABrowserUnlessOnlyTheConsolesUnitTestsRun) {

@@ -243,7 +243,7 @@ class PromtoolTest : public ::testing::Test {
     } else if (RunCommand({"sh", "-c", "command -v promtool"}).exit_code == 0) {
       promtool_ = "promtool";
     } else {
-      KVORUM_MISSING_TOOL("promtool, which ./dev test unpacks");
+      KVORUM_MISSING_TOOL("promtool, which ./dev test --all unpacks");
     }
   }
   void ExpectPasses(const std::vector<std::string>& args) const {

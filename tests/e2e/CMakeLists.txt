@@ -48,11 +48,10 @@ kvorum_test(snapshot_crash_test PROGRAM disk_tests SLOW
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 2400)
-# This test runs for minutes, so only `./dev test --label crash` selects it.
 kvorum_test(snapshot_space_test PROGRAM disk_tests SLOW
   SOURCES snapshot_space_test.cc
   DEPS kvorum_e2e_crash
-  LABELS crash
+  LABELS e2e crash
   TIMEOUT 1200)
 kvorum_test(restore_crash_test PROGRAM disk_tests SLOW
   SOURCES restore_crash_test.cc

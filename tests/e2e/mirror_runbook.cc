@@ -24,7 +24,7 @@ class MirrorRunbook : public Runbook {
  protected:
   void SetUp() override {
     if (!std::filesystem::exists(OldEtcd())) {
-      KVORUM_MISSING_TOOL(OldEtcd() + ", which ./dev test unpacks");
+      KVORUM_MISSING_TOOL(OldEtcd() + ", which ./dev test --all unpacks");
     }
     source_at_ = "127.0.0.1:" + std::to_string(FreePort());
     const std::string peer = "http://127.0.0.1:" + std::to_string(FreePort());

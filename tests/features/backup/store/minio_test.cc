@@ -1,4 +1,4 @@
-// Tests the S3 store against a MinIO server on loopback, which `./dev test` downloads.
+// Tests the S3 store against a MinIO server on loopback, which `./dev test --all` downloads.
 
 #include <cstdlib>
 
@@ -23,7 +23,7 @@ class MinioTest : public ::testing::Test {
  protected:
   void SetUp() override {
     if (!PosixEnv().Exists(kMinio)) {
-      KVORUM_MISSING_TOOL("MinIO, which ./dev test installs with micromamba");
+      KVORUM_MISSING_TOOL("MinIO, which ./dev test --all installs with micromamba");
     }
     address_ = StrCat("127.0.0.1:", e2e::FreePort());
     minio_ = std::make_unique<e2e::Process>(
