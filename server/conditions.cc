@@ -24,8 +24,29 @@ const char* ConditionName(ConditionType type) {
       return "snapshot_failing";
     case ConditionType::kPeerRequestsFailing:
       return "peer_requests_failing";
+    case ConditionType::kSettingIneffective:
+      return "setting_ineffective";
+    case ConditionType::kUpgradeUnguarded:
+      return "upgrade_unguarded";
+    case ConditionType::kTlsReloadFailing:
+      return "tls_reload_failing";
+    case ConditionType::kCrlUnusable:
+      return "crl_unusable";
   }
   return "";
+}
+
+// The compiler checks that ConditionName covers every type, which it cannot do for a list.
+std::vector<ConditionType> ConditionTypes() {
+  std::vector<ConditionType> types;
+  for (int i = 0; *ConditionName(ConditionType{i}) != '\0'; ++i) types.push_back(ConditionType{i});
+  return types;
+}
+
+bool HasOwnMetric(ConditionType type) {
+  return type == ConditionType::kPeerUnreachable || type == ConditionType::kSettingIneffective ||
+         type == ConditionType::kUpgradeUnguarded || type == ConditionType::kTlsReloadFailing ||
+         type == ConditionType::kCrlUnusable;
 }
 
 void Conditions::Raise(Condition condition) {

@@ -2,9 +2,9 @@
 // Conditions is the set of faults that a member has currently detected in itself or in its cluster.
 //
 // It is the one path by which a component reports that data, redundancy or availability is at risk.
-// A condition that is raised here appears in `kvorumctl status`, the console, a metric and an
-// alert. The component that detects the fault writes the server log line, and clears the condition
-// when the fault is over.
+// Each type has a row in the catalog of faults (features/health/catalog.cc), and so appears in
+// `kvorumctl status`, the console, a metric and an alert. The component that detects the fault
+// writes the server log line, and clears the condition when the fault is over.
 //
 // All methods are thread-safe and do no I/O. The mutex is a leaf lock.
 
@@ -42,14 +42,18 @@ enum class ConditionType {
   kSnapshotFailing,
   // Raft reaches a peer, but requests for /kvorum/* do not. The subject is the peer's ID in hex.
   kPeerRequestsFailing,
+  // A setting leaves a protection without effect. The subject begins with the flag.
+  kSettingIneffective,
+  // The marker files that reveal a reverted upgrade cannot be written.
+  kUpgradeUnguarded,
+  // A key pair or CA bundle, or a CRL, cannot be loaded. The subject is the path. These files
+  // belong to the process, so the two types are derived from tls::FileStatuses instead of raised.
+  kTlsReloadFailing,
+  kCrlUnusable,
 };
 
-inline constexpr ConditionType kConditionTypes[] = {
-    ConditionType::kDirectoryLost,   ConditionType::kDirectoryChanged,
-    ConditionType::kDiskStalled,     ConditionType::kStateDiverged,
-    ConditionType::kDuplicateMember, ConditionType::kAuditFailing,
-    ConditionType::kDiskFailing,     ConditionType::kPeerUnreachable,
-    ConditionType::kSnapshotFailing, ConditionType::kPeerRequestsFailing};
+// Returns all types.
+std::vector<ConditionType> ConditionTypes();
 
 // The conditions that fail /readyz and /health. A failed probe takes the member out of service, so
 // these are only the faults that another member's clients do not share.
@@ -58,6 +62,9 @@ inline constexpr ConditionType kUnreadyConditions[] = {ConditionType::kDirectory
 
 // Returns the name in Describe, metrics and probes, such as "disk_stalled".
 const char* ConditionName(ConditionType type);
+
+// Returns true if the type has a metric of its own instead of a series of kvorum_health_condition.
+bool HasOwnMetric(ConditionType type);
 
 struct Condition {
   ConditionType type = ConditionType::kDirectoryLost;

@@ -142,7 +142,8 @@ Status Features::Attach(const server::ExtensionHost& host) {
     prefix_quotas_ = &host.extensions.Add(
         std::make_unique<prefix_quota::PrefixQuotas>(flags_.prefix_quotas, host.state.store()));
   }
-  host.extensions.Add(std::make_unique<health::IneffectiveSettings>(flags_.doubts));
+  host.extensions.Add(
+      std::make_unique<health::IneffectiveSettings>(flags_.doubts, host.conditions));
   return absl::OkStatus();
 }
 

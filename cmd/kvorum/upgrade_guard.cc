@@ -4,14 +4,11 @@
 
 #include <algorithm>
 #include <memory>
-#include <utility>
 #include <vector>
 
 #include "base/build_info.h"
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "base/utf8.h"
-#include "proto/kvorum.pb.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/has_member.h"
 
@@ -31,6 +28,7 @@ UpgradeGuard::UpgradeGuard(server::EtcdServer& member, const Options& options)
     : member_(member),
       options_(options),
       env_(*member.host().deps.env),
+      conditions_(member.host().conditions),
       paths_(server::DataPaths::Of(member.config())),
       start_(CurrentRun()) {}
 
@@ -44,15 +42,7 @@ void UpgradeGuard::RecordStop() {
 void UpgradeGuard::CollectMetrics(metrics::Samples* samples) const {
   samples->AddGauge("kvorum_upgrade_unguarded",
                     "1 while the marker files that reveal a reverted upgrade cannot be written.",
-                    failure().ok() ? 0 : 1);
-}
-
-void UpgradeGuard::Describe(kvorumpb::DescribeResponse* response) const {
-  const Status status = failure();
-  if (status.ok()) return;
-  kvorumpb::Condition* const out = response->add_conditions();
-  out->set_type("upgrade_unguarded");
-  out->set_detail(Utf8OrEscaped(StrCat("The error is: ", status.message())));
+                    conditions_.HasAny(server::ConditionType::kUpgradeUnguarded) ? 1 : 0);
 }
 
 // REQUIRES: the member's stages do not run.
@@ -66,7 +56,8 @@ server::MemberStart UpgradeGuard::CurrentRun() const {
 
 TimePoint UpgradeGuard::Update(TimePoint now) {
   if (!probation_end_) {
-    Report(RecordStart(now));
+    // The retry for a new member would remove the evidence that member/ was replaced meanwhile.
+    if (!conditions_.HasAny(server::ConditionType::kDirectoryLost)) Report(RecordStart(now));
     return now + kCheckInterval;
   }
   if (*probation_end_ == TimePoint::max()) return TimePoint::max();
@@ -77,8 +68,6 @@ TimePoint UpgradeGuard::Update(TimePoint now) {
 }
 
 Status UpgradeGuard::RecordStart(TimePoint now) {
-  // The retry for a new member would remove the evidence that member/ was replaced meanwhile.
-  if (member_.conditions().HasAny(server::ConditionType::kDirectoryLost)) return failure();
   ASSIGN_OR_RETURN(const bool upgrading, server::RecordMemberStart(env_, paths_, start_));
   probation_end_ = upgrading ? now + server::kUpgradeProbation : TimePoint::max();
   return absl::OkStatus();
@@ -93,20 +82,13 @@ TimePoint UpgradeGuard::EndProbation(TimePoint now) {
 }
 
 void UpgradeGuard::Report(const Status& status) {
-  bool was_ok = false;
-  {
-    absl::MutexLock lock(&mutex_);
-    was_ok = std::exchange(failure_, status).ok();
-  }
-  if (was_ok && !status.ok()) {
+  constexpr auto kType = server::ConditionType::kUpgradeUnguarded;
+  if (status.ok()) return conditions_.Clear(kType);
+  if (!conditions_.HasAny(kType)) {
     LOG_WARN("failed to record this start in the data directory; will retry", {"error", status},
              {"next-step", "see docs/kubeadm-rollback.md"});
   }
-}
-
-Status UpgradeGuard::failure() const {
-  absl::MutexLock lock(&mutex_);
-  return failure_;
+  conditions_.Raise({.type = kType, .detail = StrCat("The error is: ", status.message())});
 }
 
 bool FollowsEtcd(Env& env, const server::DataPaths& paths) {

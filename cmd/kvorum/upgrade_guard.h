@@ -11,9 +11,6 @@
 // That is not the default, because the evidence would outlast each stop and make etcd's restore
 // tools reject the data directory.
 
-#include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
-
 #include <chrono>
 #include <optional>
 #include <string>
@@ -41,7 +38,6 @@ class UpgradeGuard final : public server::Extension {
   void RecordStop();
 
   void CollectMetrics(metrics::Samples* samples) const override;
-  void Describe(kvorumpb::DescribeResponse* response) const override;
 
  private:
   server::MemberStart CurrentRun() const;
@@ -50,20 +46,17 @@ class UpgradeGuard final : public server::Extension {
   Status RecordStart(TimePoint now);
   TimePoint EndProbation(TimePoint now);
   void Report(const Status& status);
-  Status failure() const;
 
   server::EtcdServer& member_;
   const Options options_;
   Env& env_;
+  server::Conditions& conditions_;
   const server::DataPaths paths_;
   const server::MemberStart start_;
 
   // Only Update uses this. It is empty until the start is recorded, and TimePoint::max() if no
   // evidence is left to remove.
   std::optional<TimePoint> probation_end_;
-
-  mutable absl::Mutex mutex_;
-  Status failure_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Returns true if the data directory has a bbolt file that kvorum did not write. It ignores

@@ -35,7 +35,11 @@ void DescribeDisks(const server::ServerStatus& status, kvorumpb::DescribeRespons
 
 void DescribeCondition(const server::Condition& condition, kvorumpb::Condition* out) {
   out->set_type(server::ConditionName(condition.type));
-  out->set_subject(Utf8OrEscaped(condition.subject));
+  std::string subject = condition.subject;
+  // The number only keeps two doubts about one flag apart.
+  if (condition.type == server::ConditionType::kSettingIneffective)
+    subject = subject.substr(0, subject.find('#'));
+  out->set_subject(Utf8OrEscaped(subject));
   for (const MemberId id : condition.members) out->add_members(id.value());
   out->set_detail(Utf8OrEscaped(condition.detail));
 }
@@ -43,11 +47,12 @@ void DescribeCondition(const server::Condition& condition, kvorumpb::Condition* 
 void DescribeTlsFailures(kvorumpb::DescribeResponse* response) {
   for (const tls::FileStatus& file : tls::FileStatuses()) {
     if (file.status.ok()) continue;
-    kvorumpb::Condition* const out = response->add_conditions();
-    out->set_type(file.kind == "crl" ? "crl_unusable" : "tls_reload_failing");
-    out->set_subject(Utf8OrEscaped(file.path));
-    out->set_detail(Utf8OrEscaped(StrCat(tls::EffectOfFailure(file.kind), " Loading ", file.path,
-                                         " failed: ", file.status.message())));
+    DescribeCondition({.type = file.kind == "crl" ? server::ConditionType::kCrlUnusable
+                                                  : server::ConditionType::kTlsReloadFailing,
+                       .subject = file.path,
+                       .detail = StrCat(tls::EffectOfFailure(file.kind), " Loading ", file.path,
+                                        " failed: ", file.status.message())},
+                      response->add_conditions());
   }
 }
 

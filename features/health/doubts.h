@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/conditions.h"
 #include "server/extension/extension.h"
 
 namespace kvorum::health {
@@ -21,13 +22,12 @@ using Doubts = std::vector<Doubt>;
 // Reports the doubts that are `ineffective`.
 class IneffectiveSettings final : public server::Extension {
  public:
-  explicit IneffectiveSettings(const Doubts& doubts);
+  IneffectiveSettings(const Doubts& doubts, server::Conditions& conditions);
 
   void CollectMetrics(metrics::Samples* samples) const override;
-  void Describe(kvorumpb::DescribeResponse* response) const override;
 
  private:
-  Doubts settings_;
+  size_t count_ = 0;
 };
 
 }  // namespace kvorum::health

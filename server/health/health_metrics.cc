@@ -8,8 +8,8 @@ namespace kvorum::server {
 void CollectHealth(const Conditions& conditions, MemberId self,
                    const std::vector<MemberInfo>& members, metrics::Samples* samples) {
   const std::vector<Condition> active = conditions.Active();
-  for (const ConditionType type : kConditionTypes) {
-    if (type == ConditionType::kPeerUnreachable) continue;  // It has a series for each peer.
+  for (const ConditionType type : ConditionTypes()) {
+    if (HasOwnMetric(type)) continue;
     samples->AddGauge("kvorum_health_condition", "1 while this member detects the condition.",
                       std::ranges::count(active, type, &Condition::type) > 0 ? 1 : 0,
                       {{"condition", ConditionName(type)}});

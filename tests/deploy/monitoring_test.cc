@@ -213,7 +213,7 @@ TEST(MonitoringTest, TheDefinitionOfHealthCoversEveryFinding) {
 
 TEST(MonitoringTest, TheDefinitionOfHealthCoversEveryConditionAndItsProbe) {
   const std::vector<HealthRow> rows = HealthRows();
-  for (const server::ConditionType type : server::kConditionTypes) {
+  for (const server::ConditionType type : server::ConditionTypes()) {
     const std::string name = server::ConditionName(type);
     const auto row = std::ranges::find_if(rows, [&](const HealthRow& candidate) {
       return candidate.metrics.front().find(name) != std::string::npos;

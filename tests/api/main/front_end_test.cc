@@ -165,7 +165,7 @@ TEST_F(FrontEndSocketTest, Probes) {
 }
 
 TEST_F(FrontEndSocketTest, OnlyDiskConditionsFailReadinessAndNoneFailsLiveness) {
-  for (const server::ConditionType type : server::kConditionTypes) {
+  for (const server::ConditionType type : server::ConditionTypes()) {
     const std::string name = server::ConditionName(type);
     const bool unready = name == "directory_lost" || name == "disk_stalled";
     server_.faults.Raise({.type = type, .subject = "wal"});

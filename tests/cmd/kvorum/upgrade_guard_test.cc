@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "proto/kvorum.pb.h"
 #include "server/bootstrap/etcd_files.h"
 #include "tests/server/cluster_harness.h"
 #include "tests/server/member_harness.h"
@@ -66,12 +65,12 @@ class UpgradeGuardTest : public ::testing::Test {
   }
   // Returns the condition that the status receives, and checks that the metric agrees.
   std::string Reported() const {
-    kvorumpb::DescribeResponse response;
-    guard_->Describe(&response);
+    constexpr auto kType = server::ConditionType::kUpgradeUnguarded;
+    const bool active = member_.server->conditions().HasAny(kType);
     LastGauge gauge;
     guard_->CollectMetrics(&gauge);
-    EXPECT_EQ(gauge.value, response.conditions_size());
-    return response.conditions().empty() ? "" : response.conditions(0).type();
+    EXPECT_EQ(gauge.value, active ? 1 : 0);
+    return active ? server::ConditionName(kType) : "";
   }
   // Takes kubeadm's copy long after the last upgrade. Its generation stands for all of member/.
   std::string StartAndCopy(const UpgradeGuard::Options& options) {
