@@ -134,27 +134,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has replaced itself because its files were damaged"
           description: "Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md."
-      - alert: kvorumReplacementStuck
-        expr: kvorum_auto_join_dead_voters > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "The leader {{ $labels.instance }} has not replaced a dead voter"
-          description: "kvorumctl status shows whether a newcomer is missing or cannot join. See docs/disposable-hosts.md."
-      - alert: kvorumBelowTargetSize
-        expr: kvorum_cluster_voters < kvorum_auto_join_size
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "The cluster of {{ $labels.instance }} has fewer voters than --auto-join-size"
-          description: "Start more hosts, or check why the newcomers wait. See docs/disposable-hosts.md."
-      - alert: kvorumReplacedCopy
-        expr: kvorum_auto_join_replaced_copies > 0
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} was replaced while it was unreachable, and keeps its old data"
-          description: "Delete replaced-ID in its data directory once you no longer need it. See docs/disposable-hosts.md."
       - alert: kvorumLeaderOfLastResort
         expr: etcd_server_is_leader == 1 and kvorum_leader_priority == 0
         for: 10m
@@ -169,13 +148,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has rebuilt its backend because a file was missing or cut short"
           description: "Check its disk and delete member/store-N.incomplete. See docs/corruption.md."
-      - alert: kvorumBackupBehind # The maximum, because an isolated member sees no new writes.
-        expr: max by (job) (kvorum_backup_age_seconds) > 60
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The backup of {{ $labels.job }} lacks the writes of the last {{ $value | humanizeDuration }}"
-          description: "Run kvorumctl status. See docs/backup.md#when-the-backup-is-behind."
       - alert: kvorumBackupFarBehind
         expr: max by (job) (kvorum_backup_age_seconds) > 3600
         for: 5m
@@ -197,48 +169,6 @@ groups:
         annotations:
           summary: "The backup of {{ $labels.job }} has a gap, whose revisions cannot be restored"
           description: "kvorumutl backup list shows the restorable ranges. See docs/backup.md#when-the-backup-is-behind."
-      - alert: kvorumBackupKeyMismatch
-        expr: kvorum_backup_key_mismatch > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The backup keys of {{ $labels.instance }} do not match its backup"
-          description: "Run kvorumctl status. See docs/backup.md#encryption."
-      - alert: kvorumBackupTimelineVanished
-        expr: max by (job) (kvorum_backup_timeline_vanished) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "A backup timeline of {{ $labels.job }} has vanished from its target"
-          description: "Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared."
-      - alert: kvorumBackupTimelineForked
-        expr: max by (job) (kvorum_backup_timeline_forked) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "A backup timeline of {{ $labels.job }} has writes that the cluster lacks"
-          description: "Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared."
-      - alert: kvorumBackupTargetShared
-        expr: max by (job) (kvorum_backup_target_shared) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Another cluster has a newer timeline in the backup target of {{ $labels.job }}"
-          description: "Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared."
-      - alert: kvorumBackupTimeAhead
-        expr: kvorum_backup_time_ahead_seconds > 3600
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The times in the backup are ahead of the clock of {{ $labels.instance }}"
-          description: "Run kvorumctl status. See docs/backup.md#clocks."
-      - alert: kvorumBackupDrillFailed
-        expr: max by (job) (kvorum_backup_drill_failed) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The last restore drill did not verify the backup of {{ $labels.job }}"
-          description: "Run kvorumctl status for the cause. See docs/backup.md#when-a-drill-fails-or-is-old."
       - alert: kvorumBackupDrillOld # A backup that has never been verified has the timestamp 0.
         expr: time() - max by (job) (kvorum_backup_last_verified_timestamp_seconds > 0) > 259200
         for: 5m
@@ -267,69 +197,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space for its {{ $labels.part }} directory"
           description: "See docs/space.md#the-disk-is-full."
-      - alert: kvorumDirectoryLost
-        expr: kvorum_health_condition{condition="directory_lost"} == 1
-        for: 0m
-        labels: {severity: critical}
-        annotations:
-          summary: "A directory of {{ $labels.instance }} was deleted or replaced"
-          description: "Save a snapshot from it before any restart. See docs/lost-directory.md."
-      - alert: kvorumDirectoryChanged
-        expr: max by (job) (kvorum_health_condition{condition="directory_changed"}) == 1
-        for: 0m
-        labels: {severity: critical}
-        annotations:
-          summary: "A member of {{ $labels.job }} has bootstrapped again on an empty directory"
-          description: "Run kvorumctl status, and check the mounts of all members. See docs/lost-directory.md."
-      - alert: kvorumDiskStalled
-        expr: kvorum_health_condition{condition="disk_stalled"} == 1
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "A disk of {{ $labels.instance }} has stalled"
-          description: "Thaw or repair the volume. A restart does not help. See docs/health.md."
-      - alert: kvorumDiskFailing
-        expr: kvorum_health_condition{condition="disk_failing"} == 1
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "A disk of {{ $labels.instance }} rejects writes"
-          description: "Check the kernel log. See docs/health.md."
-      - alert: kvorumStateDiverged
-        expr: max by (job) (kvorum_health_condition{condition="state_diverged"}) == 1
-        for: 0m
-        labels: {severity: critical}
-        annotations:
-          summary: "The members of {{ $labels.job }} have different data"
-          description: "Run kvorumctl status to find the member. See docs/divergence.md."
-      - alert: kvorumDuplicateMember
-        expr: max by (job) (kvorum_health_condition{condition="duplicate_member"}) == 1
-        for: 0m
-        labels: {severity: critical}
-        annotations:
-          summary: "Two processes in {{ $labels.job }} use one member ID"
-          description: "Run kvorumctl status. See docs/health.md."
-      - alert: kvorumSnapshotFailing
-        expr: kvorum_health_condition{condition="snapshot_failing"} == 1
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} cannot send a snapshot to a member that needs one"
-          description: "Run kvorumctl status to find the member. See docs/catch-up.md."
-      - alert: kvorumPeerRequestsFailing
-        expr: kvorum_health_condition{condition="peer_requests_failing"} == 1
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The requests of {{ $labels.instance }} for /kvorum/* do not reach a connected peer"
-          description: "Run kvorumctl status to find the member. See docs/cluster.md."
-      - alert: kvorumAuditFailing
-        expr: kvorum_health_condition{condition="audit_failing"} == 1
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} cannot write its audit log"
-          description: "Run kvorumctl status. See docs/health.md."
       - alert: kvorumAuditBlockingWrites
         expr: |
           kvorum_health_condition{condition="audit_failing"} * ignoring (condition) kvorum_audit_strict == 1
@@ -338,20 +205,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} accepts no writes, because its audit log is strict and cannot be written"
           description: "Run kvorumctl status. See docs/health.md."
-      - alert: kvorumSettingIneffective
-        expr: kvorum_ineffective_settings > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "A setting of {{ $labels.instance }} leaves a protection without effect"
-          description: "Run kvorumctl status. See docs/configuration.md."
-      - alert: kvorumUpgradeUnguarded
-        expr: kvorum_upgrade_unguarded == 1
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} cannot write the marker files that reveal a rollback of its data"
-          description: "Run kvorumctl status. See docs/kubeadm-rollback.md."
       - alert: kvorumAlarmActive
         expr: max by (job, alarm_type) (etcd_debugging_server_alarms{job=~".*(etcd|kvorum).*"}) == 1
         for: 1m
@@ -383,20 +236,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is more than a minute behind in applying Raft entries"
           description: "Check its disk, CPU and network. See docs/slow-writes.md."
-      - alert: kvorumInodesLow
-        expr: kvorum_disk_free_inodes < 1000
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} has only {{ $value }} free inodes for its {{ $labels.part }} directory"
-          description: "See docs/health.md."
-      - alert: kvorumInodesExhausted
-        expr: kvorum_disk_free_inodes < 16
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} has run out of inodes for its {{ $labels.part }} directory"
-          description: "Writes fail although disk space is free. See docs/health.md."
       - alert: kvorumFewDescriptors
         expr: process_open_fds{job=~".*(etcd|kvorum).*"} / process_max_fds > 0.8
         for: 10m
@@ -417,17 +256,179 @@ groups:
         annotations:
           summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} has expired or expires within 7 days"
           description: "TLS handshakes fail with an expired certificate. See docs/tls.md."
+      # The remaining rules are generated from features/health/catalog.cc.
+      - alert: kvorumPeerRequestsFailing
+        expr: kvorum_health_condition{condition="peer_requests_failing"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The requests of {{ $labels.instance }} for /kvorum/* do not reach a connected peer"
+          description: "Run `kvorumctl status` for details. If a proxy is in front of that member's peer port, let it forward every path. Otherwise, check that the port accepts new connections. See docs/cluster.md#peers-behind-a-proxy."
+      - alert: kvorumSnapshotFailing
+        expr: kvorum_health_condition{condition="snapshot_failing"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot send a snapshot to a member that needs one"
+          description: "Run `kvorumctl status` for details. Check that member's free disk space and its link to the leader. The server logs of both give the error. The leader retries by itself. See docs/catch-up.md#failures."
+      - alert: kvorumDuplicateMember
+        expr: max by (job) (kvorum_health_condition{condition="duplicate_member"}) == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "Two processes in {{ $labels.job }} use one member ID"
+          description: "Run `kvorumctl status` for details. Stop the clone, and never start a copy of a member's data directory while it can reach the cluster. See docs/move-member.md#two-processes-with-one-id."
+      - alert: kvorumDirectoryLost
+        expr: kvorum_health_condition{condition="directory_lost"} == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "A directory of {{ $labels.instance }} was deleted or replaced"
+          description: "Run `kvorumctl status` for details. Do not restart it yet, because its open files may be the only copy. Save them with `etcdctl snapshot save FILE` at its endpoint, and then restore the mount or replace the member. See docs/lost-directory.md#rescue-the-data."
+      - alert: kvorumDirectoryChanged
+        expr: max by (job) (kvorum_health_condition{condition="directory_changed"}) == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "A member of {{ $labels.job }} has bootstrapped again on an empty directory"
+          description: "Run `kvorumctl status` for details. Check the mounts of all members, because either side may be the empty one. Stop the members that run without their volumes, mount these, and start them again. Replace no member before that. See docs/lost-directory.md#a-volume-was-mounted-too-late."
+      - alert: kvorumDiskStalled
+        expr: kvorum_health_condition{condition="disk_stalled"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A disk of {{ $labels.instance }} has stalled"
+          description: "Run `kvorumctl status` for details. Thaw the file system if it is frozen, or repair the volume. The member recovers by itself, and a restart does not help. See docs/health.md#stalled-disks."
+      - alert: kvorumDiskFailing
+        expr: kvorum_health_condition{condition="disk_failing"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A disk of {{ $labels.instance }} rejects writes"
+          description: "Run `kvorumctl status` for details. Check the kernel log, and whether the file system has become read-only. Repair the volume or replace the member. See docs/health.md#stalled-disks."
+      - alert: kvorumStateDiverged
+        expr: max by (job) (kvorum_health_condition{condition="state_diverged"}) == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "The members of {{ $labels.job }} have different data"
+          description: "Run `kvorumctl status` for details. Save a snapshot of every member, because each may hold writes that the others lack. Then decide whose data to keep; the majority can be wrong. See docs/divergence.md#recover."
+      - alert: kvorumUpgradeUnguarded
+        expr: kvorum_upgrade_unguarded == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write the marker files that reveal a rollback of its data"
+          description: "Run `kvorumctl status` for details. Free space in its data directory, or repair the volume. The member retries by itself. See docs/kubeadm-rollback.md#marker-files."
+      - alert: kvorumInodesExhausted
+        expr: kvorum_disk_free_inodes < 16
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has run out of inodes for its {{ $labels.part }} directory"
+          description: "Run `kvorumctl status` for details. Check `df -i`, and delete other programs' files or grow the file system. Never delete files in the data directory. See docs/health.md#inodes."
+      - alert: kvorumInodesLow
+        expr: kvorum_disk_free_inodes < 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has only {{ $value }} free inodes for its {{ $labels.part }} directory"
+          description: "Run `kvorumctl status` for details. Check `df -i`, and delete other programs' files or grow the file system. Never delete files in the data directory. See docs/health.md#inodes."
+      - alert: kvorumReplacementStuck
+        expr: kvorum_auto_join_dead_voters > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader {{ $labels.instance }} has not replaced a dead voter"
+          description: "Run `kvorumctl status` for details. If the member is still running, repair its connection to the leader. Otherwise, start a new host with the same settings. If a new host is running, its server log says why it has not reached the leader. See docs/disposable-hosts.md#status."
+      - alert: kvorumBelowTargetSize
+        expr: kvorum_cluster_voters < kvorum_auto_join_size
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster of {{ $labels.instance }} has fewer voters than --auto-join-size"
+          description: "Run `kvorumctl status` for details. Start more hosts with the same settings, unless they are already joining. See docs/disposable-hosts.md#status."
+      - alert: kvorumReplacedCopy
+        expr: kvorum_auto_join_replaced_copies > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} was replaced while it was unreachable, and keeps its old data"
+          description: "Run `kvorumctl status` for details. Delete the copy once you no longer need it, because it takes disk space. See docs/disposable-hosts.md#a-replaced-member-returns."
+      - alert: kvorumBackupBehind
+        expr: max by (job) (kvorum_backup_age_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of {{ $labels.job }} lacks the writes of the last {{ $value | humanizeDuration }}"
+          description: "Run `kvorumctl status` for details. Check the members' server logs and the target. Until the backup has caught up, save snapshots with `etcdctl snapshot save`. See docs/backup.md#when-the-backup-is-behind."
+      - alert: kvorumBackupKeyMismatch
+        expr: kvorum_backup_key_mismatch > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup keys of {{ $labels.instance }} do not match its backup"
+          description: "Run `kvorumctl status` for details. Give every member the same --backup-key-file, and restart those whose file has changed. A member that lacks the backup's key uploads nothing. See docs/backup.md#encryption."
+      - alert: kvorumBackupTimelineVanished
+        expr: max by (job) (kvorum_backup_timeline_vanished) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup timeline of {{ $labels.job }} has vanished from its target"
+          description: "Run `kvorumctl status` for details. Check that the target is mounted, that --backup-url is right, and that no lifecycle rule deletes objects. Then delete the directory v1/TIMELINE/notice of the current timeline from the target. See docs/backup.md#when-a-timeline-is-lost-or-shared."
+      - alert: kvorumBackupTimelineForked
+        expr: max by (job) (kvorum_backup_timeline_forked) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup timeline of {{ $labels.job }} has writes that the cluster lacks"
+          description: "Run `kvorumctl status` for details. Either a copy of the cluster has used the same --backup-url, or this cluster was reverted and has lost those writes. Stop any copy. Then delete the directory v1/TIMELINE/notice of the current timeline from the target. See docs/backup.md#when-a-timeline-is-lost-or-shared."
+      - alert: kvorumBackupTargetShared
+        expr: max by (job) (kvorum_backup_target_shared) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Another cluster has a newer timeline in the backup target of {{ $labels.job }}"
+          description: "Run `kvorumctl status` for details. Give the other cluster its own --backup-url, and move its timeline out of the target. Until then, restore only by the name of a timeline. See docs/backup.md#when-a-timeline-is-lost-or-shared."
+      - alert: kvorumBackupTimeAhead
+        expr: kvorum_backup_time_ahead_seconds > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The times in the backup are ahead of the clock of {{ $labels.instance }}"
+          description: "Run `kvorumctl status` for details. Correct the member's clock. If it is right, an earlier clock was ahead: move the timeline out of the target, and the cluster starts a new one. See docs/backup.md#clocks."
+      - alert: kvorumBackupDrillFailed
+        expr: max by (job) (kvorum_backup_drill_failed) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last restore drill did not verify the backup of {{ $labels.job }}"
+          description: "Run `kvorumctl status` for details. Fix the cause and run the drill again. Until it succeeds, save snapshots with `etcdctl snapshot save`. See docs/backup.md#when-a-drill-fails-or-is-old."
+      - alert: kvorumAuditFailing
+        expr: kvorum_health_condition{condition="audit_failing"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its audit log"
+          description: "Run `kvorumctl status` for details. Free space on the audit log's disk, or thaw or repair it. If the log goes to standard output, check its reader. The member recovers by itself. See docs/health.md#the-audit-log."
       - alert: kvorumTlsReloadFailing
         expr: kvorum_tls_reload_failing{kind!="crl"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot load {{ $labels.path }}"
-          description: "The member uses the previous version, and needs the file to restart. See docs/tls.md."
+          description: "Run `kvorumctl status` for details. Repair the file, which the member then loads by itself. Do not restart the member before that, because it needs the file to start. See docs/tls.md#unusable-files."
       - alert: kvorumCrlUnusable
         expr: kvorum_tls_reload_failing{kind="crl"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot load the CRL {{ $labels.path }}"
-          description: "The member rejects new connections that present a certificate. See docs/tls.md."
+          description: "Run `kvorumctl status` for details. Repair the file, which the member then loads by itself. See docs/tls.md#unusable-files."
+      - alert: kvorumSettingIneffective
+        expr: kvorum_ineffective_settings > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A setting of {{ $labels.instance }} leaves a protection without effect"
+          description: "Run `kvorumctl status` for details. Correct the setting, test it with `kvorum --check-config`, and restart the member. See docs/configuration.md#doubtful-settings."

@@ -2,6 +2,7 @@
 # diagnosis.h.
 kvorum_library(kvorum_diagnosis COLD
   SOURCES
+    catalog.cc
     cluster_view.cc
     diagnosis.cc
     diagnosis_availability.cc

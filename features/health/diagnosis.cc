@@ -1,8 +1,11 @@
 #include "features/health/diagnosis.h"
 
+#include <absl/strings/str_replace.h>
+
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <utility>
 
 #include "base/strings.h"
 #include "features/health/diagnosis_rules.h"
@@ -21,14 +24,10 @@ void DiagnoseVersions(const ClusterView& view, Findings* findings) {
       programs[ProgramOf(state)].push_back(member.id);
       continue;
     }
-    findings->push_back(
-        {.code = "member-incomplete",
-         .members = {member.id},
-         .summary =
-             StrCat("Member ", NameOf(member),
-                    " did not report its disks and certificates: ", state.describe_error, "."),
-         .remedy = "Run the command again, with a higher --command-timeout if it timed out.",
-         .page = "docs/kvorumctl.md#how-members-are-found"});
+    findings->push_back(NewFinding(
+        "member-incomplete", {member.id},
+        StrCat("Member ", NameOf(member),
+               " did not report its disks and certificates: ", state.describe_error, ".")));
   }
   if (programs.size() > 1) {
     std::vector<std::string> groups;
@@ -37,19 +36,11 @@ void DiagnoseVersions(const ClusterView& view, Findings* findings) {
       groups.push_back(StrCat(program, " (", MembersText(view, ids), ")"));
     }
     findings->push_back(
-        {.severity = Severity::kNotice,
-         .code = "mixed-versions",
-         .summary = StrCat("The cluster runs ", ListText(groups), "."),
-         .remedy = "This is supported. Finish the upgrade or migration one member at a time.",
-         .page = "docs/compatibility.md#mixed-clusters"});
+        NewFinding("mixed-versions", {}, StrCat("The cluster runs ", ListText(groups), ".")));
   }
   if (!downgrade_target.empty()) {
-    findings->push_back(
-        {.severity = Severity::kNotice,
-         .code = "downgrade",
-         .summary = StrCat("A downgrade to ", downgrade_target, " is in progress."),
-         .remedy = "Replace the remaining members' programs, or run `etcdctl downgrade cancel`.",
-         .page = "docs/downgrade.md"});
+    findings->push_back(NewFinding(
+        "downgrade", {}, StrCat("A downgrade to ", downgrade_target, " is in progress.")));
   }
 }
 
@@ -76,9 +67,16 @@ Severity WorstOf(const Findings& findings) {
   return worst;
 }
 
-const char* SeverityName(Severity severity) {
-  if (severity == Severity::kNotice) return "notice";
-  return severity == Severity::kWarning ? "warning" : "critical";
+Finding NewFinding(std::string_view code, const std::vector<MemberId>& members,
+                   std::string summary) {
+  const Fault& fault = FaultWithCode(code);
+  const std::string id = members.empty() ? "ID" : HexId(members.front());
+  return {.severity = fault.severity,
+          .code = std::string(code),
+          .members = members,
+          .summary = std::move(summary),
+          .remedy = absl::StrReplaceAll(std::string(fault.remedy), {{"{id}", id}}),
+          .page = std::string(fault.page)};
 }
 
 std::string MembersText(const ClusterView& view, const std::vector<MemberId>& ids) {

@@ -9,19 +9,14 @@
 #include <vector>
 
 #include "base/types.h"
+#include "features/health/catalog.h"
 #include "features/health/cluster_view.h"
 
 namespace kvorum::health {
 
-enum class Severity {
-  kNotice,    // Needs no action now.
-  kWarning,   // The cluster serves, but needs attention.
-  kCritical,  // The cluster rejects requests, will soon, or has inconsistent data.
-};
-
 struct Finding {
   Severity severity = Severity::kWarning;
-  std::string code;  // A stable identifier for scripts; docs/kvorumctl.md lists them.
+  std::string code;  // A stable identifier for scripts; catalog.cc lists them.
   std::vector<MemberId> members;
   std::string summary;
   std::string remedy;
@@ -35,8 +30,5 @@ Findings Diagnose(const ClusterView& view);
 
 // Returns the highest severity, or kNotice if there is no finding.
 Severity WorstOf(const Findings& findings);
-
-// Returns "notice", "warning" or "critical".
-const char* SeverityName(Severity severity);
 
 }  // namespace kvorum::health

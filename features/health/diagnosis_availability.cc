@@ -10,9 +10,6 @@
 namespace kvorum::health {
 namespace {
 
-constexpr char kFindingMembersPage[] = "docs/kvorumctl.md#how-members-are-found";
-constexpr char kReplacePage[] = "docs/replace-member.md#the-cluster-still-has-a-quorum";
-
 // Counts the voting members.
 struct Voters {
   size_t total = 0;
@@ -72,15 +69,10 @@ std::string FailuresText(const std::vector<Failure>& failures) {
 }
 
 Finding NoQuorum(const ClusterView& view, const Voters& voters) {
-  Finding finding = {
-      .severity = Severity::kCritical,
-      .code = "no-quorum",
-      .summary = "No member that responds has a quorum, so writes and linearizable reads fail.",
-      .remedy =
-          "Start the stopped members, and check the network between their peer URLs. Only if a "
-          "majority is permanently lost, recover from a surviving member or a backup.",
-      .page = UsesAutoJoin(view) ? "docs/auto-join.md#quorum-loss"
-                                 : "docs/replace-member.md#recover-from-quorum-loss"};
+  Finding finding =
+      NewFinding("no-quorum", {},
+                 "No member that responds has a quorum, so writes and linearizable reads fail.");
+  if (UsesAutoJoin(view)) finding.page = "docs/auto-join.md#quorum-loss";
   if (view.members.empty()) {
     finding.summary +=
         " The members cannot be shown, because a login needs a quorum; a client certificate or "
@@ -103,11 +95,11 @@ Finding NoWritableQuorum(const Voters& voters) {
                                 ? "the only voting member"
                                 : StrCat("the cluster needs ", voters.quorum(), " of its ",
                                          voters.total, " voting members, and ", voters.faulty);
-  return {.severity = Severity::kCritical,
-          .code = "no-quorum",
-          .summary = "Writes fail or soon will, because " + cause + " cannot write to disk.",
-          .remedy = "Follow the remedies for those members. Do not restart the others.",
-          .page = "docs/health.md#conditions"};
+  Finding finding = NewFinding(
+      "no-quorum", {}, "Writes fail or soon will, because " + cause + " cannot write to disk.");
+  finding.remedy = "Follow the remedies for those members. Do not restart the others.";
+  finding.page = "docs/health.md#conditions";
+  return finding;
 }
 
 void DiagnoseQuorum(const ClusterView& view, const Voters& voters, Findings* findings) {
@@ -119,12 +111,10 @@ void DiagnoseQuorum(const ClusterView& view, const Voters& voters, Findings* fin
   if (!view.list_error.empty()) return;
   if (voters.working < voters.total && voters.working == voters.quorum()) {
     findings->push_back(
-        {.code = "quorum-at-risk",
-         .summary = StrCat("Only ", voters.working, " of ", voters.total,
-                           " voting members are known to work, so one more failure may stop the "
-                           "cluster."),
-         .remedy = "Do not restart or upgrade a working member until the others are back.",
-         .page = kReplacePage});
+        NewFinding("quorum-at-risk", {},
+                   StrCat("Only ", voters.working, " of ", voters.total,
+                          " voting members are known to work, so one more failure may stop the "
+                          "cluster.")));
   }
 }
 
@@ -137,16 +127,10 @@ bool HasChangedDirectory(const ClusterView& view) {
 }
 
 Finding Unreachable(const ClusterView& view, const Voters& voters, const Member& member) {
-  Finding finding = {
-      .code = "member-unreachable",
-      .members = {member.id},
-      .summary =
-          StrCat("Member ", NameOf(member), " cannot be reached from this host (",
-                 member.failures.empty() ? "no client URL" : FailuresText(member.failures), ")."),
-      .remedy =
-          "Start the member if it is stopped. If it runs, check its server log, or add an address "
-          "that works from here to --endpoints.",
-      .page = kFindingMembersPage};
+  Finding finding = NewFinding(
+      "member-unreachable", {member.id},
+      StrCat("Member ", NameOf(member), " cannot be reached from this host (",
+             member.failures.empty() ? "no client URL" : FailuresText(member.failures), ")."));
   if (!HasQuorum(view, voters)) return finding;  // Replacing a member needs a quorum.
   if (!member.is_learner && voters.responding < voters.quorum()) {
     finding.remedy =
@@ -169,46 +153,38 @@ Finding Unreachable(const ClusterView& view, const Voters& voters, const Member&
   finding.remedy += auto_join ? " If its data is lost, start it with an empty data directory, and "
                                 "--auto-join replaces it."
                               : " If its data is lost, replace it.";
-  finding.page = auto_join ? "docs/auto-join.md#replace-a-member-that-lost-its-data" : kReplacePage;
+  finding.page = auto_join ? "docs/auto-join.md#replace-a-member-that-lost-its-data"
+                           : "docs/replace-member.md#the-cluster-still-has-a-quorum";
   return finding;
 }
 
 Finding WithoutDetails(const Member& member) {
   const auto failure = std::ranges::find_if(member.failures, &Failure::running);
-  return {.severity = Severity::kNotice,
-          .code = "member-incomplete",
-          .members = {member.id},
-          .summary = StrCat("Member ", NameOf(member),
-                            " is running, but was not examined: ", failure->cause, "."),
-          .remedy =
-              "To examine it, run `kvorumctl status` or `kvorumctl console` on a host that "
-              "can reach its client URL.",
-          .page = kFindingMembersPage};
+  Finding finding = NewFinding("member-incomplete", {member.id},
+                               StrCat("Member ", NameOf(member),
+                                      " is running, but was not examined: ", failure->cause, "."));
+  finding.severity = Severity::kNotice;
+  finding.remedy =
+      "To examine it, run `kvorumctl status` or `kvorumctl console` on a host that can reach its "
+      "client URL.";
+  return finding;
 }
 
 Finding OnlyRelayed(const Member& member) {
   const bool affects_clients = std::ranges::any_of(member.failures, &Failure::affects_clients);
-  return {.severity = affects_clients ? Severity::kWarning : Severity::kNotice,
-          .code = "member-relayed",
-          .members = {member.id},
-          .summary = StrCat("Member ", NameOf(member), " responds only through another member (",
-                            FailuresText(member.failures), ")."),
-          .remedy =
-              "If clients on this host should reach it, correct its --advertise-client-urls or "
-              "the network.",
-          .page = kFindingMembersPage};
+  Finding finding =
+      NewFinding("member-relayed", {member.id},
+                 StrCat("Member ", NameOf(member), " responds only through another member (",
+                        FailuresText(member.failures), ")."));
+  if (!affects_clients) finding.severity = Severity::kNotice;
+  return finding;
 }
 
 Finding Unstarted(const Member& member) {
-  return {
-      .code = "member-unstarted",
-      .members = {member.id},
-      .summary = StrCat("Member ", HexId(member.id), " (", absl::StrJoin(member.peer_urls, ", "),
-                        ") was added but has never started",
-                        member.is_learner ? "." : ", and already counts towards the quorum."),
-      .remedy = StrCat("Start it, or remove it with `etcdctl member remove ", HexId(member.id),
-                       "`. If it is already running, it may still be receiving a snapshot."),
-      .page = "docs/cluster.md#add-a-member"};
+  return NewFinding("member-unstarted", {member.id},
+                    StrCat("Member ", HexId(member.id), " (", absl::StrJoin(member.peer_urls, ", "),
+                           ") was added but has never started",
+                           member.is_learner ? "." : ", and already counts towards the quorum."));
 }
 
 // REQUIRES: the member has responded, and the cluster has a quorum.
@@ -216,94 +192,63 @@ void DiagnoseProgress(const ClusterView& view, const Member& member, Findings* f
   const std::string subject = StrCat("Member ", NameOf(member));
   if (RoleOf(member) == Role::kLeaderless) {
     return findings->push_back(
-        {.code = "member-isolated",
-         .members = {member.id},
-         .summary = StrCat(subject, " has no leader, although the cluster has one."),
-         .remedy = "Check the network and TLS between its peer URLs and the others', and its "
-                   "server log.",
-         .page = "docs/slow-writes.md#search-the-server-log"});
+        NewFinding("member-isolated", {member.id},
+                   StrCat(subject, " has no leader, although the cluster has one.")));
   }
   const MemberState& state = *member.state;
   const uint64_t lag = LagOf(state, view);
   if (lag > kLagEntriesMax) {
-    findings->push_back(
-        {.code = "member-lagging",
-         .members = {member.id},
-         .summary = StrCat(subject, " is ", lag, " Raft entries behind."),
-         .remedy = "If it has just started, wait for it to catch up. If the lag does not shrink, "
-                   "check its disk, CPU and network.",
-         .page = "docs/slow-writes.md"});
+    findings->push_back(NewFinding("member-lagging", {member.id},
+                                   StrCat(subject, " is ", lag, " Raft entries behind.")));
   } else if (!state.read_error.empty()) {
     findings->push_back(
-        {.code = "member-not-serving",
-         .members = {member.id},
-         .summary = StrCat(subject, " failed a linearizable read: ", state.read_error, "."),
-         .remedy = "Check its disk, its connection to the leader, and its server log.",
-         .page = "docs/slow-writes.md"});
-  } else if (member.is_learner && state.replacement) {
-    findings->push_back(
-        {.severity = Severity::kNotice,
-         .code = "learner",
-         .members = {member.id},
-         .summary = StrCat(subject, " is a learner, so it does not vote."),
-         .remedy = "If it joined by itself, it is promoted once it has caught up and a voter is "
-                   "dead or missing.",
-         .page = "docs/disposable-hosts.md#a-replacement"});
+        NewFinding("member-not-serving", {member.id},
+                   StrCat(subject, " failed a linearizable read: ", state.read_error, ".")));
   } else if (member.is_learner) {
-    findings->push_back(
-        {.severity = Severity::kNotice,
-         .code = "learner",
-         .members = {member.id},
-         .summary = StrCat(subject, " is a learner, so it does not vote."),
-         .remedy = StrCat(state.auto_join ? "If it joined by itself, it is promoted automatically. "
-                                            "Otherwise, to make it a voter, run "
-                                          : "To make it a voter, run ",
-                          "`etcdctl member promote ", HexId(member.id), "`."),
-         .page = "docs/cluster.md#add-a-learner"});
+    Finding finding =
+        NewFinding("learner", {member.id}, subject + " is a learner, so it does not vote.");
+    if (state.replacement) {
+      finding.remedy =
+          "If it joined by itself, it is promoted once it has caught up and a voter is dead or "
+          "missing.";
+      finding.page = "docs/disposable-hosts.md#a-replacement";
+    } else if (state.auto_join) {
+      finding.remedy += " If it joined by itself, it is promoted automatically.";
+    }
+    findings->push_back(finding);
   }
 }
 
 void DiagnoseEndpoints(const ClusterView& view, Findings* findings) {
   if (!view.list_error.empty()) {
     findings->push_back(
-        {.code = "members-unknown",
-         .summary = StrCat("Only the members at the given endpoints are shown, because none of "
-                           "them returned the member list: ",
-                           view.list_error, "."),
-         .remedy = "Add a voting member to --endpoints.",
-         .page = kFindingMembersPage});
+        NewFinding("members-unknown", {},
+                   StrCat("Only the members at the given endpoints are shown, because none of "
+                          "them returned the member list: ",
+                          view.list_error, ".")));
   }
   for (const Outsider& outsider : view.outsiders) {
     if (outsider.cluster != view.id) {
       findings->push_back(
-          {.severity = Severity::kCritical,
-           .code = "different-cluster",
-           .summary = StrCat("Endpoint ", outsider.endpoint, " belongs to cluster ",
-                             HexId(outsider.cluster), ", not to ", HexId(view.id),
-                             ". Clients that use these endpoints see two different databases."),
-           .remedy = "Correct the list of endpoints. If that server should be a member, stop it, "
-                     "keep a copy of its data, and add it again as a new member.",
-           .page = kReplacePage});
+          NewFinding("different-cluster", {},
+                     StrCat("Endpoint ", outsider.endpoint, " belongs to cluster ",
+                            HexId(outsider.cluster), ", not to ", HexId(view.id),
+                            ". Clients that use these endpoints see two different databases.")));
     } else {
       findings->push_back(
-          {.code = "removed-member",
-           .summary = StrCat("Endpoint ", outsider.endpoint, " is served by ", HexId(outsider.id),
-                             ", which is not in the member list."),
-           .remedy = "If it has been removed, stop it and delete it from the clients' endpoints.",
-           .page = "docs/cluster.md#remove-a-member"});
+          NewFinding("removed-member", {},
+                     StrCat("Endpoint ", outsider.endpoint, " is served by ", HexId(outsider.id),
+                            ", which is not in the member list.")));
     }
   }
   for (const Failure& failure : view.failed_endpoints) {
-    findings->push_back(
-        {.severity = Severity::kNotice,
-         .code = "endpoint-failed",
-         .summary = StrCat("Endpoint ", failure.endpoint,
-                           " did not report its status: ", failure.cause, "."),
-         .remedy = failure.leaderless
-                       ? "Its server is running. Add the other members to --endpoints, because "
-                         "they may have a quorum without it."
-                       : "If it no longer belongs to a member, delete it from --endpoints.",
-         .page = kFindingMembersPage});
+    findings->push_back(NewFinding(
+        "endpoint-failed", {},
+        StrCat("Endpoint ", failure.endpoint, " did not report its status: ", failure.cause, ".")));
+    if (!failure.leaderless) continue;
+    findings->back().remedy =
+        "Its server is running. Add the other members to --endpoints, because they may have a "
+        "quorum without it.";
   }
 }
 
@@ -334,13 +279,10 @@ void DiagnoseClusterSize(const ClusterView& view, Findings* findings) {
   const Voters voters = CountVoters(view);
   if (!view.list_error.empty() || !HasQuorum(view, voters)) return;
   if (voters.total == 0 || voters.total % 2 == 1) return;
-  Finding finding = {.severity = Severity::kNotice,
-                     .code = "even-voters",
-                     .summary = StrCat("A cluster of ", voters.total,
-                                       " voting members tolerates no more failures than one of ",
-                                       voters.total - 1, "."),
-                     .remedy = "Add or remove a member, so that their number is odd.",
-                     .page = "docs/cluster.md#add-a-member"};
+  Finding finding = NewFinding(
+      "even-voters", {},
+      StrCat("A cluster of ", voters.total,
+             " voting members tolerates no more failures than one of ", voters.total - 1, "."));
   if (voters.total == 2) {
     finding.severity = Severity::kWarning;
     finding.summary = "The cluster has only 2 voting members, so the failure of either stops it.";

@@ -26,37 +26,36 @@ struct CertificateUse {
 void DiagnoseCertificate(const ClusterView& view, const CertificateUse& use, Findings* findings) {
   const Certificate& certificate = use.certificate;
   const int64_t left = certificate.not_after - view.now;
-  Finding finding = {
-      .severity = Severity::kCritical,
-      .members = use.members,
-      .summary = StrCat(certificate.is_ca ? "The CA \"" : "The certificate \"", certificate.subject,
-                        "\" in ", ListText({use.flags.begin(), use.flags.end()}), " of ",
-                        MembersText(view, use.members), " "),
-      .remedy = certificate.is_ca
-                    ? "Rotate the CA, and then remove it from the bundle."
-                    : "Renew it and replace the file. New connections use it without a restart.",
-      .page = certificate.is_ca ? "docs/tls.md#rotate-the-ca"
-                                : "docs/tls.md#renew-and-revoke-certificates"};
+  const std::string subject = StrCat(
+      certificate.is_ca ? "The CA \"" : "The certificate \"", certificate.subject, "\" in ",
+      ListText({use.flags.begin(), use.flags.end()}), " of ", MembersText(view, use.members));
+  const std::string expiry = UtcTimeText(certificate.not_after);
+  const bool is_future = left > 0 && view.now < certificate.not_before;
+  Finding finding;
   if (left <= 0) {
-    finding.code = "certificate-expired";
-    StrAppend(&finding.summary, "expired at ", UtcTimeText(certificate.not_after), ".");
-    if (use.retired) {
-      finding.severity = Severity::kNotice;
-      finding.remedy = "The bundle has a valid CA too. Remove the expired one.";
-    }
-  } else if (view.now < certificate.not_before) {
-    // A future CA is harmless until it signs a certificate.
-    if (certificate.is_ca) finding.severity = Severity::kWarning;
-    finding.code = "certificate-not-yet-valid";
-    StrAppend(&finding.summary, "is not valid before ", UtcTimeText(certificate.not_before), ".");
-    finding.remedy = "Check the clocks of this host, the members and the issuer.";
+    finding = NewFinding("certificate-expired", use.members,
+                         StrCat(subject, " expired at ", expiry, "."));
+  } else if (is_future) {
+    finding = NewFinding(
+        "certificate-not-yet-valid", use.members,
+        StrCat(subject, " is not valid before ", UtcTimeText(certificate.not_before), "."));
   } else if (left < tls::kExpiryWarningDays * kSecondsPerDay) {
-    if (left >= kExpiryCriticalDays * kSecondsPerDay) finding.severity = Severity::kWarning;
-    finding.code = "certificate-expiring";
-    StrAppend(&finding.summary, "expires in ", TimeLeftText(left), ", at ",
-              UtcTimeText(certificate.not_after), ".");
+    finding = NewFinding("certificate-expiring", use.members,
+                         StrCat(subject, " expires in ", TimeLeftText(left), ", at ", expiry, "."));
+    if (left < kExpiryCriticalDays * kSecondsPerDay) finding.severity = Severity::kCritical;
   } else {
     return;
+  }
+  if (certificate.is_ca) {
+    finding.page = "docs/tls.md#rotate-the-ca";
+    if (is_future) {
+      finding.severity = Severity::kWarning;  // It is harmless until it signs a certificate.
+    } else if (left <= 0 && use.retired) {
+      finding.severity = Severity::kNotice;
+      finding.remedy = "The bundle has a valid CA too. Remove the expired one.";
+    } else {
+      finding.remedy = "Rotate the CA, and then remove it from the bundle.";
+    }
   }
   findings->push_back(finding);
 }

@@ -8,7 +8,6 @@ namespace kvorum::health {
 namespace {
 
 constexpr int64_t kMaxVerifiedAgeMilliseconds = 3 * kSecondsPerDay * 1000;
-constexpr char kDrillPage[] = "docs/backup.md#when-a-drill-fails-or-is-old";
 
 }  // namespace
 
@@ -18,22 +17,16 @@ void DiagnoseDrills(const ClusterView& view, Findings* findings) {
   const BackupState backup = ClusterBackupOf(view, *reporter);
   if (const auto& last = backup.last_drill; last && !last->error.empty()) {
     findings->push_back(
-        {.code = "backup-drill-failed",
-         .summary = StrCat("The restore drill of ", UtcTimeText(last->time),
-                           " did not verify the backup: ", QuotedText(last->error), "."),
-         .remedy = "Fix the cause and run the drill again. Until it succeeds, save snapshots with "
-                   "`etcdctl snapshot save`.",
-         .page = kDrillPage});
+        NewFinding("backup-drill-failed", {},
+                   StrCat("The restore drill of ", UtcTimeText(last->time),
+                          " did not verify the backup: ", QuotedText(last->error), ".")));
   }
   const std::optional<DrillState>& verified = backup.last_verified_drill;
   if (verified && verified->age_milliseconds > kMaxVerifiedAgeMilliseconds) {
     findings->push_back(
-        {.code = "backup-drill-old",
-         .summary = StrCat("The last verified restore was ",
-                           TimeLeftText(verified->age_milliseconds / 1000), " ago."),
-         .remedy = "Check that the timer or CronJob of the restore drill runs, and that it can "
-                   "write to the target.",
-         .page = kDrillPage});
+        NewFinding("backup-drill-old", {},
+                   StrCat("The last verified restore was ",
+                          TimeLeftText(verified->age_milliseconds / 1000), " ago.")));
   }
 }
 

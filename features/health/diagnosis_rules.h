@@ -20,6 +20,10 @@ void DiagnoseBackup(const ClusterView& view, Findings* findings);
 void DiagnoseDrills(const ClusterView& view, Findings* findings);
 void DiagnoseCertificates(const ClusterView& view, Findings* findings);
 
+// Returns a finding with the severity, remedy and page that the catalog has for `code`.
+Finding NewFinding(std::string_view code, const std::vector<MemberId>& members,
+                   std::string summary);
+
 // Returns "member a" or "members a, b and c".
 std::string MembersText(const ClusterView& view, const std::vector<MemberId>& ids);
 // Returns "a, b and c".

@@ -18,9 +18,6 @@ constexpr uint64_t kInodesExhausted = 16;
 // Defragmentation is suggested if it frees half of the database and at least this much.
 constexpr int64_t kReclaimableBytesMin = 100 << 20;
 
-constexpr char kQuotaPage[] = "docs/space.md#the-quota-is-exceeded";
-constexpr char kDiskFullPage[] = "docs/space.md#the-disk-is-full";
-
 std::string SizeText(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(bytes)); }
 
 double QuotaShare(int64_t bytes, const MemberState& state) {
@@ -30,99 +27,63 @@ double QuotaShare(int64_t bytes, const MemberState& state) {
 
 Finding AlarmFinding(const ClusterView& view, const std::string& type,
                      const std::vector<MemberId>& ids) {
-  Finding finding = {
-      .severity = Severity::kCritical,
-      .code = "alarm",
-      .members = ids,
-      .summary = StrCat("The ", type, " alarm is active for ", MembersText(view, ids), "."),
-      .remedy = "Find the cause in the server logs, and then run `etcdctl alarm disarm`.",
-      .page = "docs/kvorumctl.md#findings"};
-  if (type == "NOSPACE") {
-    finding.code = "alarm-nospace";
-    finding.summary += " The cluster rejects writes, except for deletions.";
-    const bool automatic = std::ranges::all_of(view.members, [](const Member& member) {
-      return member.state && member.state->auto_maintenance;
-    });
-    finding.remedy = StrCat(
-        "Delete unneeded keys and discard history with `etcdctl compact REVISION`, or raise "
-        "--quota-backend-bytes. ",
-        automatic ? "--auto-maintenance then defragments the members and clears the alarm."
-                  : "Then run `etcdctl defrag --cluster` and `etcdctl alarm disarm`.");
-    finding.page = kQuotaPage;
-  } else if (type == "CORRUPT") {
-    finding.code = "alarm-corrupt";
-    finding.summary += " The members' data differs, and the cluster rejects requests for keys.";
-    finding.remedy =
-        "Find the member that differs with `etcdctl endpoint hashkv --cluster`, and replace it. "
-        "Disarm the alarm only afterwards.";
-    finding.page = "docs/corruption.md#recover";
+  const std::string active =
+      StrCat("The ", type, " alarm is active for ", MembersText(view, ids), ".");
+  if (type == "CORRUPT") {
+    return NewFinding(
+        "alarm-corrupt", ids,
+        active + " The members' data differs, and the cluster rejects requests for keys.");
   }
+  if (type != "NOSPACE") return NewFinding("alarm", ids, active);
+  Finding finding = NewFinding("alarm-nospace", ids,
+                               active + " The cluster rejects writes, except for deletions.");
+  const bool automatic = std::ranges::all_of(view.members, [](const Member& member) {
+    return member.state && member.state->auto_maintenance;
+  });
+  finding.remedy += automatic
+                        ? " --auto-maintenance then defragments the members and clears the alarm."
+                        : " Then run `etcdctl defrag --cluster` and `etcdctl alarm disarm`.";
   return finding;
-}
-
-std::string QuotaRemedy(const MemberState& state) {
-  if (QuotaShare(state.db_in_use_bytes, state) <= 0.5) {
-    return "Run `etcdctl defrag --cluster` to release the unused space.";
-  }
-  if (state.auto_compaction.value_or(false)) {
-    return "Delete unneeded keys or lower --auto-compaction-retention, and then run `etcdctl "
-           "defrag --cluster`. Alternatively, raise --quota-backend-bytes.";
-  }
-  return "Discard history with `etcdctl compact REVISION` or --auto-compaction-retention, and then "
-         "run `etcdctl defrag --cluster`. Alternatively, raise --quota-backend-bytes.";
 }
 
 void DiagnoseDatabase(const Member& member, const MemberState& state, Findings* findings) {
   const int64_t unused = state.db_size_bytes - state.db_in_use_bytes;
   if (QuotaShare(state.db_size_bytes, state) > kQuotaShareMax) {
     findings->push_back(
-        {.code = "quota-low",
-         .members = {member.id},
-         .summary = StrCat("The database of member ", NameOf(member), " takes ",
-                           SizeText(state.db_size_bytes), " of its quota of ",
-                           SizeText(state.quota_bytes), ", and ", SizeText(state.db_in_use_bytes),
-                           " of that is in use. At the quota, the cluster rejects writes."),
-         .remedy = QuotaRemedy(state),
-         .page = kQuotaPage});
+        NewFinding("quota-low", {member.id},
+                   StrCat("The database of member ", NameOf(member), " takes ",
+                          SizeText(state.db_size_bytes), " of its quota of ",
+                          SizeText(state.quota_bytes), ", and ", SizeText(state.db_in_use_bytes),
+                          " of that is in use. At the quota, the cluster rejects writes.")));
+    if (QuotaShare(state.db_in_use_bytes, state) <= 0.5) {
+      findings->back().remedy = "Run `etcdctl defrag --cluster` to release the unused space.";
+    } else if (state.auto_compaction.value_or(false)) {
+      findings->back().remedy =
+          "Delete unneeded keys or lower --auto-compaction-retention, and then run `etcdctl defrag "
+          "--cluster`. Alternatively, raise --quota-backend-bytes.";
+    }
   } else if (unused >= std::max(kReclaimableBytesMin, state.db_in_use_bytes) &&
              !state.auto_maintenance) {
-    findings->push_back({.severity = Severity::kNotice,
-                         .code = "fragmented",
-                         .members = {member.id},
-                         .summary = StrCat("The database of member ", NameOf(member), " has ",
-                                           SizeText(unused), " of unused space."),
-                         .remedy = "Run `etcdctl defrag --cluster` to release it.",
-                         .page = kQuotaPage});
+    findings->push_back(NewFinding("fragmented", {member.id},
+                                   StrCat("The database of member ", NameOf(member), " has ",
+                                          SizeText(unused), " of unused space.")));
   }
 }
 
 void DiagnoseDisk(const Member& member, const MemberState& state, Findings* findings) {
-  constexpr char kRemedy[] = "Free or add disk space. Never delete files in the data directory.";
   bool full = false;
   for (const std::string& error : state.errors) {
-    Finding finding = {.code = "member-error",
-                       .members = {member.id},
-                       .summary = StrCat("Member ", NameOf(member), " reports: ", error, "."),
-                       .remedy = "Check its server log.",
-                       .page = "docs/kvorumctl.md#findings"};
-    if (error.starts_with("etcdserver: disk space is low") ||
-        error.starts_with("etcdserver: no space left")) {
-      full = true;
-      finding.severity = Severity::kCritical;
-      finding.code = "disk-full";
-      finding.remedy = StrCat(kRemedy, " The member then accepts writes again, without a restart.");
-      finding.page = kDiskFullPage;
-    }
-    findings->push_back(finding);
+    const bool no_space = error.starts_with("etcdserver: disk space is low") ||
+                          error.starts_with("etcdserver: no space left");
+    full = full || no_space;
+    findings->push_back(NewFinding(no_space ? "disk-full" : "member-error", {member.id},
+                                   StrCat("Member ", NameOf(member), " reports: ", error, ".")));
   }
   const uint64_t free = FreeDiskOf(state).value_or(kFreeDiskBytesMin);
   if (full || free >= kFreeDiskBytesMin) return;
-  findings->push_back({.code = "disk-low",
-                       .members = {member.id},
-                       .summary = StrCat("Member ", NameOf(member), " has only ", HumanBytes(free),
-                                         " of free disk space."),
-                       .remedy = kRemedy,
-                       .page = "docs/space.md#disk-space"});
+  findings->push_back(NewFinding(
+      "disk-low", {member.id},
+      StrCat("Member ", NameOf(member), " has only ", HumanBytes(free), " of free disk space.")));
 }
 
 void DiagnoseInodes(const Member& member, const MemberState& state, Findings* findings) {
@@ -131,15 +92,10 @@ void DiagnoseInodes(const Member& member, const MemberState& state, Findings* fi
   if (least == state.disk_free_inodes.end() || least->second >= kFreeInodesMin) return;
   const bool exhausted = least->second < kInodesExhausted;
   findings->push_back(
-      {.severity = exhausted ? Severity::kCritical : Severity::kWarning,
-       .code = exhausted ? "inodes-exhausted" : "inodes-low",
-       .members = {member.id},
-       .summary = StrCat("The ", QuotedText(least->first), " disk of member ", NameOf(member),
-                         " has ", CountText(least->second, "free inode"),
-                         ". Without inodes, writes fail although disk space is free."),
-       .remedy = "Check `df -i`, and delete other programs' files or grow the file system. Never "
-                 "delete files in the data directory.",
-       .page = "docs/health.md#inodes"});
+      NewFinding(exhausted ? "inodes-exhausted" : "inodes-low", {member.id},
+                 StrCat("The ", QuotedText(least->first), " disk of member ", NameOf(member),
+                        " has ", CountText(least->second, "free inode"),
+                        ". Without inodes, writes fail although disk space is free.")));
 }
 
 // Each member enforces the quotas by itself, so the fullest report of each prefix counts.
@@ -158,13 +114,10 @@ void DiagnosePrefixQuotas(const ClusterView& view, Findings* findings) {
   for (const auto& [prefix, use] : fullest) {
     if (share(use) <= kQuotaShareMax) continue;
     findings->push_back(
-        {.code = "prefix-quota-low",
-         .summary = StrCat("The keys under \"", QuotedText(prefix), "\" use ",
-                           SizeText(use.used_bytes), " of their quota of ",
-                           SizeText(use.limit_bytes), ". At the quota, they cannot grow."),
-         .remedy = "Find the largest keys with `kvorumctl usage` and delete some, or raise "
-                   "--prefix-quota.",
-         .page = "docs/space.md#quotas-by-prefix"});
+        NewFinding("prefix-quota-low", {},
+                   StrCat("The keys under \"", QuotedText(prefix), "\" use ",
+                          SizeText(use.used_bytes), " of their quota of ",
+                          SizeText(use.limit_bytes), ". At the quota, they cannot grow.")));
   }
 }
 
@@ -187,12 +140,9 @@ void DiagnoseSpace(const ClusterView& view, Findings* findings) {
   }
   DiagnosePrefixQuotas(view, findings);
   if (quotas.size() > 1) {
-    findings->push_back({.severity = Severity::kNotice,
-                         .code = "quota-differs",
-                         .summary = "The members have different quotas. The smallest one can stop "
-                                    "the writes of the whole cluster.",
-                         .remedy = "Set the same --quota-backend-bytes on every member.",
-                         .page = kQuotaPage});
+    findings->push_back(NewFinding("quota-differs", {},
+                                   "The members have different quotas. The smallest one can stop "
+                                   "the writes of the whole cluster."));
   }
 }
 

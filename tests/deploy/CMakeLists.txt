@@ -10,7 +10,7 @@ if(TARGET static)
   list(APPEND slow_parts static_test static_test.cc 600)
 endif()
 kvorum_test_parts(deploy_test
-  DEPS kvorum_build_info kvorum_e2e kvorum_flags kvorum_server_member kvorum_tidy_links GTest::gmock
+  DEPS kvorum_build_info kvorum_e2e kvorum_flags kvorum_tidy_links GTest::gmock
   LABELS e2e
   PARTS
     build_info_test build_info_test.cc 120

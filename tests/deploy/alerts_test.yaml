@@ -167,7 +167,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: A setting of a leaves a protection without effect
-              description: Run kvorumctl status. See docs/configuration.md.
+              description: "Run `kvorumctl status` for details. Correct the setting, test it with `kvorum --check-config`, and restart the member. See docs/configuration.md#doubtful-settings."
   - name: marker files that cannot be written, and a write that is retried in time
     interval: 1m
     input_series:
@@ -180,7 +180,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: a cannot write the marker files that reveal a rollback of its data
-              description: Run kvorumctl status. See docs/kubeadm-rollback.md.
+              description: "Run `kvorumctl status` for details. Free space in its data directory, or repair the volume. The member retries by itself. See docs/kubeadm-rollback.md#marker-files."
   - name: TLS files that stay unusable, and a key pair during a rotation
     interval: 1m
     input_series:
@@ -194,14 +194,14 @@ tests:
           - exp_labels: {severity: warning, instance: a, kind: ca_bundle, path: /ca.pem}
             exp_annotations:
               summary: a cannot load /ca.pem
-              description: The member uses the previous version, and needs the file to restart. See docs/tls.md.
+              description: "Run `kvorumctl status` for details. Repair the file, which the member then loads by itself. Do not restart the member before that, because it needs the file to start. See docs/tls.md#unusable-files."
       - eval_time: 2m
         alertname: kvorumCrlUnusable
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, kind: crl, path: /crl.der}
             exp_annotations:
               summary: a cannot load the CRL /crl.der
-              description: The member rejects new connections that present a certificate. See docs/tls.md.
+              description: "Run `kvorumctl status` for details. Repair the file, which the member then loads by itself. See docs/tls.md#unusable-files."
   - name: automatic maintenance that fails once or repeatedly, and alarms that are rare or recur
     interval: 1m
     input_series:
@@ -272,21 +272,21 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: The leader a has not replaced a dead voter
-              description: kvorumctl status shows whether a newcomer is missing or cannot join. See docs/disposable-hosts.md.
+              description: "Run `kvorumctl status` for details. If the member is still running, repair its connection to the leader. Otherwise, start a new host with the same settings. If a new host is running, its server log says why it has not reached the leader. See docs/disposable-hosts.md#status."
       - eval_time: 20m
         alertname: kvorumBelowTargetSize
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: The cluster of a has fewer voters than --auto-join-size
-              description: Start more hosts, or check why the newcomers wait. See docs/disposable-hosts.md.
+              description: "Run `kvorumctl status` for details. Start more hosts with the same settings, unless they are already joining. See docs/disposable-hosts.md#status."
       - eval_time: 65m
         alertname: kvorumReplacedCopy
         exp_alerts:
           - exp_labels: {severity: warning, instance: b}
             exp_annotations:
               summary: b was replaced while it was unreachable, and keeps its old data
-              description: Delete replaced-ID in its data directory once you no longer need it. See docs/disposable-hosts.md.
+              description: "Run `kvorumctl status` for details. Delete the copy once you no longer need it, because it takes disk space. See docs/files.md#set-aside-directories."
       - eval_time: 20m
         alertname: kvorumLeaderOfLastResort
         exp_alerts:
@@ -348,7 +348,7 @@ tests:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: The backup of a lacks the writes of the last 20m 0s
-              description: Run kvorumctl status. See docs/backup.md#when-the-backup-is-behind.
+              description: "Run `kvorumctl status` for details. Check the members' server logs and the target. Until the backup has caught up, save snapshots with `etcdctl snapshot save`. See docs/backup.md#when-the-backup-is-behind."
       - {eval_time: 60m, alertname: kvorumBackupFarBehind}
       - eval_time: 70m
         alertname: kvorumBackupFarBehind
@@ -389,35 +389,35 @@ tests:
           - exp_labels: {severity: warning, job: a, instance: a}
             exp_annotations:
               summary: The backup keys of a do not match its backup
-              description: Run kvorumctl status. See docs/backup.md#encryption.
+              description: "Run `kvorumctl status` for details. Give every member the same --backup-key-file, and restart those whose file has changed. A member that lacks the backup's key uploads nothing. See docs/backup.md#encryption."
       - eval_time: 10m
         alertname: kvorumBackupTimelineVanished
         exp_alerts:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: A backup timeline of a has vanished from its target
-              description: Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared.
+              description: "Run `kvorumctl status` for details. Check that the target is mounted, that --backup-url is right, and that no lifecycle rule deletes objects. Then delete the directory v1/TIMELINE/notice of the current timeline from the target. See docs/backup.md#when-a-timeline-is-lost-or-shared."
       - eval_time: 10m
         alertname: kvorumBackupTimelineForked
         exp_alerts:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: A backup timeline of a has writes that the cluster lacks
-              description: Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared.
+              description: "Run `kvorumctl status` for details. Either a copy of the cluster has used the same --backup-url, or this cluster was reverted and has lost those writes. Stop any copy. Then delete the directory v1/TIMELINE/notice of the current timeline from the target. See docs/backup.md#when-a-timeline-is-lost-or-shared."
       - eval_time: 10m
         alertname: kvorumBackupTargetShared
         exp_alerts:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: Another cluster has a newer timeline in the backup target of a
-              description: Run kvorumctl status. See docs/backup.md#when-a-timeline-is-lost-or-shared.
+              description: "Run `kvorumctl status` for details. Give the other cluster its own --backup-url, and move its timeline out of the target. Until then, restore only by the name of a timeline. See docs/backup.md#when-a-timeline-is-lost-or-shared."
       - eval_time: 10m
         alertname: kvorumBackupTimeAhead
         exp_alerts:
           - exp_labels: {severity: warning, job: a, instance: a}
             exp_annotations:
               summary: The times in the backup are ahead of the clock of a
-              description: Run kvorumctl status. See docs/backup.md#clocks.
+              description: "Run `kvorumctl status` for details. Correct the member's clock. If it is right, an earlier clock was ahead: move the timeline out of the target, and the cluster starts a new one. See docs/backup.md#clocks."
   - name: a restore drill that fails, and a backup without drills
     interval: 1m
     input_series:
@@ -431,7 +431,7 @@ tests:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: The last restore drill did not verify the backup of a
-              description: Run kvorumctl status for the cause. See docs/backup.md#when-a-drill-fails-or-is-old.
+              description: "Run `kvorumctl status` for details. Fix the cause and run the drill again. Until it succeeds, save snapshots with `etcdctl snapshot save`. See docs/backup.md#when-a-drill-fails-or-is-old."
       - {eval_time: 30m, alertname: kvorumBackupDrillFailed}
   - name: a prefix is close to its quota
     interval: 1m

@@ -4,10 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <map>
 #include <regex>
 #include <set>
 #include <sstream>
@@ -15,7 +13,6 @@
 #include <nlohmann/json.hpp>
 
 #include "cmd/kvorum/flags/yaml.h"
-#include "server/conditions.h"
 #include "tests/e2e/cluster.h"
 #include "tests/testing/missing_tool.h"
 
@@ -105,7 +102,7 @@ std::string ReadDocsPage(const std::filesystem::path& name) {
   return text.str();
 }
 
-TEST(MonitoringTest, TheDocsListEveryAlertWithItsThresholdAndDuration) {
+TEST(MonitoringTest, TheDocsListEveryHandwrittenAlertWithItsThresholdAndDuration) {
   const std::string page = ReadDocsPage("metrics.md");
   const std::regex row(R"(\n\| `(\w+)` \|[^|\n]+\| ([^|\n]+) \| (\w+) \|)");
   const std::regex threshold(R"(([<>=]+ [0-9.e]+)\s*$)");
@@ -114,7 +111,8 @@ TEST(MonitoringTest, TheDocsListEveryAlertWithItsThresholdAndDuration) {
     const std::string condition = it->str(2).starts_with('`') ? it->str(2) : "";
     documented.insert(it->str(1) + " " + condition + " " + it->str(3));
   }
-  const auto yaml = flags::ParseYaml(ReadMonitoring("alerts.yaml"));
+  const std::string rules = ReadMonitoring("alerts.yaml");
+  const auto yaml = flags::ParseYaml(rules.substr(0, rules.find("# The remaining rules")));
   ASSERT_TRUE(yaml.ok());
   std::set<std::string> defined;
   for (const auto& rule : yaml->json.at("groups").at(0).at("rules")) {
@@ -126,102 +124,6 @@ TEST(MonitoringTest, TheDocsListEveryAlertWithItsThresholdAndDuration) {
                    rule.at("for").get<std::string>());
   }
   EXPECT_EQ(documented, defined);
-}
-
-// Returns the first group of each match of `pattern`.
-std::vector<std::string> AllMatches(const std::string& text, const std::string& pattern) {
-  const std::regex expression(pattern);
-  return {std::sregex_token_iterator(text.begin(), text.end(), expression, 1),
-          std::sregex_token_iterator()};
-}
-
-// A row of the table of conditions in docs/health.md.
-struct HealthRow {
-  std::vector<std::string> findings;
-  std::vector<std::string> metrics;
-  std::vector<std::string> alerts;
-  std::string unready;
-};
-
-std::vector<HealthRow> HealthRows() {
-  std::vector<HealthRow> rows;
-  std::istringstream page(ReadDocsPage("health.md"));
-  for (std::string line; std::getline(page, line);) {
-    const std::vector<std::string> cells = AllMatches(line, R"(\| ([^|]+) )");
-    if (cells.size() != 5 || !cells[1].starts_with('`')) continue;
-    const std::string code = "`([^`]+)`";
-    rows.push_back({AllMatches(cells[1], code), AllMatches(cells[2], code),
-                    AllMatches(cells[3], code), cells[4]});
-  }
-  return rows;
-}
-
-TEST(MonitoringTest, TheDefinitionOfHealthNamesAlertsThatUseItsMetrics) {
-  const auto yaml = flags::ParseYaml(ReadMonitoring("alerts.yaml"));
-  ASSERT_TRUE(yaml.ok());
-  std::map<std::string, std::string> queries;
-  for (const auto& rule : yaml->json.at("groups").at(0).at("rules")) {
-    queries[rule.at("alert").get<std::string>()] = rule.at("expr").get<std::string>();
-  }
-  for (const HealthRow& row : HealthRows()) {
-    ASSERT_THAT(row.alerts, ::testing::Not(IsEmpty()));
-    EXPECT_TRUE(std::ranges::any_of(row.metrics, [&](const std::string& metric) {
-      return queries[row.alerts.front()].find(metric) != std::string::npos;
-    })) << row.alerts.front();
-    for (const std::string& alert : row.alerts) EXPECT_NE(queries[alert], "") << alert;
-  }
-}
-
-TEST(MonitoringTest, TheDefinitionOfHealthCoversEveryFinding) {
-  // These are notices, or compare endpoints and settings, which no single member can observe.
-  std::set<std::string> listed = {"backup-partial",
-                                  "backup-timelines-differ",
-                                  "certificate-not-yet-valid",
-                                  "different-cluster",
-                                  "downgrade",
-                                  "endpoint-failed",
-                                  "fragmented",
-                                  "leader-not-preferred",
-                                  "learner",
-                                  "member-error",
-                                  "member-incomplete",
-                                  "member-relayed",
-                                  "members-unknown",
-                                  "mixed-versions",
-                                  "newcomer-waiting",
-                                  "quota-differs",
-                                  "removed-member",
-                                  "replaced-copy",
-                                  "replacement-settings-differ",
-                                  "size-above-target"};
-  for (const HealthRow& row : HealthRows()) listed.insert(row.findings.begin(), row.findings.end());
-  std::set<std::string> defined;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(KVORUM_SOURCE_DIR "/features/health")) {
-    std::ifstream source(entry.path());
-    for (std::string line; std::getline(source, line);) {
-      if (line.find(".code = ") == std::string::npos) continue;
-      for (const std::string& code : AllMatches(line, R"re("([a-z-]+)")re")) defined.insert(code);
-    }
-  }
-  EXPECT_EQ(listed, defined);
-  const std::string reference = ReadDocsPage("kvorumctl.md");
-  for (const std::string& code : defined) {
-    EXPECT_NE(reference.find("`" + code + "`"), std::string::npos) << code;
-  }
-}
-
-TEST(MonitoringTest, TheDefinitionOfHealthCoversEveryConditionAndItsProbe) {
-  const std::vector<HealthRow> rows = HealthRows();
-  for (const server::ConditionType type : server::ConditionTypes()) {
-    const std::string name = server::ConditionName(type);
-    const auto row = std::ranges::find_if(rows, [&](const HealthRow& candidate) {
-      return candidate.metrics.front().find(name) != std::string::npos;
-    });
-    ASSERT_NE(row, rows.end()) << name;
-    EXPECT_EQ(row->unready, std::ranges::count(server::kUnreadyConditions, type) > 0 ? "yes" : "no")
-        << name;
-  }
 }
 
 TEST(MonitoringTest, DocsDoNotDuplicateAlertRules) {
