@@ -16,7 +16,6 @@ kvorum_library(kvorum_features
     backup/upload/history_matcher.cc
     backup/upload/housekeeper.cc
     backup/upload/key_guard.cc
-    backup/upload/member_file.cc
     backup/upload/progress.cc
     backup/upload/segment_uploader.cc
     backup/upload/service.cc

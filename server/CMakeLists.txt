@@ -10,7 +10,7 @@ kvorum_library(kvorum_server_member COLD
     kvorum_base kvorum_proto nlohmann_json::nlohmann_json)
 # One member: the stages between api/ and raft/, wal/ and mvcc/. Start reading at server.h.
 kvorum_library(kvorum_server
-  COLD_FOLDERS bootstrap corruption jobs membership
+  COLD_FOLDERS bootstrap corruption datadir jobs membership
   SOURCES
     alarm/alarm_store.cc
     apply/alarm_applier.cc
@@ -87,6 +87,8 @@ kvorum_library(kvorum_server
     etcdserver/directory_guard.cc
     corruption/state_differences.cc
     corruption/value_scanner.cc
+    datadir/data_file.cc
+    datadir/state_file.cc
     etcdserver/backend_catch_up.cc
     etcdserver/etcd_server.cc
     etcdserver/etcd_server_calls.cc
@@ -109,6 +111,7 @@ kvorum_library(kvorum_server
     jobs/release_check.cc
     jobs/retention.cc
     jobs/revision_compactor.cc
+    jobs/set_aside.cc
     jobs/version_monitor.cc
     membership/etcd_releases.cc
     membership/initial_cluster.cc

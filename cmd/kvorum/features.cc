@@ -14,6 +14,7 @@
 #include "features/backup/upload/attach.h"
 #include "features/backup/upload/timeline_finder.h"
 #include "features/console/console_endpoint.h"
+#include "features/join/files.h"
 #include "features/join/open_member.h"
 #include "features/join/settings.h"
 #include "features/join/waiting_port.h"
@@ -24,8 +25,10 @@
 #include "features/traffic/traffic_service.h"
 #include "features/usage/usage_service.h"
 #include "server/bootstrap/has_member.h"
+#include "server/datadir/state_file.h"
 #include "server/discovery/find_cluster.h"
 #include "server/exit_on_corruption.h"
+#include "server/jobs/set_aside.h"
 
 namespace kvorum {
 namespace {
@@ -45,10 +48,7 @@ void RecordDamageBeforeExit(const server::Config& config, Env* env) {
 
 // Lets a supervisor recognize a removed member's directory. The server does not read the file.
 void MarkAsRemoved(const server::Config& config, Env& env) {
-  const std::string member = server::DataPaths::Of(config).member;
-  Status status = env.WriteFile(JoinPath(member, "REMOVED"), "");
-  if (status.ok()) status = env.SyncDir(member);
-  if (!status.ok()) LOG_WARN("auto-join failed to record the removal", {"error", status});
+  server::StateFile(env, server::DataPaths::Of(config).member, join::kRemovedFile).TryWrite("");
 }
 
 Status CheckWithoutFiles(const server::Config& config, const flags::Outcome& flags) {
@@ -136,6 +136,7 @@ Status Features::Attach(const server::ExtensionHost& host) {
   backup::Attach(host, backup_target_.get(), [log = audit_log_](Revision revision) {
     if (log != nullptr) log->RecordBackup(nullptr, revision);
   });
+  server::AttachSetAsideReport(host, join_port_ ? join::kJoinFiles : server::DataFiles());
   maintenance::Attach(host);
   leadership::Attach(host, flags_.leadership, &priority_port_);
   if (!flags_.prefix_quotas.empty()) {

@@ -13,9 +13,7 @@
 
 #include "base/crc32c.h"
 #include "base/files/durable_dirs.h"
-#include "base/files/replace_file.h"
 #include "base/files/unused_path.h"
-#include "base/log/log.h"
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "features/join/decision.h"
@@ -24,6 +22,8 @@
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/verify_directory.h"
+#include "server/datadir/core_files.h"
+#include "server/jobs/set_aside.h"
 #include "server/membership/member_table.h"
 #include "wal/find_metadata.h"
 #include "wal/inspect.h"
@@ -32,13 +32,16 @@
 namespace kvorum::join {
 namespace {
 
-constexpr char kDamagedCopyName[] = "damaged";
-constexpr char kReplacedCopyPrefix[] = "replaced-";
-
-// Returns false for the entries of a directory that are not among the member's current files.
-bool IsMemberFile(const std::string& name) {
-  return name != "lost+found" && name != kDamagedCopyName && !name.starts_with(kReplacedCopyPrefix);
+// Returns false for an entry of `dir` that does not belong to the member's current data.
+bool IsMemberFileIn(std::string_view dir, const std::string& name) {
+  const auto stays = [&](const server::DataFile& kind) {
+    return kind.survives_replacement && kind.Matches(dir, name);
+  };
+  return name != "lost+found" && std::ranges::none_of(server::kCoreFiles, stays) &&
+         std::ranges::none_of(kJoinFiles, stays);
 }
+
+bool IsMemberFile(const std::string& name) { return IsMemberFileIn("member/snap/", name); }
 
 bool IsSegmentFile(const std::string& name) { return name.ends_with(".wal"); }
 
@@ -159,29 +162,18 @@ Status MoveWithinVolume(Env& env, const std::string& from, const std::string& to
 }  // namespace
 
 std::string CopyNameOf(const Record& record) {
-  if (record.removed_self == MemberId(0)) return kDamagedCopyName;
-  return StrCat(kReplacedCopyPrefix, HexId(record.removed_self));
+  if (record.removed_self == MemberId(0)) return std::string(kDamagedCopy.name());
+  return StrCat("replaced-", HexId(record.removed_self));
 }
 
-StatusOr<std::optional<Record>> Directory::ReadRecord() {
-  const StatusOr<std::string> text = env_.ReadFile(record_path());
-  if (absl::IsNotFound(text.status())) return std::nullopt;
-  RETURN_IF_ERROR(text.status());
-  const std::optional<Record> record = ParseRecord(*text);
-  if (!record) LOG_WARN("auto-join ignored a damaged file", {"path", record_path()});
-  return record;
-}
+StatusOr<std::optional<Record>> Directory::ReadRecord() { return record_.Read(ParseRecord); }
 
 Status Directory::WriteRecord(const Record& record) {
   RETURN_IF_ERROR(CreateDurableDirs(env_, paths_.member));
-  return ReplaceFile(env_, record_path(), EncodeRecord(record));
+  return record_.Write(EncodeRecord(record));
 }
 
-Status Directory::RemoveRecord() {
-  const Status removed = env_.RemoveFile(record_path());
-  if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
-  return env_.SyncDir(paths_.member);
-}
+Status Directory::RemoveRecord() { return record_.Remove(); }
 
 wal::Metadata Directory::ReadIdentity() {
   return wal::FindMetadata(env_, paths_.wal).value_or(wal::Metadata());
@@ -261,26 +253,12 @@ Status Directory::DiscardBlankLog() {
 }
 
 Status Directory::CheckNoDamagedCopy() {
-  for (const std::string& dir : {paths_.data, paths_.member, paths_.wal, paths_.snap}) {
-    const std::string path = JoinPath(dir, kDamagedCopyName);
-    ASSIGN_OR_RETURN(const bool exists, env_.CheckExists(path));
-    if (!exists) continue;
-    return absl::FailedPreconditionError(
-        StrCat("this member's files are damaged, but ", path,
-               " already holds a damaged copy, so --auto-join does not replace the member again. "
-               "Check the disk, and then move or delete that copy; see docs/corruption.md"));
-  }
-  return absl::OkStatus();
-}
-
-std::vector<std::string> Directory::ReplacedCopies() {
-  std::vector<std::string> copies;
-  for (const std::string& dir : {paths_.data, paths_.member, paths_.wal, paths_.snap}) {
-    for (const std::string& name : env_.List(dir).value_or(std::vector<std::string>())) {
-      if (name.starts_with(kReplacedCopyPrefix)) copies.push_back(JoinPath(dir, name));
-    }
-  }
-  return copies;
+  ASSIGN_OR_RETURN(const auto copies, server::SurveySetAside(env_, paths_, {&kDamagedCopy, 1}));
+  if (copies.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      StrCat("this member's files are damaged, but ", copies.front(),
+             " already holds a damaged copy, so --auto-join does not replace the member again. "
+             "Check the disk, and then move or delete that copy; see docs/corruption.md"));
 }
 
 Status Directory::MoveFilesTo(const std::string& copy_name) {
@@ -295,8 +273,7 @@ Status Directory::MoveFilesTo(const std::string& copy_name) {
   RETURN_IF_ERROR(
       MoveWithinVolume(env_, paths_.snap, JoinPath(copy, "snap"), copy_name, IsMemberFile));
   return MoveWithinVolume(env_, paths_.member, copy, copy_name, [](const std::string& name) {
-    return IsMemberFile(name) && name != "wal" && name != "snap" && name != "LOCK" &&
-           !name.starts_with("JOIN");
+    return IsMemberFileIn("member/", name) && name != "wal" && name != "snap";
   });
 }
 

@@ -1,11 +1,8 @@
 #pragma once
 // Directory: what --auto-join reads and writes in the data directory.
 //
-//   member/JOIN        the Record, until the member has a WAL
-//   damaged/member/    the damaged or outdated files; `damaged` is itself a data directory
-//   <dir>/damaged/     those of --wal-dir, and of member, member/wal or member/snap if that
-//                      directory is on another volume
-//   replaced-ID/       in the same places, the files of member ID after the leader replaced it
+// A set-aside copy (files.h) is itself a data directory. The files of --wal-dir, and of any
+// directory on another volume, go to a copy of the same name within that directory.
 //
 // Every operation is durable when it returns, and can be repeated after a crash.
 // REQUIRES: the data directory is locked.
@@ -18,7 +15,9 @@
 #include "base/files/env.h"
 #include "base/status.h"
 #include "base/types.h"
+#include "features/join/files.h"
 #include "server/bootstrap/data_paths.h"
+#include "server/datadir/state_file.h"
 #include "server/member.h"
 #include "wal/inspect.h"
 #include "wal/wal.h"
@@ -79,10 +78,8 @@ class Directory {
   // has named. The WAL and snapshot directories stay, because they may be mount points or symbolic
   // links.
   Status MoveFilesTo(const std::string& copy_name);
-  // Returns the paths of the copies of replaced members.
-  std::vector<std::string> ReplacedCopies();
 
-  std::string record_path() const { return JoinPath(paths_.member, "JOIN"); }
+  std::string record_path() const { return record_.path(); }
   std::string copy_path(const std::string& name) const { return JoinPath(paths_.data, name); }
 
  private:
@@ -91,6 +88,7 @@ class Directory {
 
   Env& env_;
   const server::DataPaths paths_;
+  const server::StateFile record_{env_, paths_.member, kRecordFile};
 };
 
 }  // namespace kvorum::join

@@ -723,15 +723,6 @@ StatusOr<Duration> Joiner::Wait(Reason reason, const std::string& detail) {
   return election_timeout_ / 2;
 }
 
-bool ReportDamagedCopy(const server::Config& config, Env& env) {
-  const bool exists = !Directory(&env, server::DataPaths::Of(config)).CheckNoDamagedCopy().ok();
-  metrics::Default()
-      .AddGauge("kvorum_auto_join_damaged_copy",
-                "1 while the member has a copy of damaged files, which blocks another repair.")
-      .Set(exists ? 1 : 0);
-  return exists;
-}
-
 bool IsRemovalByOperator(const Status& status) { return status.message() == kRemovalByOperator; }
 
 Status RecordRemoval(const server::Config& config, Env& env, Random& random, MemberId id,

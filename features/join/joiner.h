@@ -137,9 +137,6 @@ class Joiner {
   TimePoint next_backup_check_;
 };
 
-// Updates the metric that shows a copy of damaged files, and returns true if there is one.
-bool ReportDamagedCopy(const server::Config& config, Env& env);
-
 // Returns true for the error with which a start ends after RecordRemoval, if an operator has
 // removed the member.
 bool IsRemovalByOperator(const Status& status);

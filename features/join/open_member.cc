@@ -1,69 +1,25 @@
 #include "features/join/open_member.h"
 
-#include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
-
-#include "base/metrics/metrics.h"
-#include "base/utf8.h"
+#include "features/join/files.h"
 #include "features/join/service.h"
 #include "proto/kvorum.pb.h"
 #include "server/exit_on_corruption.h"
+#include "server/jobs/set_aside.h"
 
 namespace kvorum::join {
 namespace {
 
-// Updates the metric that counts the copies of a replaced member, and returns their paths.
-std::vector<std::string> ReportReplacedCopies(const server::Config& config, Env& env) {
-  std::vector<std::string> copies = Directory(&env, server::DataPaths::Of(config)).ReplacedCopies();
-  metrics::Default()
-      .AddGauge("kvorum_auto_join_replaced_copies",
-                "The number of directories with data from before a replacement of the member.")
-      .Set(static_cast<int64_t>(copies.size()));
-  return copies;
-}
-
-// Reports the flag, and the copies of old files until the operator deletes them.
-class JoinExtension final : public server::Extension, public server::Job {
+class JoinExtension final : public server::Extension {
  public:
-  JoinExtension(const server::Config* config, Env* env) : config_(*config), env_(*env) {}
-
-  // Returns true if there is any copy.
-  bool FindCopies() {
-    std::vector<std::string> copies = ReportReplacedCopies(config_, env_);
-    const bool has_damaged_copy = ReportDamagedCopy(config_, env_);
-    absl::MutexLock lock(&mutex_);
-    replaced_copies_ = std::move(copies);
-    return has_damaged_copy || !replaced_copies_.empty();
-  }
-
-  using Extension::Step;
-  TimePoint Step(TimePoint now) override {
-    constexpr Duration kInterval = std::chrono::seconds(2);
-    return FindCopies() ? now + kInterval : TimePoint::max();
-  }
-
   void Describe(kvorumpb::DescribeResponse* response) const override {
-    constexpr int kMaxDescribedCopies = 16;
     response->set_auto_join(true);
-    absl::MutexLock lock(&mutex_);
-    for (const std::string& path : replaced_copies_) {
-      if (response->replaced_copies_size() == kMaxDescribedCopies) break;
-      response->add_replaced_copies(Utf8OrEscaped(path));
-    }
   }
-
- private:
-  const server::Config& config_;
-  Env& env_;
-  mutable absl::Mutex mutex_;
-  std::vector<std::string> replaced_copies_ ABSL_GUARDED_BY(mutex_);
 };
 
 void Attach(const server::ExtensionHost& host, const Options& options, JoinPort* port,
             const Outcome& outcome) {
   const server::Config& config = host.server.config();
-  auto& extension = host.extensions.Add(std::make_unique<JoinExtension>(&config, host.deps.env));
-  if (extension.FindCopies()) host.maintenance.Add(extension);
+  host.extensions.Add(std::make_unique<JoinExtension>());
   auto& replaced = host.extensions.Add(
       std::make_unique<ReplacedMembers>(host.deps.env, server::DataPaths::Of(config)));
   host.extensions.Observe(&replaced);
@@ -98,7 +54,7 @@ StatusOr<std::unique_ptr<server::EtcdServer>> OpenMember(const server::Config& c
   };
   Hooks reporting_hooks = hooks;
   reporting_hooks.on_wait = [&](const std::string& reason) {
-    ReportReplacedCopies(config, *deps.env);
+    server::SurveySetAside(*deps.env, server::DataPaths::Of(config), kJoinFiles).IgnoreError();
     if (hooks.on_wait) hooks.on_wait(reason);
   };
   // A second replacement fails, because the first has left its copy of the damaged files.

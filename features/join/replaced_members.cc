@@ -6,9 +6,8 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
-#include "base/files/replace_file.h"
-#include "base/log/log.h"
 #include "base/strings.h"
+#include "features/join/files.h"
 
 namespace kvorum::join {
 namespace {
@@ -21,29 +20,21 @@ std::string EncodeReplacedIds(const std::vector<MemberId>& ids) {
   return StrCat(text, "crc=", HexId(Crc32c(0, text)), "\n");
 }
 
-StatusOr<std::vector<MemberId>> ReadReplacedIds(Env& env, const std::string& path) {
-  ASSIGN_OR_RETURN(const std::string text, env.ReadFile(path));
+std::optional<std::vector<MemberId>> ParseReplacedIds(const std::string& text) {
   std::vector<MemberId> ids;
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
     if (uint64_t id = 0; absl::SimpleHexAtoi(line, &id)) ids.emplace_back(id);
   }
-  if (ids.size() > ReplacedMembers::kMaxIds || EncodeReplacedIds(ids) != text) {
-    return absl::DataLossError("the file fails its checksum, or has an unknown format");
-  }
+  if (ids.size() > ReplacedMembers::kMaxIds || EncodeReplacedIds(ids) != text) return std::nullopt;
   return ids;
 }
 
 }  // namespace
 
 ReplacedMembers::ReplacedMembers(Env* env, const server::DataPaths& paths)
-    : env_(*env), path_(JoinPath(paths.member, "REPLACED")) {
-  const StatusOr<std::vector<MemberId>> ids = ReadReplacedIds(env_, path_);
-  if (ids.ok()) {
-    ids_ = saved_ = *ids;
-  } else if (!absl::IsNotFound(ids.status())) {
-    LOG_WARN("auto-join ignored a damaged file", {"path", path_}, {"error", ids.status()});
-  }
-}
+    : file_(*env, paths.member, kReplacedFile),
+      saved_(file_.TryRead(ParseReplacedIds).value_or(std::vector<MemberId>())),
+      ids_(saved_) {}
 
 void ReplacedMembers::Add(const std::vector<MemberId>& ids) {
   absl::MutexLock lock(&mutex_);
@@ -75,10 +66,7 @@ TimePoint ReplacedMembers::Step(TimePoint now) {
 bool ReplacedMembers::Save() {
   const std::vector<MemberId> current = ids();
   if (current == saved_) return true;
-  if (const Status status = ReplaceFile(env_, path_, EncodeReplacedIds(current)); !status.ok()) {
-    LOG_WARN("auto-join failed to record the replaced members", {"path", path_}, {"error", status});
-    return false;
-  }
+  if (!file_.TryWrite(EncodeReplacedIds(current))) return false;
   saved_ = current;
   return true;
 }

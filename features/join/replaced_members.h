@@ -20,6 +20,7 @@
 
 #include "base/files/env.h"
 #include "server/bootstrap/data_paths.h"
+#include "server/datadir/state_file.h"
 #include "server/extension/apply_observer.h"
 #include "server/extension/extension.h"
 #include "server/stages/job_stage.h"
@@ -51,8 +52,7 @@ class ReplacedMembers final : public server::Extension,
   bool Save();
 
  private:
-  Env& env_;
-  const std::string path_;
+  server::StateFile file_;
   std::vector<MemberId> saved_;  // Used only by Save.
   mutable absl::Mutex mutex_;
   std::vector<MemberId> ids_ ABSL_GUARDED_BY(mutex_);

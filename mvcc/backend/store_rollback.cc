@@ -136,13 +136,6 @@ StatusOr<std::string> KeepIncompleteStore(Env& env, const std::string& member_di
   return kept;
 }
 
-StatusOr<size_t> CountKeptStores(Env& env, const std::string& member_dir) {
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(member_dir));
-  return static_cast<size_t>(std::ranges::count_if(names, [](const std::string& name) {
-    return name.starts_with("store-") && name.find(kKeptStoreSuffix) != std::string::npos;
-  }));
-}
-
 Status RollBackStore(const StoreDirOptions& options, const std::optional<StoreVersion>& version) {
   ASSIGN_OR_RETURN(const std::string dir, CurrentStoreDir(*options.env, options.member_dir));
   if (!version) return InstallEmptyStore(options, dir);

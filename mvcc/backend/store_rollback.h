@@ -6,7 +6,6 @@
 // so that STORE and a symbolic link to another volume stay valid. A crash leaves the store either
 // rolled back or still incomplete, with the same newest complete version.
 
-#include <cstddef>
 #include <optional>
 #include <string>
 
@@ -18,9 +17,6 @@ namespace kvorum::mvcc {
 
 // Keeps the current store's files, and returns the new directory, which is durable.
 StatusOr<std::string> KeepIncompleteStore(Env& env, const std::string& member_dir);
-
-// Returns the number of directories that KeepIncompleteStore has created and that still exist.
-StatusOr<size_t> CountKeptStores(Env& env, const std::string& member_dir);
 
 // Durably makes `version`, or else an empty store, the contents of the current store.
 // REQUIRES: KeepIncompleteStore has succeeded, and the store is not open.

@@ -1,10 +1,6 @@
 #pragma once
 // The layout of the data directory. It is etcd's, with the RocksDB backend added next to the WAL.
-//
-//   <data>/member/wal/        WAL segments, unless --wal-dir is set
-//   <data>/member/snap/       .snap files and bbolt files received from the leader
-//   <data>/member/STORE       the name of the current backend directory, member/store-<n>/
-//   <data>/member/checkpoint*/  checkpoints received from the leader
+// server/datadir/core_files.h lists the files.
 // Follows etcd server/storage/datadir/datadir.go.
 
 #include <string>

@@ -3,15 +3,13 @@
 #include <sstream>
 
 #include "base/crc32c.h"
-#include "base/files/replace_file.h"
 #include "base/strings.h"
+#include "server/datadir/core_files.h"
+#include "server/datadir/state_file.h"
 
 namespace kvorum::server {
-namespace {
 
-constexpr char kDirectoryIdsFile[] = "DIRECTORY-IDS";
-
-std::string DirectoryIdsText(const DirectoryIds& ids) {
+std::string EncodeDirectoryIds(const DirectoryIds& ids) {
   std::string text = "kvorum directory IDs 1\n";
   for (const auto& [member, directory] : ids) {
     StrAppend(&text, HexId(member), " ", HexId(directory.value()), "\n");
@@ -19,31 +17,26 @@ std::string DirectoryIdsText(const DirectoryIds& ids) {
   return StrCat(text, HexId(Crc32c(0, text)), "\n");
 }
 
-}  // namespace
-
-StatusOr<DirectoryIds> ReadDirectoryIds(Env& env, const std::string& member_dir) {
-  const std::string path = JoinPath(member_dir, kDirectoryIdsFile);
-  const StatusOr<std::string> text = env.ReadFile(path);
+std::optional<DirectoryIds> ParseDirectoryIds(const std::string& text) {
   DirectoryIds ids;
-  if (absl::IsNotFound(text.status())) return ids;
-  RETURN_IF_ERROR(text.status());
-  std::istringstream lines(*text);
+  std::istringstream lines(text);
   std::string title;
   std::getline(lines, title);
   for (uint64_t member = 0, directory = 0; lines >> std::hex >> member >> directory;) {
     ids[MemberId(member)] = peer::DirectoryId(directory);
   }
-  if (DirectoryIdsText(ids) != *text) return absl::DataLossError(StrCat(path, " is damaged"));
+  if (EncodeDirectoryIds(ids) != text) return std::nullopt;
   return ids;
 }
 
-Status WriteDirectoryIds(Env& env, const std::string& member_dir, const DirectoryIds& ids) {
-  return ReplaceFile(env, JoinPath(member_dir, kDirectoryIdsFile), DirectoryIdsText(ids));
-}
-
-Status CreateDirectoryId(Env& env, const std::string& member_dir, MemberId self, Random& random) {
+Status EnsureDirectoryId(Env& env, const std::string& member_dir, MemberId self, bool is_new_wal,
+                         Random& random) {
+  const StateFile file(env, member_dir, kDirectoryIdsFile);
+  ASSIGN_OR_RETURN(const std::optional<DirectoryIds> ids, file.Read(ParseDirectoryIds));
+  // Peers are recorded only under a leader, so a file with peers belongs to an earlier WAL.
+  if (!is_new_wal && ids && ids->size() == 1 && ids->contains(self)) return absl::OkStatus();
   // The lowest bit is set, so that the ID differs from kNoDirectoryId.
-  return WriteDirectoryIds(env, member_dir, {{self, peer::DirectoryId(random.Next() | 1)}});
+  return file.Write(EncodeDirectoryIds({{self, peer::DirectoryId(random.Next() | 1)}}));
 }
 
 }  // namespace kvorum::server

@@ -1,9 +1,9 @@
 #pragma once
 // The file member/DIRECTORY-IDS, by which a member recognizes a peer that has bootstrapped a second
-// time (server/calls/directory_id_check.h).
+// time or was restored (server/calls/directory_id_check.h).
 //
 // Member and cluster IDs are hashes of the flags, so a member that starts on an empty mount point
-// gets its former IDs again. It therefore also draws a random directory ID when it creates its WAL.
+// or on a restore gets its former IDs again. Its first start therefore draws a random directory ID.
 // The file lists that ID and those of the peers. Format 1 is text, with all numbers in hex:
 //
 //   kvorum directory IDs 1
@@ -11,6 +11,7 @@
 //   <CRC-32C of the lines above>
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "base/files/env.h"
@@ -23,11 +24,12 @@ namespace kvorum::server {
 
 using DirectoryIds = std::map<MemberId, peer::DirectoryId>;
 
-// Returns no IDs if the file is missing. Returns DataLoss if it is damaged or in another format.
-StatusOr<DirectoryIds> ReadDirectoryIds(Env& env, const std::string& member_dir);
-// Replaces the file atomically and durably.
-Status WriteDirectoryIds(Env& env, const std::string& member_dir, const DirectoryIds& ids);
-// Replaces the file with one that has only a new directory ID for `self`.
-Status CreateDirectoryId(Env& env, const std::string& member_dir, MemberId self, Random& random);
+std::string EncodeDirectoryIds(const DirectoryIds& ids);
+std::optional<DirectoryIds> ParseDirectoryIds(const std::string& text);
+
+// Durably draws an ID for `self`, unless an earlier start on the same WAL has drawn one, which
+// peers may have recorded. REQUIRES: the WAL has not seen an election.
+Status EnsureDirectoryId(Env& env, const std::string& member_dir, MemberId self, bool is_new_wal,
+                         Random& random);
 
 }  // namespace kvorum::server

@@ -8,17 +8,16 @@
 #include <string>
 #include <vector>
 
-#include "base/files/replace_file.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/meta.h"
 #include "server/bootstrap/etcd_database_writer.h"
 #include "server/bootstrap/stale_copy.h"
+#include "server/datadir/core_files.h"
+#include "server/datadir/state_file.h"
 
 namespace kvorum::server {
 namespace {
-
-std::string NumberFile(const DataPaths& paths) { return JoinPath(paths.member, "SNAP-DB"); }
 
 // Returns the file's last transaction ID, or nullopt if the file is missing or is not valid bbolt.
 StatusOr<std::optional<uint64_t>> ReadTransactionNumber(Env& env, const std::string& path) {
@@ -49,10 +48,9 @@ Status RemoveEtcdDatabase(Env& env, const DataPaths& paths) {
 }
 
 Status DisownEtcdDatabase(Env& env, const DataPaths& paths) {
-  ASSIGN_OR_RETURN(const bool owned, env.CheckExists(NumberFile(paths)));
-  if (!owned) return absl::OkStatus();
-  RETURN_IF_ERROR(env.RemoveFile(NumberFile(paths)));
-  return env.SyncDir(paths.member);
+  const StateFile marker(env, paths.member, kSnapDbMarker);
+  ASSIGN_OR_RETURN(const bool owned, env.CheckExists(marker.path()));
+  return owned ? marker.Remove() : absl::OkStatus();
 }
 
 Status WriteEtcdDatabase(Env& env, const DataPaths& paths, const mvcc::Store& store) {
@@ -70,16 +68,15 @@ Status PublishEtcdDatabase(Env& env, const DataPaths& paths, const std::string& 
   ASSIGN_OR_RETURN(const std::optional<uint64_t> older,
                    ReadTransactionNumber(env, paths.etcd_database()));
   if (older) StrAppend(&numbers, *older, "\n");
-  RETURN_IF_ERROR(ReplaceFile(env, NumberFile(paths), numbers));
+  RETURN_IF_ERROR(StateFile(env, paths.member, kSnapDbMarker).Write(numbers));
   RETURN_IF_ERROR(env.Rename(part, paths.etcd_database()));
   RETURN_IF_ERROR(env.SyncDir(paths.snap));
   return UpdateEtcdBlocker(env, paths);
 }
 
 StatusOr<bool> HasOwnEtcdDatabase(Env& env, const DataPaths& paths) {
-  const StatusOr<std::string> numbers = env.ReadFile(NumberFile(paths));
-  if (absl::IsNotFound(numbers.status())) return false;
-  RETURN_IF_ERROR(numbers.status());
+  ASSIGN_OR_RETURN(const auto numbers, StateFile(env, paths.member, kSnapDbMarker).Read());
+  if (!numbers) return false;
   ASSIGN_OR_RETURN(const std::optional<uint64_t> number,
                    ReadTransactionNumber(env, paths.etcd_database()));
   if (!number) return false;

@@ -10,8 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/files/replace_file.h"
 #include "base/strings.h"
+#include "server/datadir/core_files.h"
+#include "server/datadir/state_file.h"
 
 namespace kvorum::server {
 namespace {
@@ -37,25 +38,25 @@ struct Evidence {
   std::optional<MemberId> member;    // Only upgrade files have it.
 };
 
-std::string GenerationPath(const DataPaths& paths) { return JoinPath(paths.member, "GENERATION"); }
-
-// Returns generation 0 if the file is missing or damaged.
-StatusOr<Generation> ReadGeneration(Env& env, const DataPaths& paths) {
-  const StatusOr<std::string> text = env.ReadFile(GenerationPath(paths));
-  if (absl::IsNotFound(text.status())) return Generation();
-  RETURN_IF_ERROR(text.status());
-  const std::vector<std::string> lines = absl::StrSplit(*text, '\n');
+std::optional<Generation> ParseGeneration(const std::string& text) {
+  const std::vector<std::string> lines = absl::StrSplit(text, '\n');
   uint64_t number = 0;
   if (lines.size() < 4 || lines[0] != kGenerationTitle || !absl::SimpleAtoi(lines[1], &number)) {
-    return Generation();
+    return std::nullopt;
   }
   return Generation{.number = number, .build = lines[2]};
 }
 
+// Returns generation 0 if the file is missing or damaged.
+StatusOr<Generation> ReadGeneration(Env& env, const DataPaths& paths) {
+  ASSIGN_OR_RETURN(const auto saved,
+                   StateFile(env, paths.member, kGenerationFile).Read(ParseGeneration));
+  return saved.value_or(Generation());
+}
+
 Status WriteGeneration(Env& env, const DataPaths& paths, const Generation& generation) {
-  return ReplaceFile(
-      env, GenerationPath(paths),
-      StrCat(kGenerationTitle, "\n", generation.number, "\n", generation.build, "\n"));
+  return StateFile(env, paths.member, kGenerationFile)
+      .Write(StrCat(kGenerationTitle, "\n", generation.number, "\n", generation.build, "\n"));
 }
 
 std::string UpgradeFileName(uint64_t generation, MemberId member) {

@@ -5,6 +5,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "server/datadir/core_files.h"
 
 namespace kvorum::server {
 namespace {
@@ -20,21 +21,13 @@ std::string RejectionDetail(MemberId by) {
 
 }  // namespace
 
-DirectoryIdCheck::DirectoryIdCheck(Env& env, std::string member_dir, const Membership& membership,
-                                   Conditions& conditions)
-    : env_(env),
-      member_dir_(std::move(member_dir)),
+DirectoryIdCheck::DirectoryIdCheck(Env& env, const std::string& member_dir,
+                                   const Membership& membership, Conditions& conditions)
+    : file_(env, member_dir, kDirectoryIdsFile),
       membership_(membership),
-      conditions_(conditions) {
-  StatusOr<DirectoryIds> ids = ReadDirectoryIds(env_, member_dir_);
-  if (ids.ok()) {
-    saved_ = *std::move(ids);
-    recorded_ = saved_;
-  } else {
-    LOG_WARN("failed to read the directory IDs; recording those of the peers again",
-             {"error", ids.status()});
-  }
-}
+      conditions_(conditions),
+      saved_(file_.TryRead(ParseDirectoryIds).value_or(DirectoryIds())),
+      recorded_(saved_) {}
 
 peer::DirectoryId DirectoryIdCheck::own() const {
   absl::MutexLock lock(&mutex_);
@@ -62,7 +55,7 @@ bool DirectoryIdCheck::Admits(MemberId member, peer::DirectoryId directory) {
   if (conditions_.Has(ConditionType::kDirectoryChanged, id)) return false;
   LOG_ERROR(
       "rejecting a peer that runs on another data directory than before; check that the volumes of "
-      "all members are mounted",
+      "all members are mounted, and that no member has missed a restore",
       {"remote-peer-id", id});
   conditions_.Raise({.type = ConditionType::kDirectoryChanged,
                      .subject = id,
@@ -78,8 +71,9 @@ void DirectoryIdCheck::OnRejectedBy(MemberId member) {
   if (conditions_.Has(ConditionType::kDirectoryChanged, subject)) return;
   LOG_ERROR(
       "a peer knows this member with another data directory, and rejects it; check that the "
-      "volumes of all members are mounted",
-      {"remote-peer-id", HexId(member)}, {"path", member_dir_});
+      "volumes of all members are mounted, and that no member has missed a restore",
+      {"remote-peer-id", HexId(member)}, {"path", file_.path()});
+  was_rejected_.store(true);
   conditions_.Raise({.type = ConditionType::kDirectoryChanged,
                      .subject = subject,
                      .members = {membership_.self()},
@@ -88,6 +82,11 @@ void DirectoryIdCheck::OnRejectedBy(MemberId member) {
 
 void DirectoryIdCheck::OnAcceptedBy(MemberId member) {
   conditions_.Clear(ConditionType::kDirectoryChanged, RejectionSubject(member));
+}
+
+bool DirectoryIdCheck::IsRejectedBy(MemberId member) const {
+  return was_rejected_.load() &&
+         conditions_.Has(ConditionType::kDirectoryChanged, RejectionSubject(member));
 }
 
 TimePoint DirectoryIdCheck::Step(TimePoint now) {
@@ -112,11 +111,7 @@ TimePoint DirectoryIdCheck::Step(TimePoint now) {
     current = recorded_;
   }
   if (current == saved_) return next;
-  const Status written = WriteDirectoryIds(env_, member_dir_, current);
-  if (!written.ok()) {
-    LOG_WARN("failed to write the directory IDs; will retry", {"error", written});
-    return now + kRetryInterval;
-  }
+  if (!file_.TryWrite(EncodeDirectoryIds(current))) return now + kRetryInterval;
   saved_ = std::move(current);
   return next;
 }

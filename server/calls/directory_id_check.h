@@ -7,6 +7,9 @@
 // peer that later has another. A peer without a directory ID is always admitted, because it may
 // only have lost that file.
 //
+// A restored member has no records, so the member that missed the restore does the rejecting. The
+// restored member then drops that peer's Raft messages, whose higher term would disrupt it.
+//
 // An ID is recorded once its member has published its attributes. Until then, the member may start
 // again with an empty directory (server/bootstrap/cluster_plan.cc).
 //
@@ -15,11 +18,13 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <string>
 
 #include "base/files/env.h"
 #include "server/bootstrap/directory_ids.h"
 #include "server/conditions.h"
+#include "server/datadir/state_file.h"
 #include "server/membership/membership.h"
 #include "server/stages/job_stage.h"
 
@@ -33,7 +38,7 @@ class DirectoryIdCheck final : public Job {
   static constexpr Duration kRetryInterval = std::chrono::seconds(10);
 
   // Reads the file in `member_dir`. The other arguments must outlive this object.
-  DirectoryIdCheck(Env& env, std::string member_dir, const Membership& membership,
+  DirectoryIdCheck(Env& env, const std::string& member_dir, const Membership& membership,
                    Conditions& conditions);
 
   peer::DirectoryId own() const;
@@ -44,16 +49,18 @@ class DirectoryIdCheck final : public Job {
   // port on which to report it. It lasts until `member` accepts this member or is removed.
   void OnRejectedBy(MemberId member);
   void OnAcceptedBy(MemberId member);
+  // Returns true between those calls.
+  bool IsRejectedBy(MemberId member) const;
 
   // Records new peers and forgets removed ones. Call RunSoon after a membership change.
   TimePoint Step(TimePoint now) override;
 
  private:
-  Env& env_;
-  const std::string member_dir_;
+  StateFile file_;
   const Membership& membership_;
   Conditions& conditions_;
-  DirectoryIds saved_;  // The contents of the file. Used only by Step.
+  DirectoryIds saved_;                      // The contents of the file. Used only by Step.
+  std::atomic<bool> was_rejected_ = false;  // Spares each Raft message a lock.
 
   mutable absl::Mutex mutex_;
   DirectoryIds recorded_ ABSL_GUARDED_BY(mutex_);

@@ -54,14 +54,13 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
   return options;
 }
 
-// Returns true if this start has created the WAL, or if an earlier one did and then failed before
-// it wrote the directory ID. Such a member has not seen an election yet.
-bool NeedsDirectoryId(const Recovered& recovered, const Config& config, Env& env) {
-  if (recovered.fresh) return true;
-  if (config.external_bootstrap || recovered.snapshot_index > Index(0)) return false;
+// Returns true for a new or restored WAL that has seen no election. After an election, the peers
+// may have recorded that the member has no ID. An empty member from an external bootstrap needs
+// none, because its member ID is random.
+bool NeedsDirectoryId(const Recovered& recovered, const Config& config) {
   if (recovered.written.term > Term(1)) return false;
-  const StatusOr<DirectoryIds> ids = ReadDirectoryIds(env, DataPaths::Of(config).member);
-  return ids.ok() && ids->empty();
+  const bool restored = recovered.snapshot_index > Index(0);
+  return restored || !config.external_bootstrap;
 }
 
 }  // namespace
@@ -96,11 +95,12 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
   ASSIGN_OR_RETURN(Recovered recovered,
                    Bootstrap(config, *deps.env, *deps.clock, deps.peers, catch_up));
   *fresh = recovered.fresh;
-  if (deps.peers != nullptr && NeedsDirectoryId(recovered, config, *deps.env)) {
+  if (deps.peers != nullptr && NeedsDirectoryId(recovered, config)) {
     const DataPaths paths = DataPaths::Of(config);
-    RETURN_IF_ERROR(WithNextStep(
-        CreateDirectoryId(*deps.env, paths.member, recovered.identity.member, *deps.new_random()),
-        paths));
+    RETURN_IF_ERROR(
+        WithNextStep(EnsureDirectoryId(*deps.env, paths.member, recovered.identity.member,
+                                       recovered.fresh, *deps.new_random()),
+                     paths));
   }
   if (deps.peers != nullptr) {
     RETURN_IF_ERROR(deps.peers->Open(recovered.identity.member, recovered.identity.cluster));

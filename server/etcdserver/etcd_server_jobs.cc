@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
-#include "mvcc/backend/store_rollback.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
@@ -34,9 +33,6 @@ constexpr Duration kAdvancePoll = std::chrono::milliseconds(50);
 metrics::Gauge& snapshot_in_progress =
     metrics::Default().AddGauge("etcd_server_snapshot_apply_in_progress_total",
                                 "1 if the server is applying the incoming snapshot. 0 if none.");
-metrics::Gauge& incomplete_backends = metrics::Default().AddGauge(
-    "kvorum_incomplete_backends",
-    "The number of RocksDB backends with missing files that the member has rebuilt and kept.");
 
 }  // namespace
 
@@ -189,9 +185,6 @@ TimePoint EtcdServer::PurgeFiles(TimePoint now) {
         RemoveReceivedSnapshots(env, paths, [&flushed](Index index) { return index <= *flushed; });
     if (!removed.ok()) LOG_WARN("failed to purge files", {"error", removed});
   }
-  // Only the operator deletes these, after a check of the disk.
-  const StatusOr<size_t> kept = mvcc::CountKeptStores(env, paths.member);
-  if (kept.ok()) incomplete_backends.Set(static_cast<int64_t>(*kept));
   return now + kPurgeInterval;
 }
 

@@ -6,6 +6,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/auth/older_checks.h"
+#include "server/datadir/core_files.h"
 #include "server/fatal.h"
 #include "server/version.h"
 
@@ -42,7 +43,7 @@ std::string DescribeMismatch(const std::optional<OlderEntries::Finding>& finding
 
 JoinCheck::JoinCheck(Deps deps)
     : deps_(std::move(deps)),
-      marker_(JoinPath(deps_.member_dir, "REFUSED")),
+      marker_(*deps_.env, deps_.member_dir, kRefusedFile),
       passed_(!deps_.joins || HasPublishedBefore(*deps_.members.membership)) {}
 
 bool JoinCheck::OnHashMismatch() {
@@ -53,9 +54,9 @@ bool JoinCheck::OnHashMismatch() {
 TimePoint JoinCheck::Step(TimePoint now) {
   if (passed()) return TimePoint::max();
   if (!started_) {
-    const StatusOr<std::string> reason = deps_.env->ReadFile(marker_);
-    marked_ = reason.ok();
-    // A crash can truncate the marker of an interrupted check.
+    const std::optional<std::string> reason = marker_.Read().value_or(std::nullopt);
+    marked_ = reason.has_value();
+    // Up to 0.3.0, a crash could truncate the marker of an interrupted check.
     if (marked_ && !std::string_view(kInterruptedJoin).starts_with(*reason)) ExitAsRefused(*reason);
   }
   // After a crash, only the replay of the WAL may show that this member has joined already. It may
@@ -123,9 +124,7 @@ bool JoinCheck::HasComparedHashes() {
 
 void JoinCheck::Mark(const std::string& reason) {
   marked_ = true;
-  Status written = deps_.env->WriteFile(marker_, reason);
-  if (written.ok()) written = deps_.env->SyncDir(deps_.member_dir);
-  if (!written.ok()) LOG_WARN("failed to write the marker file", {"error", written});
+  marker_.TryWrite(reason);
 }
 
 void JoinCheck::Refuse(const std::string& reason) {
@@ -135,7 +134,7 @@ void JoinCheck::Refuse(const std::string& reason) {
 
 // A marker that cannot be removed is ignored once the member has published.
 TimePoint JoinCheck::Pass() {
-  if (marked_) deps_.env->RemoveFile(marker_).IgnoreError();
+  if (marked_) marker_.Remove().IgnoreError();
   passed_.store(true);
   return TimePoint::max();
 }

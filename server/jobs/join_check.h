@@ -25,6 +25,7 @@
 #include "base/files/env.h"
 #include "server/apply/older_entries.h"
 #include "server/auth/auth_store.h"
+#include "server/datadir/state_file.h"
 #include "server/jobs/version_monitor.h"
 #include "server/stages/job_stage.h"
 #include "server/wait/internal_call.h"
@@ -70,7 +71,7 @@ class JoinCheck final : public Job {
   TimePoint Pass();
 
   const Deps deps_;
-  const std::string marker_;
+  StateFile marker_;
   std::atomic<bool> passed_;
   std::atomic<bool> mismatch_ = false;
   // Shared with the callback of the read, which may outlive this.

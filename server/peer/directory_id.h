@@ -1,5 +1,5 @@
 #pragma once
-// A random number that a member draws when it creates its WAL, and sends to its peers
+// A random number that a member draws at its first start, and sends to its peers
 // (server/bootstrap/directory_ids.h).
 
 #include <cstdint>
@@ -10,7 +10,7 @@ namespace kvorum::server::peer {
 
 using DirectoryId = TypedId<struct DirectoryIdTag, uint64_t>;
 
-// The ID of a directory from a restore, an external bootstrap, etcd or an earlier release.
+// The ID of a directory that began with an external bootstrap, etcd or an earlier release.
 inline constexpr DirectoryId kNoDirectoryId;
 
 }  // namespace kvorum::server::peer

@@ -7,16 +7,18 @@
 #include "base/strings.h"
 #include "features/backup/catalog/catalog.h"
 #include "features/backup/format/envelope.h"
+#include "features/backup/upload/files.h"
 
 namespace kvorum::backup {
 
 KeyGuard::KeyGuard(const LocalMember& member)
-    : target_(*member.target), file_(*member.env, member.paths, "BACKUP-KEY") {}
+    : target_(*member.target), file_(*member.env, member.paths.member, kKeyIdFile) {}
 
 StatusOr<KeyGuard::Verdict> KeyGuard::Check(const std::optional<TimelineFinder::Found>& found,
                                             const std::string& newest_listed) {
   if (!remembered_) {
-    ASSIGN_OR_RETURN(remembered_, file_.Read());
+    ASSIGN_OR_RETURN(const auto saved, file_.Read());
+    remembered_ = saved.value_or("");
   }
   std::vector<std::string> ids;
   if (found) {
@@ -89,7 +91,7 @@ std::string KeyGuard::RefusalFor(const std::string& key_id) const {
 void KeyGuard::Remember(const std::string& key_id) {
   if (remembered_ == key_id && !unsaved_) return;
   remembered_ = key_id;
-  unsaved_ = !file_.Write(key_id);
+  unsaved_ = !file_.TryWrite(key_id);
 }
 
 }  // namespace kvorum::backup

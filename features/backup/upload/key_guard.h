@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "features/backup/upload/member.h"
-#include "features/backup/upload/member_file.h"
 #include "features/backup/upload/timeline_finder.h"
+#include "server/datadir/state_file.h"
 
 namespace kvorum::backup {
 
@@ -52,7 +52,7 @@ class KeyGuard {
   void Remember(const std::string& key_id);
 
   const Target& target_;
-  MemberFile file_;
+  server::StateFile file_;
   std::optional<std::string> remembered_;  // The contents of that file, once it is read.
   bool unsaved_ = false;
   Header base_;

@@ -6,6 +6,7 @@
 
 #include "base/log/log.h"
 #include "base/serialize.h"
+#include "features/backup/upload/files.h"
 #include "proto/backup.pb.h"
 
 namespace kvorum::backup {
@@ -27,6 +28,12 @@ Duration AgeFromMillis(int64_t millis) {
   return std::chrono::milliseconds(std::clamp<int64_t>(millis, 0, MillisOf(kLongestWait)));
 }
 
+std::optional<backuppb::ClockRecord> ParseClockRecord(const std::string& bytes) {
+  backuppb::ClockRecord record;
+  if (!ParseMessage(bytes, &record) || record.format() != kClockRecordFormat) return std::nullopt;
+  return record;
+}
+
 }  // namespace
 
 Timekeeper::Timekeeper(const LocalMember& member, ApplyHistory& history, Progress& progress)
@@ -34,19 +41,14 @@ Timekeeper::Timekeeper(const LocalMember& member, ApplyHistory& history, Progres
       schedule_(member.target->schedule),
       history_(history),
       progress_(progress),
-      file_(*member.env, member.paths, "BACKUP-CLOCK") {
+      file_(*member.env, member.paths.member, kClockFile) {
   Load();
 }
 
-// Without the file, nothing expires early and the times of the backlog are marked as doubtful.
 void Timekeeper::Load() {
-  const StatusOr<std::string> bytes = file_.Read();
-  if (bytes.ok() && bytes->empty()) return;
-  backuppb::ClockRecord record;
-  if (!bytes.ok() || !ParseMessage(*bytes, &record) || record.format() != kClockRecordFormat) {
-    LOG_WARN("ignored member/BACKUP-CLOCK, which is unreadable or has an unknown format");
-    return;
-  }
+  const std::optional<backuppb::ClockRecord> loaded = file_.TryRead(ParseClockRecord);
+  if (!loaded) return;
+  const backuppb::ClockRecord& record = *loaded;
   const Timestamp saved = TimestampFromMillis(record.time());
   std::vector<WitnessedTime::Skip> skips;
   for (const auto& skip : record.skips()) {
@@ -149,7 +151,7 @@ void Timekeeper::Save(bool with_backlog) {
     saved->set_first(bound.first.value());
     saved->set_time(MillisOf(bound.time));
   }
-  if (!file_.Write(SerializeBounded(record))) return;
+  if (!file_.TryWrite(SerializeBounded(record))) return;
   saved_at_ = now;
   saved_write_ = write;
   saved_backlog_ = record.age() > 0;

@@ -16,9 +16,9 @@
 #include <span>
 
 #include "features/backup/upload/member.h"
-#include "features/backup/upload/member_file.h"
 #include "features/backup/upload/progress.h"
 #include "features/backup/upload/witnessed_time.h"
+#include "server/datadir/state_file.h"
 #include "server/stages/job_stage.h"
 
 namespace kvorum::backup {
@@ -48,7 +48,7 @@ class Timekeeper : public server::Job {
   const Schedule& schedule_;
   ApplyHistory& history_;
   Progress& progress_;
-  MemberFile file_;
+  server::StateFile file_;
 
   mutable absl::Mutex mutex_;
   WitnessedTime witnessed_ ABSL_GUARDED_BY(mutex_);

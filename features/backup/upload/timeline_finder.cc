@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "features/backup/catalog/catalog.h"
+#include "features/backup/upload/files.h"
 
 namespace kvorum::backup {
 namespace {
 
-constexpr char kTimelineFile[] = "BACKUP";
-// In that file, this means that the member must start a timeline.
+// In kTimelineFile, this means that the member must start a timeline.
 constexpr char kStartNewTimeline[] = "new";
 constexpr size_t kListedSegments = 64;
 
@@ -26,15 +26,20 @@ bool HasLostSegments(const TimelineFinder::Found& found, Index known) {
   return false;
 }
 
+std::optional<std::string> ParseTimelineFile(const std::string& text) {
+  if (text.empty() || text == kStartNewTimeline || TimelineStart(text)) return text;
+  return std::nullopt;
+}
+
 }  // namespace
 
 void LeaveTimeline(Env& env, const server::DataPaths& paths, bool has_backup) {
-  MemberFile file(env, paths, kTimelineFile);
-  if (has_backup || file.Exists()) file.Write(kStartNewTimeline);
+  server::StateFile file(env, paths.member, kTimelineFile);
+  if (has_backup || file.Exists()) file.TryWrite(kStartNewTimeline);
 }
 
 TimelineFinder::TimelineFinder(const LocalMember& member, HistoryMatcher& matcher)
-    : member_(member), matcher_(matcher), file_(*member.env, member.paths, kTimelineFile) {}
+    : member_(member), matcher_(matcher), file_(*member.env, member.paths.member, kTimelineFile) {}
 
 StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(Index known) {
   using Kind = NoticeName::Kind;
@@ -139,7 +144,7 @@ bool TimelineFinder::forked() const { return remembered_ == kStartNewTimeline; }
 void TimelineFinder::Remember(const std::string& timeline) {
   if (remembered_ == timeline && !unsaved_) return;
   remembered_ = matched_ = timeline;
-  unsaved_ = !file_.Write(timeline);
+  unsaved_ = !file_.TryWrite(timeline);
 }
 
 Status TimelineFinder::Load() {
@@ -147,8 +152,8 @@ Status TimelineFinder::Load() {
     remembered_ = kStartNewTimeline;
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const std::string text, file_.Read());
-  remembered_ = text == kStartNewTimeline || TimelineStart(text) ? text : "";
+  ASSIGN_OR_RETURN(const auto saved, file_.Read(ParseTimelineFile));
+  remembered_ = saved.value_or("");
   return absl::OkStatus();
 }
 

@@ -14,7 +14,7 @@
 
 #include "features/backup/upload/history_matcher.h"
 #include "features/backup/upload/member.h"
-#include "features/backup/upload/member_file.h"
+#include "server/datadir/state_file.h"
 
 namespace kvorum::backup {
 
@@ -76,7 +76,7 @@ class TimelineFinder {
 
   const LocalMember& member_;
   HistoryMatcher& matcher_;
-  MemberFile file_;
+  server::StateFile file_;
   std::optional<std::string> remembered_;  // The contents of member/BACKUP, once it is read.
   bool unsaved_ = false;                   // Whether that file is still to be written.
   std::string matched_;                    // The last timeline that matched.

@@ -415,7 +415,7 @@ TEST_F(JoinerTest, KeepsDamagedFilesOnTheirOwnVolume) {
     EXPECT_TRUE(host.env->Exists(mount + "/lost+found"));
     EXPECT_TRUE(Directory(host.env.get(), host.paths()).ReadBlankLog());
     ASSERT_OK(host.env->RemoveAll("/data/damaged"));
-    EXPECT_TRUE(ReportDamagedCopy(host.config, *host.env));
+    EXPECT_FALSE(Directory(host.env.get(), host.paths()).CheckNoDamagedCopy().ok());
   }
 }
 

@@ -10,9 +10,10 @@
 
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
-#include "mvcc/backend/store_rollback.h"
+#include "server/datadir/core_files.h"
 #include "server/exit_on_corruption.h"
 #include "server/fatal.h"
+#include "server/jobs/set_aside.h"
 #include "tests/server/cluster_harness.h"
 #include "wal/wal.h"
 
@@ -269,10 +270,10 @@ TEST_F(OlderBackendTest, LiveCopyWithoutAVersionIsRebuiltFromTheFirstEntry) {
     EXPECT_EQ(cluster_->HashKv(0), hash);
   }
   EXPECT_TRUE(files().Exists(StoreDir() + ".incomplete-2"));
-  const std::string member = StoreDir().substr(0, StoreDir().rfind('/'));
-  EXPECT_EQ(mvcc::CountKeptStores(files(), member).value_or(0), 2u);
+  const DataPaths paths = DataPaths::Of(cluster_->nodes[0]->config);
+  EXPECT_EQ(SurveySetAside(files(), paths, kCoreFiles).value().size(), 2u);
   ASSERT_OK(files().RemoveAll(StoreDir() + ".incomplete"));
-  EXPECT_EQ(mvcc::CountKeptStores(files(), member).value_or(0), 1u);
+  EXPECT_EQ(SurveySetAside(files(), paths, kCoreFiles).value().size(), 1u);
 }
 
 TEST_F(OlderBackendTest, LiveCopyIsRefusedIfTheSegmentsArePurged) {

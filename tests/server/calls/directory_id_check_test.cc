@@ -110,7 +110,8 @@ TEST_F(DirectoryIdCheckTest, KeepsFewUnknownSendersAndStillRecordsMembers) {
   Change(raftpb::ConfChangeAddNode, kLast);
   Publish(kLast);
   Record(kReal);
-  EXPECT_EQ(ReadDirectoryIds(env_, "/member").value(), (DirectoryIds{{kPeer, kReal}}));
+  EXPECT_EQ(ParseDirectoryIds(env_.ReadFile(kPath).value()).value(),
+            (DirectoryIds{{kPeer, kReal}}));
 }
 
 TEST_F(DirectoryIdCheckTest, ForgetsARemovedPeer) {
@@ -119,7 +120,7 @@ TEST_F(DirectoryIdCheckTest, ForgetsARemovedPeer) {
   Change(raftpb::ConfChangeRemoveNode, kPeer);
   check_->Step(TimePoint());
   EXPECT_FALSE(Reported());
-  EXPECT_THAT(ReadDirectoryIds(env_, "/member").value(), testing::IsEmpty());
+  EXPECT_THAT(ParseDirectoryIds(env_.ReadFile(kPath).value()).value(), testing::IsEmpty());
 }
 
 TEST_F(DirectoryIdCheckTest, ARejectedMemberReportsItselfUntilThePeerIsRemoved) {
@@ -136,7 +137,10 @@ TEST_F(DirectoryIdCheckTest, ARejectionEndsWhenThatPeerAcceptsTheMember) {
   check_->OnRejectedBy(kPeer);
   check_->OnAcceptedBy(MemberId(3));
   EXPECT_TRUE(Reported());
+  EXPECT_TRUE(check_->IsRejectedBy(kPeer));
+  EXPECT_FALSE(check_->IsRejectedBy(MemberId(3)));
   check_->OnAcceptedBy(kPeer);
+  EXPECT_FALSE(check_->IsRejectedBy(kPeer));
   EXPECT_FALSE(Reported());
 }
 
