@@ -22,7 +22,25 @@ StatusOr<Metadata> MetadataOf(Env& env, const std::string& dir, const SegmentNam
   return DecodeMetadata(record.data);
 }
 
+StatusOr<bool> ScanForTermAbove(Env& env, const std::string& dir, Term term) {
+  ASSIGN_OR_RETURN(const std::vector<SegmentName> names, ListSegments(env, dir));
+  ASSIGN_OR_RETURN(const auto segments, OpenSegments(env, dir, names, SegmentAccess::kRead));
+  ASSIGN_OR_RETURN(auto inputs, DecoderInputs(segments));
+  Decoder decoder(std::move(inputs));
+  for (Record record;;) {
+    ASSIGN_OR_RETURN(const bool found, decoder.Next(&record));
+    if (!found) return false;
+    if (record.type != RecordType::kState) continue;
+    ASSIGN_OR_RETURN(const HardState state, DecodeState(record.data));
+    if (state.term > term) return true;
+  }
+}
+
 }  // namespace
+
+bool HasTermAbove(Env& env, const std::string& dir, Term term) {
+  return ScanForTermAbove(env, dir, term).value_or(false);
+}
 
 std::optional<Metadata> FindMetadata(Env& env, const std::string& dir) {
   const StatusOr<std::vector<SegmentName>> names = ListSegments(env, dir);

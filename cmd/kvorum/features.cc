@@ -92,13 +92,13 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::OpenMember(
       server::HasMember(config, *deps.env)) {
     backup::LeaveTimeline(*deps.env, server::DataPaths::Of(config), backup_target_ != nullptr);
   }
-  const bool follows_etcd = FollowsEtcd(*deps.env, server::DataPaths::Of(config));
   ASSIGN_OR_RETURN(std::unique_ptr<server::EtcdServer> member,
                    join_port_ ? JoinCluster(config, deps, release_ports)
                               : server::EtcdServer::OpenStepped(config, deps));
   // This precedes every step that can fail, because etcd's directory is already converted.
-  upgrade_guard_ = &UpgradeGuard::Attach(
-      *member, {.follows_etcd = follows_etcd, .expect_rollback = flags_.expect_rollback});
+  upgrade_guard_ =
+      &UpgradeGuard::Attach(*member, {.expect_rollback = flags_.expect_rollback,
+                                      .delay_version_upgrade = flags_.delay_version_upgrade});
   if (const Status attached = Attach(host_.emplace(member->host())); !attached.ok()) {
     LOG_ERROR("bootstrap failed", {"error", attached});
     return attached;

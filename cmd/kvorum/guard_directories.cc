@@ -7,6 +7,8 @@
 #include "cmd/kvorum/signals.h"
 #include "server/bootstrap/stale_copy.h"
 #include "server/fatal.h"
+#include "wal/find_metadata.h"
+#include "wal/inspect.h"
 
 namespace kvorum {
 namespace {
@@ -20,6 +22,14 @@ namespace {
   std::_Exit(EXIT_FAILURE);
 }
 
+// A restored WAL has term 1. A locked one is still the member's own, and so has all of its writes.
+bool IsCopyOfWal(const std::string& dir, MemberId member) {
+  Env& env = PosixEnv();
+  const std::optional<wal::Metadata> owner = wal::FindMetadata(env, dir);
+  return owner && owner->node == member && wal::HasTermAbove(env, dir, Term(1)) &&
+         !wal::IsLocked(env, dir);
+}
+
 }  // namespace
 
 std::shared_ptr<server::DirectoryGuard> GuardDirectories(
@@ -27,35 +37,36 @@ std::shared_ptr<server::DirectoryGuard> GuardDirectories(
   std::shared_ptr<server::DirectoryGuard> guard = server::DirectoryGuard::Start(
       {.find_loss = [directories] { return directories->FindLoss(); },
        .has_open_data = [directories] { return directories->HasOpenData(); },
-       .exit =
-           [directories](std::string_view reason, const server::Condition& loss) {
-             RecordReplacedMemberDir(*directories);
-             ExitAfterLoss(reason, loss);
-           }});
+       .exit = ExitAfterLoss});
   server::SetMustStayUp([guard] { return guard->IsFailureDueToLoss(); });
   return guard;
 }
 
 void AttachToGuard(server::DirectoryGuard& guard, server::EtcdServer& member,
-                   const std::shared_ptr<server::MemberDirectories>& directories) {
+                   const std::shared_ptr<server::MemberDirectories>& directories,
+                   bool expect_rollback) {
   // A fenced member stays up, and may be killed before it can record a replacement at its exit.
-  const auto record = [directories, replaced = std::make_shared<bool>(false)] {
-    if (!*replaced) *replaced = RecordReplacedMemberDir(*directories);
+  const auto record = [directories, id = member.member_id(), expect_rollback,
+                       replaced = std::make_shared<bool>(false)] {
+    if (!*replaced) *replaced = RecordReplacedMemberDir(*directories, id, expect_rollback);
   };
   const auto fence = [&member, record](const server::Condition& loss) {
     member.Fence(loss);
     record();
   };
   const auto others_serve = [&member, record](TimePoint lost_at) {
+    const bool serve = member.OthersServe(lost_at);
     record();
-    return member.OthersServe(lost_at);
+    return serve;
   };
   guard.Attach({.fence = fence, .others_serve = others_serve});
 }
 
-bool RecordReplacedMemberDir(server::MemberDirectories& directories) {
+bool RecordReplacedMemberDir(server::MemberDirectories& directories, MemberId member,
+                             bool expect_rollback) {
   // Without open data, as while --auto-join waits, the replacement has discarded no writes.
   if (!directories.HasOpenData() || !directories.IsMemberDirRecreated()) return false;
+  if (!expect_rollback && !IsCopyOfWal(directories.paths().wal, member)) return false;
   const Status recorded = server::RecordStaleCopy(directories.env(), directories.paths());
   // NotFound means that the data directory was deleted too.
   if (!recorded.ok() && !absl::IsNotFound(recorded)) {

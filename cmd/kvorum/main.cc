@@ -311,14 +311,14 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   }
   // Before this point, corruption fails the start with an error instead.
   mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
-  AttachToGuard(*guard, *opened, directories);
+  AttachToGuard(*guard, *opened, directories, flags.expect_rollback);
   server::Server& member = *opened;
   member.Start();
   front->ServeMetrics(&member);
   StatusOr<int> signal = ServeClients(member, *front, features, *guard, signals);
   LOG_INFO("closing etcd server", {"name", config.name}, {"data-dir", config.data_dir});
   front->Shutdown(config.request_timeout());
-  RecordReplacedMemberDir(*directories);
+  RecordReplacedMemberDir(*directories, member.member_id(), flags.expect_rollback);
   if (!guard->Stop()) ExitFenced(*opened, signal);
   member.Stop();
   front->Join();

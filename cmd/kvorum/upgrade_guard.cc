@@ -9,7 +9,6 @@
 #include "base/build_info.h"
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/has_member.h"
 
 namespace kvorum {
@@ -18,7 +17,7 @@ UpgradeGuard& UpgradeGuard::Attach(server::EtcdServer& member, const Options& op
   const server::ExtensionHost host = member.host();
   UpgradeGuard& guard = host.extensions.Add(std::make_unique<UpgradeGuard>(member, options));
   // An installer that returns to etcd 3.6 needs a cluster at that version.
-  if (options.expect_rollback) member.DelayVersionRaise(server::kUpgradeProbation);
+  if (options.delay_version_upgrade) member.DelayVersionRaise(server::kUpgradeProbation);
   guard.Update(host.deps.clock->Now());
   host.maintenance.Add([&guard](TimePoint now) { return guard.Update(now); });
   return guard;
@@ -50,8 +49,7 @@ server::MemberStart UpgradeGuard::CurrentRun() const {
   return {.member = member_.member_id(),
           .build = StrCat(kKvorumVersion, " ", kKvorumCommit),
           .is_new = member_.raft_node().term() <= Term(1),
-          .follows_etcd = options_.follows_etcd,
-          .counts_as_upgrade = options_.expect_rollback};
+          .expect_rollback = options_.expect_rollback};
 }
 
 TimePoint UpgradeGuard::Update(TimePoint now) {
@@ -68,8 +66,13 @@ TimePoint UpgradeGuard::Update(TimePoint now) {
 }
 
 Status UpgradeGuard::RecordStart(TimePoint now) {
-  ASSIGN_OR_RETURN(const bool upgrading, server::RecordMemberStart(env_, paths_, start_));
-  probation_end_ = upgrading ? now + server::kUpgradeProbation : TimePoint::max();
+  const StatusOr<bool> upgrading = server::RecordMemberStart(env_, paths_, start_);
+  if (!upgrading.ok()) {
+    if (options_.expect_rollback) return upgrading.status();
+    LOG_WARN("failed to remove obsolete marker files", {"error", upgrading.status()},
+             {"next-step", "see docs/kubeadm-rollback.md"});
+  }
+  probation_end_ = upgrading.value_or(false) ? now + server::kUpgradeProbation : TimePoint::max();
   return absl::OkStatus();
 }
 
@@ -89,11 +92,6 @@ void UpgradeGuard::Report(const Status& status) {
              {"next-step", "see docs/kubeadm-rollback.md"});
   }
   conditions_.Raise({.type = kType, .detail = StrCat("The error is: ", status.message())});
-}
-
-bool FollowsEtcd(Env& env, const server::DataPaths& paths) {
-  return env.Exists(paths.etcd_database()) &&
-         !server::HasOwnEtcdDatabase(env, paths).value_or(false);
 }
 
 Status CheckNoRollbackInProgress(const server::Config& config, Env& env) {

@@ -1,15 +1,14 @@
 #pragma once
-// UpgradeGuard prepares a member for an installer that reverts a failed upgrade, as kubeadm does.
+// UpgradeGuard prepares a member for an installer that reverts a failed upgrade.
 //
-// It leaves the evidence by which a later start detects an older copy of member/, and removes that
-// evidence after kUpgradeProbation (server/bootstrap/stale_copy.h). The member's data does not
-// depend on the evidence, and a member on a full disk must start in order to free space. A failed
-// write is therefore reported and retried.
+// With --expect-rollback, every start and every stop leaves the evidence by which a later start
+// detects an older copy of member/, until the member has run for kUpgradeProbation
+// (server/bootstrap/stale_copy.h). The member's data does not depend on the evidence, and a member
+// on a full disk must start in order to free space. A failed write is therefore reported and
+// retried. Without that flag, the guard only removes the evidence that earlier runs have left.
 //
-// kubeadm also copies member/ when the build does not change, and its new pod may never get as far
-// as a start. With --expect-rollback, every start and every stop therefore counts as an upgrade.
-// That is not the default, because the evidence would outlast each stop and make etcd's restore
-// tools reject the data directory.
+// kubeadm 1.33 to 1.37 need no evidence, because their rollback leaves member/ alone. They need
+// only a cluster version at which the old image can start.
 
 #include <chrono>
 #include <optional>
@@ -26,8 +25,8 @@ class UpgradeGuard final : public server::Extension {
   static constexpr Duration kCheckInterval = std::chrono::seconds(5);
 
   struct Options {
-    bool follows_etcd = false;  // The result of FollowsEtcd before the member was opened.
     bool expect_rollback = false;
+    bool delay_version_upgrade = false;
   };
   // Records the start of `member`, which then owns the guard. Call it before the member starts.
   static UpgradeGuard& Attach(server::EtcdServer& member, const Options& options);
@@ -58,10 +57,6 @@ class UpgradeGuard final : public server::Extension {
   // evidence is left to remove.
   std::optional<TimePoint> probation_end_;
 };
-
-// Returns true if the data directory has a bbolt file that kvorum did not write. It ignores
-// read errors, which opening the member then reports.
-bool FollowsEtcd(Env& env, const server::DataPaths& paths);
 
 // Returns FailedPrecondition if this start would bootstrap a cluster beside the evidence of an
 // earlier member, as it would between an installer's deletion of member/ and its copy. Only reads.

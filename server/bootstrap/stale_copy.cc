@@ -164,21 +164,17 @@ StatusOr<bool> RecordMemberStart(Env& env, const DataPaths& paths, const MemberS
   RETURN_IF_ERROR(RemoveEvidenceIf(env, paths, [&start](const Evidence& evidence) {
     return start.is_new || ConcernsOther(evidence, start.member);
   }));
-  ASSIGN_OR_RETURN(const Generation last, ReadGeneration(env, paths));
-  const Generation next{.number = last.number + 1, .build = start.build};
-  if (start.is_new) {
-    if (last.build != start.build) RETURN_IF_ERROR(WriteGeneration(env, paths, next));
-  } else if (start.follows_etcd || start.counts_as_upgrade || last.build != start.build) {
-    // The number must precede the file that requires it. The build follows that file, so that the
-    // next start repeats an interrupted attempt.
-    RETURN_IF_ERROR(WriteGeneration(env, paths, {.number = next.number, .build = ""}));
-    RETURN_IF_ERROR(CreateEvidence(env, paths, UpgradeFileName(next.number, start.member)));
-    RETURN_IF_ERROR(WriteGeneration(env, paths, next));
-    RETURN_IF_ERROR(RemoveUpgradesUpTo(env, paths, last.number));
+  if (start.is_new || !start.expect_rollback) {
+    RETURN_IF_ERROR(CompleteUpgrade(env, paths));
+    return false;
   }
+  ASSIGN_OR_RETURN(const Generation last, ReadGeneration(env, paths));
+  // The number must precede the file that requires it.
+  RETURN_IF_ERROR(WriteGeneration(env, paths, {.number = last.number + 1, .build = start.build}));
+  RETURN_IF_ERROR(CreateEvidence(env, paths, UpgradeFileName(last.number + 1, start.member)));
+  RETURN_IF_ERROR(RemoveUpgradesUpTo(env, paths, last.number));
   RETURN_IF_ERROR(UpdateEtcdBlocker(env, paths));
-  ASSIGN_OR_RETURN(const std::vector<Evidence> all, ListEvidence(env, paths.data));
-  return !all.empty();
+  return true;
 }
 
 Status CompleteUpgrade(Env& env, const DataPaths& paths) {

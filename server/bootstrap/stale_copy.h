@@ -1,22 +1,23 @@
 #pragma once
-// Detects that member/ was replaced by an older copy of itself, as in a failed `kubeadm upgrade`.
+// Detects that member/ was replaced by an older copy of itself.
 //
 // Such a copy is consistent, so the evidence has to be outside it. It is in the names of empty
 // files, because copying the data directory back overwrites files, but does not remove others:
 //
-//   member/GENERATION   a number that increases at each upgrade (see RecordMemberStart)
+//   member/GENERATION   a number that increases with each upgrade file
 //   upgrade-<n>-<id>    member/ must have generation n or later, if it holds the member with this
 //                       ID, which has 16 hex digits
-//   stale-copy          member/ was deleted and re-created while the member ran
+//   stale-copy          member/ was replaced by a copy while the member ran
 //   proxy               a note for the operator, whose name keeps etcd from starting
 //
-// An upgrade file expires, because etcd's restore tools reject a directory with leftover files. It
-// names its member, because etcd and earlier releases leave it behind when they replace the member.
+// These files also obstruct a restore with etcd's tools, so only --expect-rollback creates upgrade
+// files, and they expire. Release 0.3.0 created them by default. An upgrade file names its member,
+// because etcd and earlier releases leave it behind when they replace the member.
 // A replacement of the whole data directory takes the evidence with it and is not detected.
 //
 // etcd 3.5 to 3.7 exit if the data directory has both `member` and `proxy`. The note exists if
-// member/ is a stale copy, or during a conversion if there is no bbolt file. etcd could then start
-// only on a stale copy, so the note blocks no start that would keep the data.
+// member/ is a stale copy, or beside the upgrade file of a converted member without a bbolt file.
+// The current member/ needs no note: etcd either replays all writes from the WAL, or exits.
 //
 // Format 1 of GENERATION is text. Readers ignore further lines.
 //
@@ -53,12 +54,11 @@ struct MemberStart {
   std::string build;  // Identifies this program in one line.
   // True if the member has never had a leader, as after a bootstrap or a snapshot restore.
   bool is_new = false;
-  bool follows_etcd = false;       // True if another program wrote the bbolt file.
-  bool counts_as_upgrade = false;  // True to treat this build like another one.
+  bool expect_rollback = false;
 };
 
-// Creates an upgrade file if another program or build ran the member last, and returns true if such
-// a file exists. Removes the upgrade files of other members, and all evidence for a new member.
+// Removes the upgrade files that member/ satisfies or that name other members, and all evidence for
+// a new member. Then returns true if it has created an upgrade file, for an expected rollback.
 // Call it before the member starts Raft. It may be repeated, also while the member runs.
 // REQUIRES: the member is new, or FindStaleCopyEvidence has found nothing.
 StatusOr<bool> RecordMemberStart(Env& env, const DataPaths& paths, const MemberStart& start);

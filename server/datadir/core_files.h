@@ -30,7 +30,7 @@ inline constexpr DataFile kDirectoryIdsFile{
 inline constexpr DataFile kGenerationFile{
     .path = "member/GENERATION",
     .owner = "upgrades",
-    .contents = "The build that last started the member, and a number that increases at upgrades.",
+    .contents = "A number that increases at each start and stop with `--expect-rollback`.",
     .if_damaged = "It counts as generation 0, which is older than any upgrade marker."};
 
 inline constexpr DataFile kCoreFiles[] = {

@@ -96,8 +96,11 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
       {kMember, "snap-db-on-stop", &config.snap_db_on_stop,
        "kvorum only: write member/snap/db at shutdown, so that etcd can use the data directory."},
       {kMember, "expect-rollback", &settings.expect_rollback,
-       "kvorum only: refuse a copy of member/ from before any restart, and keep cluster version "
-       "3.6 for an hour after a conversion. The image for kubeadm sets it."},
+       "kvorum only: refuse a copy of member/ from before any restart. If this flag is given, its "
+       "value also applies to --delay-version-upgrade."},
+      {kMember, "delay-version-upgrade", &settings.delay_version_upgrade,
+       "kvorum only: keep cluster version 3.6 for an hour after a conversion, so that etcd 3.6 can "
+       "return. The image for kubeadm sets it."},
       {kMember, "quota-backend-bytes", &config.quota_backend_bytes,
        "Database size in bytes that raises the NOSPACE alarm; 0 means 2 GiB, negative is "
        "unlimited."},

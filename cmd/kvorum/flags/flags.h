@@ -56,6 +56,7 @@ struct ProcessOptions {
   bool console = false;
   bool use_proxy_environment = false;
   bool expect_rollback = false;
+  bool delay_version_upgrade = false;
 };
 
 // The ProcessOptions are valid if `config` is set.

@@ -232,6 +232,10 @@ Settings Resolve(const FlagValues& values, std::vector<LogLine>* lines) {
   ResolveTls(settings);
   ResolveDiscovery(settings.discovery.service, lines);
   ResolveBackup(settings);
+  // In release 0.3.0 this flag alone controlled the delay, so `false` must override the image.
+  if (values.FlagOf(&values.expect_rollback).is_set) {
+    settings.delay_version_upgrade = values.expect_rollback;
+  }
   settings.prefix_quotas = *ParsePrefixQuotas(values.prefix_quota);
   for (const prefix_quota::Quota& quota : settings.prefix_quotas) {
     settings.config.counted_prefixes.push_back(quota.prefix);

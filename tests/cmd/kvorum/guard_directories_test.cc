@@ -10,6 +10,7 @@
 #include "server/bootstrap/stale_copy.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
+#include "wal/wal.h"
 
 namespace kvorum {
 namespace {
@@ -35,9 +36,39 @@ TEST(RecordReplacedMemberDirTest, RecordsOnlyTheReplacementOfOpenData) {
     std::filesystem::remove_all(paths.member);
     std::filesystem::create_directory(paths.member);
     ASSERT_TRUE(directories.IsMemberDirRecreated());
-    EXPECT_EQ(RecordReplacedMemberDir(directories), has_data);
+    EXPECT_EQ(RecordReplacedMemberDir(directories, MemberId(1), /*expect_rollback=*/true),
+              has_data);
     EXPECT_EQ(PosixEnv().Exists(paths.data + "/stale-copy"), has_data);
   }
+}
+
+TEST(RecordReplacedMemberDirTest, ByDefaultRecordsOnlyAProvenCopy) {
+  const TempDir dir;
+  server::DataPaths paths = PathsIn(dir / "data");
+  paths.wal = dir / "wal";
+  const auto replace_wal = [&](Env& env, MemberId owner, Term term) {
+    std::filesystem::remove_all(paths.wal);
+    auto log = wal::Wal::Create(env, paths.wal, {.node = owner, .cluster = ClusterId(7)}).value();
+    EXPECT_OK(log->Save({.term = term}, {}));
+    return log;
+  };
+  const MemberId self(1);
+  server::MemberDirectories directories(paths);
+  const auto record = [&] {
+    return RecordReplacedMemberDir(directories, self, /*expect_rollback=*/false);
+  };
+  ASSERT_OK(directories.env().CreateDirs(paths.member));
+  const auto own = replace_wal(directories.env(), self, Term(2));
+  std::filesystem::remove_all(paths.member);
+  std::filesystem::create_directory(paths.member);
+  EXPECT_FALSE(record()) << "the WAL still has every write";
+  replace_wal(PosixEnv(), self, Term(1));
+  EXPECT_FALSE(record()) << "this is a restore";
+  replace_wal(PosixEnv(), MemberId(2), Term(2));
+  EXPECT_FALSE(record()) << "this is another member";
+  replace_wal(PosixEnv(), self, Term(2));
+  EXPECT_TRUE(record());
+  EXPECT_THAT(PosixEnv().List(paths.data).value(), ElementsAre("member", "proxy", "stale-copy"));
 }
 
 // kvorum wrote the fixture when it converted a member of etcd 3.6. The member's data is omitted.

@@ -48,7 +48,7 @@ class UpgradeGuardTest : public ::testing::Test {
     member_.OpenAndWaitReady();
     member_.Stop();
   }
-  void Start(const UpgradeGuard::Options& options = {}) {
+  void Start(const UpgradeGuard::Options& options = {.expect_rollback = true}) {
     ASSERT_OK(member_.Open());
     guard_ = &UpgradeGuard::Attach(*member_.server, options);
     ASSERT_TRUE(member_.StepUntil([this] { return member_.server->ready(); }));
@@ -137,11 +137,24 @@ TEST_F(UpgradeGuardTest, AFailureToBlockEtcdLaterIsReportedAndRetried) {
   EXPECT_EQ(Reported(), "");
 }
 
-TEST_F(UpgradeGuardTest, ByDefaultAStopAndARestartLeaveNoEvidence) {
-  StartAndCopy({});
-  Stop();
+TEST_F(UpgradeGuardTest, WithoutTheFlagAStartRemovesTheEvidenceAndAStopLeavesNone) {
+  for (const bool delay : {false, true}) {
+    Start();
+    Stop();
+    Start({.delay_version_upgrade = delay});
+    EXPECT_THAT(member_.env.List("/data").value(), ElementsAre("member"));
+    Stop();
+    EXPECT_THAT(member_.env.List("/data").value(), ElementsAre("member"));
+  }
+}
+
+TEST_F(UpgradeGuardTest, WithoutTheFlagAFailedRemovalRaisesNoCondition) {
   Start();
-  EXPECT_THAT(member_.env.List("/data").value(), ElementsAre("member"));
+  Stop();
+  member_.env.Inject({.and_all_after = true, .path_part = "upgrade-"});
+  Start({});
+  EXPECT_THAT(ListAfter(minutes(1)), ElementsAre("member", StartsWith("upgrade-")));
+  EXPECT_EQ(Reported(), "");
 }
 
 TEST_F(UpgradeGuardTest, ACopyIsRefusedEvenIfTheNewPodNeverStarted) {
@@ -172,16 +185,16 @@ TEST_F(UpgradeGuardTest, NoClusterIsBootstrappedBesideEvidence) {
   EXPECT_OK(check());
 }
 
-TEST_F(UpgradeGuardTest, Version36IsKeptForOneHourOnlyIfARollbackIsExpected) {
+TEST_F(UpgradeGuardTest, Version36IsKeptForOneHourOnlyOnRequest) {
   const auto version_after = [this](Duration time) {
     ListAfter(time);
     return member_.server->cluster_version();
   };
-  Start();
+  Start({});
   ASSERT_EQ(member_.Do(SetVersion36())->error, server::Error::kOk);
   EXPECT_EQ(version_after(server::VersionMonitor::kInterval), "3.7.0");
   Stop();
-  Start({.expect_rollback = true});
+  Start({.delay_version_upgrade = true});
   ASSERT_EQ(member_.Do(SetVersion36())->error, server::Error::kOk);
   EXPECT_EQ(version_after(server::VersionMonitor::kInterval), "3.6.0");
   EXPECT_EQ(version_after(minutes(59)), "3.6.0");

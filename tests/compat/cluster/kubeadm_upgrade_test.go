@@ -29,18 +29,19 @@ type kubeadmUpgrade struct {
 	keys    []string // All acknowledged writes. The backup has only the first.
 }
 
-// expectRollback is the variable that the image for kubeadm sets. etcd ignores it.
-const expectRollback = "ETCD_EXPECT_ROLLBACK"
+// etcd ignores these variables.
+const (
+	expectRollback = "ETCD_EXPECT_ROLLBACK"
+	kubeadmImage   = "ETCD_DELAY_VERSION_UPGRADE" // The image for kubeadm sets it.
+)
 
-func usesKubeadmImage() bool { return os.Getenv(expectRollback) == "true" }
+func holdsVersion() bool {
+	return os.Getenv(expectRollback) == "true" || os.Getenv(kubeadmImage) == "true"
+}
 
 // startKubeadmUpgrade copies the directory of a running member, and then starts the new image on it.
 func startKubeadmUpgrade(t *testing.T, old peers.Program, size int) *kubeadmUpgrade {
 	u := copyRunningMember(t, old, size)
-	if old == ourProgram {
-		u.pretendOtherBuild(u.member.DataDir)
-		u.pretendOtherBuild(filepath.Join(u.backup, filepath.Base(u.member.DataDir)))
-	}
 	u.member.Stop()
 	u.start(ourProgram)
 	u.write("on the new image")
@@ -76,12 +77,6 @@ func copyRecursively(from, to string) string {
 	return ""
 }
 
-// pretendOtherBuild makes the next start an upgrade, although it runs the same binary.
-func (u *kubeadmUpgrade) pretendOtherBuild(dataDir string) {
-	path := filepath.Join(dataDir, "member", "GENERATION")
-	must(u.t, os.WriteFile(path, []byte("kvorum generation 1\n1\nan older build\n"), 0o600))
-}
-
 func (u *kubeadmUpgrade) write(key string) {
 	client := u.member.Client(u.t)
 	peers.Eventually(u.t, func() string {
@@ -97,20 +92,20 @@ func (u *kubeadmUpgrade) start(program peers.Program) {
 	u.cluster.Run(u.member, program)
 	if u.old == peers.Etcd35Program {
 		u.member.ExpectClusterVersion("3.5.0")
-	} else if u.old == peers.Etcd36Program && usesKubeadmImage() {
+	} else if u.old == peers.Etcd36Program && holdsVersion() {
 		u.member.ExpectClusterVersion("3.6.0")
 	}
 	u.member.Start()
 }
 
-// copyBackNested is the rollback of kubeadm 1.33 and 1.34. Its copy lands beside member/.
+// copyBackNested is the rollback of kubeadm 1.33 to 1.37. Its copy lands beside member/.
 func (u *kubeadmUpgrade) copyBackNested() {
 	if failure := copyRecursively(u.backup, u.member.DataDir); failure != "" {
 		u.t.Fatal(failure)
 	}
 }
 
-// replaceMemberDir is the rollback of later releases.
+// replaceMemberDir is a rollback by hand, or by a later release.
 func (u *kubeadmUpgrade) replaceMemberDir() {
 	// A running member may create a file during the removal.
 	peers.Eventually(u.t, func() string {
@@ -154,6 +149,20 @@ func (u *kubeadmUpgrade) expectRefusal(program peers.Program) {
 	u.member.Launch()
 	if code := u.member.WaitExit(); code != 1 || u.member.LoggedPart(reason) == before {
 		u.t.Fatalf("exit code %d, want 1 and %q", code, reason)
+	}
+}
+
+// expectExitOfEtcd checks that etcd needs no marker file to stay off a directory without a bbolt
+// file. The kubelet restarts it, and it then finds the file that its first attempt has created.
+func (u *kubeadmUpgrade) expectExitOfEtcd() {
+	u.t.Helper()
+	u.member.Becomes(u.old)
+	for range 2 {
+		served := u.member.Logged("ready to serve client requests")
+		u.member.Launch()
+		if code := u.member.WaitExit(); code == 0 || u.member.Logged("ready to serve client requests") > served {
+			u.t.Fatalf("etcd has served, and exited with code %d", code)
+		}
 	}
 }
 
@@ -201,7 +210,7 @@ func (u *kubeadmUpgrade) expectRefusalAndRemedy() {
 func failedPodWithNestedCopy(u *kubeadmUpgrade) {
 	next := u.old
 	if u.old != ourProgram {
-		usable := u.old == peers.Etcd35Program || len(u.cluster.Members) > 1 || usesKubeadmImage()
+		usable := u.old == peers.Etcd35Program || len(u.cluster.Members) > 1 || holdsVersion()
 		u.awaitEtcdDatabase(usable)
 		if !usable {
 			next = ourProgram
@@ -210,7 +219,7 @@ func failedPodWithNestedCopy(u *kubeadmUpgrade) {
 	u.member.Stop()
 	u.copyBackNested()
 	if next != u.old {
-		u.expectRefusal(u.old)
+		u.expectExitOfEtcd()
 	}
 	u.start(next)
 	u.expectAllWrites()
@@ -218,14 +227,6 @@ func failedPodWithNestedCopy(u *kubeadmUpgrade) {
 	u.member.Stop()
 	u.start(ourProgram) // The operator tries again.
 	u.expectAllWrites()
-}
-
-// failedPodWithReplacement replaces member/ while no member runs on it.
-func failedPodWithReplacement(u *kubeadmUpgrade) {
-	u.awaitEtcdDatabase(false)
-	u.member.Stop()
-	u.replaceMemberDir()
-	u.expectRefusalAndRemedy()
 }
 
 // failedHealthCheck replaces member/ under the new image, and only then restores the old image.
@@ -254,9 +255,6 @@ func TestAFailedKubeadmUpgradeIsSafeOrLoud(t *testing.T) {
 		{"nested/3.6", failedPodWithNestedCopy, v36, 3, false},
 		{"nested/kvorum", failedPodWithNestedCopy, ourProgram, 1, false},
 		{"nested/kvorum", failedPodWithNestedCopy, ourProgram, 3, false},
-		{"stopped/3.6", failedPodWithReplacement, v36, 1, true},
-		{"stopped/kvorum", failedPodWithReplacement, ourProgram, 1, true},
-		{"stopped/kvorum", failedPodWithReplacement, ourProgram, 3, false},
 		{"running/3.5", failedHealthCheck, v35, 1, true},
 		{"running/3.5", failedHealthCheck, v35, 3, false},
 		{"running/3.6", failedHealthCheck, v36, 1, false},
@@ -277,7 +275,7 @@ func TestTheKubeadmImageSurvivesARollback(t *testing.T) {
 	if peers.OriginalUnderTest(t) {
 		t.Skip("needs both programs")
 	}
-	t.Setenv(expectRollback, "true")
+	t.Setenv(kubeadmImage, "true")
 	t.Run("etcd 3.6 continues after its only member was converted", func(t *testing.T) {
 		u := startKubeadmUpgrade(t, peers.Etcd36Program, 1)
 		peers.Eventually(t, func() string {
@@ -288,6 +286,21 @@ func TestTheKubeadmImageSurvivesARollback(t *testing.T) {
 		})
 		failedPodWithNestedCopy(u)
 	})
+}
+
+func TestExpectRollbackRefusesACopyOfAStoppedMember(t *testing.T) {
+	if peers.OriginalUnderTest(t) {
+		t.Skip("needs both programs")
+	}
+	t.Setenv(expectRollback, "true")
+	for name, old := range map[string]peers.Program{"conversion": etcd, "upgrade": ourProgram} {
+		t.Run(name, func(t *testing.T) {
+			u := startKubeadmUpgrade(t, old, 1)
+			u.member.Stop()
+			u.replaceMemberDir()
+			u.expectRefusalAndRemedy()
+		})
+	}
 	t.Run("the new pod never starts", func(t *testing.T) {
 		u := copyRunningMember(t, ourProgram, 1)
 		u.member.Stop()
@@ -299,6 +312,58 @@ func TestTheKubeadmImageSurvivesARollback(t *testing.T) {
 		u.replaceMemberDir()
 		u.expectRefusalAndRemedy()
 	})
+}
+
+func TestEtcdutlRestoresAConvertedMember(t *testing.T) {
+	if peers.OriginalUnderTest(t) {
+		t.Skip("needs both programs")
+	}
+	for _, image := range []string{"false", "true"} {
+		t.Run("image="+image, func(t *testing.T) {
+			t.Setenv(kubeadmImage, image)
+			run := func(tool string, args ...string) {
+				t.Helper()
+				if out, err := exec.Command(peers.Tool(t, tool), args...).CombinedOutput(); err != nil {
+					t.Fatalf("%s: %v\n%s", tool, err, out)
+				}
+			}
+			u := copyRunningMember(t, peers.Etcd36Program, 1)
+			m, snapshot := u.member, filepath.Join(t.TempDir(), "snapshot.db")
+			memberDir := filepath.Join(m.DataDir, "member")
+			run("etcdctl", "--endpoints", m.URL(), "snapshot", "save", snapshot)
+			restore := func(dir string) {
+				run("etcdutl", "snapshot", "restore", snapshot, "--data-dir", dir, "--name", m.Name,
+					"--initial-cluster", u.cluster.InitialCluster(), "--initial-advertise-peer-urls", m.PeerURL)
+			}
+			// The migration is called off twice. The first time, kvorum is stopped too late.
+			for _, stopFirst := range []bool{false, true} {
+				m.Stop()
+				u.start(ourProgram)
+				restored := t.TempDir()
+				restore(restored)
+				if stopFirst {
+					m.Stop()
+				} else {
+					m.Pause()
+				}
+				must(t, os.RemoveAll(memberDir))
+				must(t, os.Rename(filepath.Join(restored, "member"), memberDir))
+				if !stopFirst {
+					m.Resume()
+					m.Terminate()
+				}
+				u.start(u.old)
+				u.expectAllWrites()
+			}
+			m.Stop()
+			u.start(ourProgram)
+			m.Stop()
+			must(t, os.Rename(memberDir, filepath.Join(t.TempDir(), "member")))
+			restore(m.DataDir)
+			m.Start()
+			u.expectAllWrites()
+		})
+	}
 }
 
 func TestAReplacedMemberDirIsRefusedAfterAKill(t *testing.T) {

@@ -160,8 +160,9 @@ func (n *node) prepare(archive string) string {
 	n.t.Helper()
 	n.importImage(pauseImage(n.t))
 	programs := filepath.Dir(peers.Kvorum(n.t))
-	n.run(fmt.Sprintf("mkdir bin && ln -s %s/kvorum{ctl,utl} %s bin/ && ln -s %s %s",
-		programs, peers.ToolPath("etcdctl"), archive, "kvorum-v0-kubeadm-amd64.tar"))
+	n.run(fmt.Sprintf("mkdir bin && ln -s %s/kvorum{ctl,utl} %s %s bin/ && ln -s %s %s",
+		programs, peers.ToolPath("etcdctl"), peers.ToolPath("etcdutl"),
+		archive, "kvorum-v0-kubeadm-amd64.tar"))
 	n.run(n.manual.importImage)
 	return strings.TrimSpace(n.run(`ctr -n k8s.io images list -q | grep -oP 'kvorum/etcd:\K.*'`))
 }

@@ -228,6 +228,18 @@ func (n *node) restore(others ...*node) {
 	}
 }
 
+// restoreWithEtcdutl stops the only member, moves its member/ away, and restores the snapshot from
+// before the last conversion to `dataDir`.
+func (n *node) restoreWithEtcdutl(dataDir string) {
+	n.t.Helper()
+	n.run(n.manual.stopMember)
+	n.run(`mv /var/lib/etcd/member "$(mktemp -d -p .)"`)
+	url := "https://" + n.address + ":2380"
+	n.run("etcdutl snapshot restore before-kvorum.db --bump-revision 1000000000 --mark-compacted" +
+		" --data-dir " + dataDir + " --name " + n.name +
+		" --initial-cluster " + n.name + "=" + url + " --initial-advertise-peer-urls " + url)
+}
+
 // reset runs `kubeadm reset`, and checks that it empties the directories of the data and the PKI.
 func (n *node) reset() {
 	n.t.Helper()

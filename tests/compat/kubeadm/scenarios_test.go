@@ -120,6 +120,20 @@ func TestOnNodeFromEtcdAndBack(t *testing.T) {
 		n.rollBack(peers.ToolPath("etcd-3.6"))
 		n.expectMembers(1, "etcd 3.6")
 	})
+
+	// etcd's own restore procedures must work within the hour after a conversion.
+	n.run("cp /etc/kubernetes/manifests/etcd.yaml stock-etcd.yaml")
+	n.convert(addRelease("1.11.0"))
+	n.run(m.stopAPIServer)
+	n.restoreWithEtcdutl("/var/lib/etcd")
+	n.run(m.startMember)
+	n.expectMembers(1, "kvorum")
+	n.restoreWithEtcdutl("restored")
+	n.run("mv restored/member /var/lib/etcd/ && cp stock-etcd.yaml /etc/kubernetes/etcd.yaml")
+	n.run(m.startMember)
+	n.eventually("etcdctl endpoint health")
+	n.run(m.startAPIServer)
+	w.step("resume after the migration is called off", func() { n.expectMembers(1, "etcd 3.6") })
 }
 
 func TestOnNodeNewClusterGrowsAndShrinks(t *testing.T) {

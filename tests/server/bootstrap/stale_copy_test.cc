@@ -25,17 +25,21 @@ class StaleCopyTest : public ::testing::Test {
 
   StaleCopyTest() { Reset(); }
 
-  // Leaves a new member that build "a" has started.
+  // Leaves a member of generation 1.
   void Reset() {
     CHECK_OK(env_.RemoveAll(paths_.data));
     CHECK_OK(env_.CreateDirs(paths_.snap));
-    EXPECT_FALSE(Start({.member = kSelf, .build = "a", .is_new = true}));
+    EXPECT_TRUE(StartGuarded());
+    CHECK_OK(CompleteUpgrade(env_, paths_));
     env_.SyncEverything();
   }
   bool Start(const MemberStart& start) { return RecordMemberStart(env_, paths_, start).value(); }
+  bool StartGuarded(MemberId member = kSelf) {
+    return Start({.member = member, .build = "a", .expect_rollback = true});
+  }
   void Convert() {
     CHECK_OK(env_.CreateDirs("/data/member/etcd-original"));
-    EXPECT_TRUE(Start({.member = kSelf, .build = "a", .follows_etcd = true}));
+    EXPECT_TRUE(StartGuarded());
   }
   std::string Evidence() { return FindStaleCopyEvidence(env_, paths_, kSelf).value().value_or(""); }
   Names List() { return env_.List(paths_.data).value(); }
@@ -47,8 +51,24 @@ class StaleCopyTest : public ::testing::Test {
                          .snap = "/data/member/snap"};
 };
 
-TEST_F(StaleCopyTest, ARestartLeavesNothingOutsideTheMemberDirectory) {
+TEST_F(StaleCopyTest, ByDefaultAnUpgradeOrAConversionLeavesNothingOutsideTheMemberDirectory) {
+  ASSERT_OK(env_.CreateDirs("/data/member/etcd-original"));
+  EXPECT_FALSE(Start({.member = kSelf, .build = "b"}));
+  EXPECT_EQ(List(), Names{"member"});
+}
+
+TEST_F(StaleCopyTest, ByDefaultTheMarkersOfACurrentMemberAreRemoved) {
+  Convert();
   EXPECT_FALSE(Start({.member = kSelf, .build = "a"}));
+  EXPECT_EQ(List(), Names{"member"});
+}
+
+TEST_F(StaleCopyTest, ByDefaultTheMarkersOfACopyStayUntilARestore) {
+  Convert();
+  ASSERT_OK(env_.RemoveFile(kGeneration));
+  Start({.member = kSelf, .build = "a"});
+  EXPECT_EQ(List(), (Names{"member", "proxy", "upgrade-2-00000000000000ab"}));
+  Start({.member = kSelf, .build = "a", .is_new = true});
   EXPECT_EQ(List(), Names{"member"});
 }
 
@@ -56,14 +76,14 @@ TEST_F(StaleCopyTest, Format1) {
   EXPECT_EQ(env_.ReadFile(kGeneration).value(), "kvorum generation 1\n1\na\n");
   ASSERT_OK(env_.WriteFile(kGeneration, "kvorum generation 1\n41\na\na later field\n"));
   EXPECT_FALSE(Start({.member = kSelf, .build = "a"}));
-  EXPECT_TRUE(Start({.member = kSelf, .build = "b"}));
+  EXPECT_TRUE(StartGuarded());
   EXPECT_EQ(List(), (Names{"member", "upgrade-42-00000000000000ab"}));
 }
 
 TEST_F(StaleCopyTest, DetectsACopyFromBeforeAnUpgrade) {
-  ASSERT_TRUE(Start({.member = kSelf, .build = "b"}));
+  ASSERT_TRUE(StartGuarded());
   const std::string copy = env_.ReadFile(kGeneration).value();
-  ASSERT_TRUE(Start({.member = kSelf, .build = "c"}));
+  ASSERT_TRUE(StartGuarded());
   EXPECT_EQ(Evidence(), "");
   // The copy also brings back the evidence of its own time.
   ASSERT_OK(env_.WriteFile(kGeneration, copy));
@@ -81,8 +101,8 @@ TEST_F(StaleCopyTest, DetectsACopyFromBeforeAConversion) {
 
 TEST_F(StaleCopyTest, AnUpgradeSurvivesARestartUntilItIsComplete) {
   Convert();
-  EXPECT_TRUE(Start({.member = kSelf, .build = "a"}));
-  EXPECT_EQ(List(), (Names{"member", "proxy", "upgrade-2-00000000000000ab"}));
+  EXPECT_TRUE(StartGuarded());
+  EXPECT_EQ(List(), (Names{"member", "proxy", "upgrade-3-00000000000000ab"}));
   ASSERT_OK(CompleteUpgrade(env_, paths_));
   EXPECT_EQ(List(), Names{"member"});
 }
@@ -97,7 +117,7 @@ TEST_F(StaleCopyTest, EtcdIsBlockedOnlyWithoutItsDatabase) {
 }
 
 TEST_F(StaleCopyTest, ARecordedCopyStaysUntilTheMemberIsNew) {
-  ASSERT_TRUE(Start({.member = kSelf, .build = "b"}));
+  ASSERT_TRUE(StartGuarded());
   ASSERT_OK(RecordStaleCopy(env_, paths_));
   ASSERT_OK(CompleteUpgrade(env_, paths_));
   EXPECT_EQ(List(), (Names{"member", "proxy", "stale-copy"}));
@@ -107,11 +127,11 @@ TEST_F(StaleCopyTest, ARecordedCopyStaysUntilTheMemberIsNew) {
 
 // etcd and earlier releases neither write GENERATION nor remove the evidence.
 TEST_F(StaleCopyTest, AMemberThatAnotherProgramReplacedIsNoCopy) {
-  ASSERT_TRUE(Start({.member = kSelf, .build = "b"}));
+  ASSERT_TRUE(StartGuarded());
   ASSERT_OK(env_.RemoveFile(kGeneration));
   const MemberId successor(0xcd);
   EXPECT_EQ(FindStaleCopyEvidence(env_, paths_, successor).value(), std::nullopt);
-  EXPECT_TRUE(Start({.member = successor, .build = "b"}));
+  EXPECT_TRUE(StartGuarded(successor));
   EXPECT_EQ(List(), (Names{"member", "upgrade-1-00000000000000cd"}));
 }
 
@@ -141,11 +161,13 @@ TEST_F(StaleCopyTest, APowerCutNeitherForgesNorLosesEvidence) {
     Reset();
     const std::string copy = env_.ReadFile(kGeneration).value();
     env_.Inject({.nth = n, .power_off = true});
-    const bool finished = RecordMemberStart(env_, paths_, {.member = kSelf, .build = "b"}).ok();
+    const bool finished =
+        RecordMemberStart(env_, paths_, {.member = kSelf, .build = "b", .expect_rollback = true})
+            .ok();
     if (finished) env_.PowerOff();
     env_.PowerOn();
     EXPECT_EQ(Evidence(), "");
-    EXPECT_TRUE(Start({.member = kSelf, .build = "b"}));
+    EXPECT_TRUE(StartGuarded());
     ASSERT_OK(env_.WriteFile(kGeneration, copy));
     EXPECT_NE(Evidence(), "");
     if (finished) break;

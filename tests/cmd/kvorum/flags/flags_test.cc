@@ -403,6 +403,14 @@ TEST(FlagsTest, CheckpointsWithoutPersistenceGetAWarning) {
               ::testing::Contains(StartsWith("Detected that checkpointing is enabled without")));
 }
 
+TEST(FlagsTest, AnExplicitExpectRollbackAlsoDecidesTheVersionDelay) {
+  EXPECT_FALSE(Start({}).delay_version_upgrade);
+  EXPECT_TRUE(Start({"--delay-version-upgrade"}).delay_version_upgrade);
+  EXPECT_FALSE(Start({"--delay-version-upgrade"}).expect_rollback);
+  EXPECT_TRUE(Start({"--expect-rollback"}).delay_version_upgrade);
+  EXPECT_FALSE(Start({"--delay-version-upgrade", "--expect-rollback=false"}).delay_version_upgrade);
+}
+
 TEST(FlagsTest, CompactionDowngradeAndMemoryLockSettings) {
   const server::Config config =
       Accept({"--compaction-batch-limit=5", "--compaction-sleep-interval=1s",
