@@ -54,12 +54,19 @@ void AttachToGuard(server::DirectoryGuard& guard, server::EtcdServer& member,
     member.Fence(loss);
     record();
   };
-  const auto others_serve = [&member, record](TimePoint lost_at) {
-    const bool serve = member.OthersServe(lost_at);
+  const auto have_returned = [directories, record] {
     record();
-    return serve;
+    return directories->HaveReturned();
   };
-  guard.Attach({.fence = fence, .others_serve = others_serve});
+  const auto unfence = [&member, directories]() -> Status {
+    RETURN_IF_ERROR(directories->CheckUnusedByOthers());
+    return member.Unfence();
+  };
+  guard.Attach(
+      {.fence = fence,
+       .others_serve = [&member](TimePoint lost_at) { return member.OthersServe(lost_at); },
+       .have_returned = have_returned,
+       .unfence = unfence});
 }
 
 bool RecordReplacedMemberDir(server::MemberDirectories& directories, MemberId member,

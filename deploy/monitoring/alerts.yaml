@@ -284,7 +284,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A directory of {{ $labels.instance }} was deleted or replaced"
-          description: "Run `kvorumctl status` for details. Do not restart it yet, because its open files may be the only copy. Save them with `etcdctl snapshot save FILE` at its endpoint, and then restore the mount or replace the member. See docs/lost-directory.md#rescue-the-data."
+          description: "Run `kvorumctl status` for details. If the directory was moved or unmounted, put it back, and the member resumes. Otherwise its open files may be the only copy, so first run `etcdctl snapshot save FILE` at its endpoint. Then restart the member if its directory is back, or else replace it. See docs/lost-directory.md#rescue-the-data."
       - alert: kvorumDirectoryChanged
         expr: max by (job) (kvorum_health_condition{condition="directory_changed"}) == 1
         for: 0m

@@ -105,9 +105,10 @@ constexpr Fault kFaults[] = {
    .page = "docs/lost-directory.md#rescue-the-data",
    .meaning = "A directory of {} was deleted or replaced, so it no longer votes or accepts "
               "writes.",
-   .remedy = "Do not restart it yet, because its open files may be the only copy. Save them with "
-             "`etcdctl snapshot save FILE` at its endpoint, and then restore the mount or replace "
-             "the member.",
+   .remedy = "If the directory was moved or unmounted, put it back, and the member resumes. "
+             "Otherwise its open files may be the only copy, so first run `etcdctl snapshot save "
+             "FILE` at its endpoint. Then restart the member if its directory is back, or else "
+             "replace it.",
    .condition = "directory_lost", .unready = kYes,
    .alert = {"kvorumDirectoryLost", kPerMember, "== 1", "0m",
              "A directory of {{ $labels.instance }} was deleted or replaced"}},

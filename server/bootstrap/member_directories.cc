@@ -1,9 +1,11 @@
 #include "server/bootstrap/member_directories.h"
 
+#include <algorithm>
 #include <string_view>
 
 #include "base/files/durable_dirs.h"
 #include "mvcc/backend/store_dir.h"
+#include "server/bootstrap/etcd_files.h"
 
 namespace kvorum::server {
 namespace {
@@ -46,11 +48,39 @@ std::optional<Condition> MemberDirectories::FindLoss() {
   const std::optional<PinnedEnv::Loss> loss = env_.FindLoss(
       [this](const std::string& path, PinnedEnv::Held held) { return HoldsData(path, held); });
   if (!loss) return std::nullopt;
+  lost_.insert(loss->path);
   std::string subject = "data";
   if (loss->path == paths_.wal || loss->path.ends_with(".wal")) subject = "wal";
   if (loss->path == paths_.snap) subject = "snap";
   return Condition{
       .type = ConditionType::kDirectoryLost, .subject = subject, .detail = loss->ToString()};
+}
+
+bool MemberDirectories::HaveReturned() {
+  if (FindLoss()) return false;
+  // That proves nothing about a path that cannot be resolved, or a lost file that is now closed.
+  std::set<std::string> found;
+  bool resolved = true;
+  const auto select = [&](const std::string& path, PinnedEnv::Held held) {
+    if (!HoldsData(path, held)) return false;
+    resolved = resolved && PosixEnv().Stat(path).ok();
+    found.insert(path);
+    return true;
+  };
+  if (env_.FindLoss(select) || !resolved || !std::ranges::includes(found, lost_)) return false;
+  lost_.clear();
+  return true;
+}
+
+// The locks keep kvorum and its tools out. etcd writes snap/db before it finds the WAL locked.
+Status MemberDirectories::CheckUnusedByOthers() {
+  const std::optional<PinnedEnv::Loss> lock = env_.FindLoss(
+      [](const std::string& path, PinnedEnv::Held) { return LastComponent(path) == "LOCK"; });
+  if (lock) return absl::FailedPreconditionError("another process has removed " + lock->path);
+  ASSIGN_OR_RETURN(const bool has_database, env_.CheckExists(paths_.etcd_database()));
+  ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env_, paths_));
+  if (!has_database || own) return absl::OkStatus();
+  return absl::FailedPreconditionError("another process has written " + paths_.etcd_database());
 }
 
 bool MemberDirectories::IsMemberDirRecreated() {

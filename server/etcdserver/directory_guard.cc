@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/log/log.h"
+#include "base/strings.h"
 
 namespace kvorum::server {
 namespace {
@@ -50,7 +51,8 @@ bool DirectoryGuard::IsFailureDueToLoss() {
     }
     if (!changed_.WaitUntil(mutex_, deadline)) break;
   }
-  return state_ == State::kLost;
+  failed_ = state_ == State::kLost;
+  return failed_;
 }
 
 bool DirectoryGuard::Stop() {
@@ -83,30 +85,65 @@ std::optional<Condition> DirectoryGuard::AwaitLoss() {
   }
 }
 
-void DirectoryGuard::Run() {
-  const std::optional<Condition> loss = AwaitLoss();
-  if (!loss) return;
-  std::optional<Member> member;
+Status DirectoryGuard::LiftFence(const Member& member) {
+  const Status failure = absl::AbortedError("a write has failed");
   {
     absl::MutexLock lock(&mutex_);
-    if (state_ == State::kLost) member = member_;
+    if (failed_) return failure;
   }
-  if (!member) return options_.exit("a directory of this member was lost during startup", *loss);
+  // The state changes last, because Stop then allows the destruction of the member.
+  RETURN_IF_ERROR(member.unfence());
+  absl::MutexLock lock(&mutex_);
+  if (failed_) return failure;  // The caller fences the member again for this new reason.
+  state_ = State::kChecking;
+  return absl::OkStatus();
+}
+
+bool DirectoryGuard::FenceUntilReturn(const Member& member, const Condition& loss) {
   const TimePoint lost_at = SystemClock().Now();
-  member->fence(*loss);
+  Condition reported = loss;
+  member.fence(reported);
   for (TimePoint next_log = lost_at;; std::this_thread::sleep_for(options_.interval)) {
     const TimePoint now = SystemClock().Now();
     if (now >= next_log) {
       LOG_ERROR(
           "a directory of this member is lost; it no longer votes or accepts writes, and stays up "
           "unless a quorum of other members serves, because it may hold the only copy of the data",
-          {"directory", loss->subject}, {"error", loss->detail}, {"next-step", kRescueNextStep});
+          {"directory", loss.subject}, {"error", reported.detail}, {"next-step", kRescueNextStep});
       next_log = now + kLossReminderInterval;
     }
-    if (now >= lost_at + options_.grace && member->others_serve(lost_at)) break;
+    const bool others_serve = now >= lost_at + options_.grace && member.others_serve(lost_at);
+    std::string detail = loss.detail;
+    if (member.have_returned()) {
+      const Status lifted = LiftFence(member);
+      if (lifted.ok()) return true;
+      detail = StrCat("The directory is back, but ", lifted.message(),
+                      ". Save a snapshot, and restart this member.");
+    }
+    if (others_serve) return false;
+    if (std::exchange(reported.detail, detail) != detail) {
+      member.fence(reported);
+      next_log = now;
+    }
   }
-  options_.exit(
-      "a directory of this member is lost, and a quorum of other members serves without it", *loss);
+}
+
+void DirectoryGuard::Run() {
+  while (const std::optional<Condition> loss = AwaitLoss()) {
+    std::optional<Member> member;
+    {
+      absl::MutexLock lock(&mutex_);
+      if (state_ == State::kLost) member = member_;
+    }
+    if (!member) return options_.exit("a directory of this member was lost during startup", *loss);
+    if (!FenceUntilReturn(*member, *loss)) {
+      return options_.exit(
+          "a directory of this member is lost, and a quorum of other members serves without it",
+          *loss);
+    }
+    LOG_INFO("the lost directory is back; this member votes and accepts writes again",
+             {"directory", loss->subject});
+  }
 }
 
 }  // namespace kvorum::server

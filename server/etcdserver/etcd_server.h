@@ -79,9 +79,12 @@ class EtcdServer final : public Server {
   // Returns the view through which features attach to this member; see server/extension/host.h.
   ExtensionHost host();
   // Reacts to the loss of a directory: the member raises the condition, leaves every quorum and
-  // fails all writes with kStopped, permanently. It still serves reads and snapshots. WaitReady
+  // fails all writes with kStopped. It still serves reads and snapshots. WaitReady
   // returns false if the member was not ready yet.
   void Fence(Condition loss);
+  // Reverses Fence once the directories are back. Otherwise returns a clause that says why this
+  // member cannot continue. Blocks. REQUIRES: Stop() was not called.
+  Status Unfence();
   // Returns true if a quorum of other members has just confirmed a leader, and holds the data of
   // this member, which was fenced at `lost_at`. Blocks. REQUIRES: Start() was called.
   bool OthersServe(TimePoint lost_at);

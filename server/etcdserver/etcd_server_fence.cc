@@ -1,5 +1,6 @@
 // How EtcdServer behaves after the loss of its data or WAL directory; see directory_guard.h.
 
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -11,7 +12,7 @@ namespace kvorum::server {
 
 void EtcdServer::Fence(Condition loss) {
   loss.members = {identity_.member};
-  raft_.Fence();
+  raft_.SetFenced(true);
   wait_list_.Close(Error::kStopped);
   // These jobs rewrite files of the backend, which must now stay as they are.
   compactions_.Close(Error::kStopped);
@@ -23,6 +24,28 @@ void EtcdServer::Fence(Condition loss) {
   if (loss.subject != "data") flush_job_->RunSoon();
   conditions_.Raise(std::move(loss));
   publisher_.Stop();
+}
+
+Status EtcdServer::Unfence() {
+  if (!publisher_.ready()) return absl::FailedPreconditionError("the loss interrupted the startup");
+  if (conditions_.HasAny(ConditionType::kDiskFailing)) {
+    return absl::UnavailableError("its disk rejects writes");
+  }
+  // This reveals a write that has failed in the background.
+  if (const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable()) {
+    RETURN_IF_ERROR(store->backend().Flush(), "a write has failed");
+  }
+  raft_.SetFenced(false);
+  wait_list_.Reopen();
+  compactions_.Reopen();
+  compactions_.RunSoon();
+  defragmenter_.Reopen();
+  defragmenter_.RunSoon();
+  for (const Condition& active : conditions_.Active()) {
+    if (active.type == ConditionType::kDirectoryLost)
+      conditions_.Clear(active.type, active.subject);
+  }
+  return absl::OkStatus();
 }
 
 bool EtcdServer::OthersServe(TimePoint lost_at) {

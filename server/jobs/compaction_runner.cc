@@ -103,6 +103,11 @@ bool CompactionRunner::Abandon(Waiter* waiter) {
   return std::erase_if(waiting_, [&](const Waiting& w) { return w.waiter == waiter; }) > 0;
 }
 
+void CompactionRunner::Reopen() {
+  absl::MutexLock lock(&mutex_);
+  closed_ = false;
+}
+
 void CompactionRunner::Close(Error error) {
   std::vector<Waiter*> all;
   {

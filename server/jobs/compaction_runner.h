@@ -83,6 +83,8 @@ class CompactionRunner final : public Job {
   bool Abandon(Waiter* waiter);
   // Fails all waiters with `error` and rejects new ones.
   void Close(Error error);
+  // Accepts waiters again after Close.
+  void Reopen();
 
  private:
   struct Waiting {

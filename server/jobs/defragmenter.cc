@@ -152,6 +152,11 @@ bool Defragmenter::Abandon(Waiter* waiter) {
   return std::erase(next_, waiter) + std::erase(waiting_, waiter) > 0;
 }
 
+void Defragmenter::Reopen() {
+  absl::MutexLock lock(&mutex_);
+  closed_ = false;
+}
+
 void Defragmenter::Close(Error error) {
   std::vector<Waiter*> all;
   {

@@ -53,6 +53,8 @@ class Defragmenter final : public Job {
   bool Abandon(Waiter* waiter);
   // Stops the run, fails all waiters with `error` and rejects new ones.
   void Close(Error error);
+  // Accepts waiters again after Close.
+  void Reopen();
 
  private:
   // The sizes that the server log reports for a run.

@@ -61,9 +61,11 @@ void DifferenceReporter::Report(const OlderEntries::Finding& finding,
   if (finding.changes_keys) return;
   const bool of_learner = finding.difference == ReleaseDifference::kLearnerUpdate;
   if (of_learner) learners_.push_back(finding.subject);
+  // A replaced member may receive either state, so no event proves that users are equal again.
+  const char* const end = of_learner ? "" : " After the repair, restart this member to clear this.";
   Raise(of_learner ? finding.subject : kOlderAuthSubject,
         StrCat("Raft entry ", finding.index.value(), " (", finding.request,
-               ") had different results: ", reason, ". See docs/older-etcd.md."));
+               ") had different results: ", reason, ". See docs/older-etcd.md.", end));
 }
 
 void DifferenceReporter::Raise(const std::string& subject, std::string detail) const {

@@ -16,8 +16,9 @@ namespace kvorum::server {
 
 class RaftFence {
  public:
-  // Fences the member permanently. These two methods are thread-safe.
-  void Raise() { raised_.store(true); }
+  // These two methods are thread-safe. To Raft, a fence that is lifted was a loss of messages, and
+  // the next tick of DiskStall allows campaigns again.
+  void Set(bool raised) { raised_.store(raised); }
   bool raised() const { return raised_.load(); }
 
   // Returns false if an incoming message must be dropped.

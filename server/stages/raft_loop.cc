@@ -134,8 +134,8 @@ void RaftLoop::OnSnapshotSent(MemberId to, bool ok) {
   });
 }
 
-void RaftLoop::Fence() {
-  fence_.Raise();
+void RaftLoop::SetFenced(bool fenced) {
+  fence_.Set(fenced);
   Run([](raft::RawNode&) {});  // Wakes the loop.
 }
 

@@ -114,8 +114,8 @@ class RaftLoop : public Stage {
   bool Run(std::function<void(raft::RawNode&)> work);
   // Reports that the transport has delivered, or failed to deliver, a snapshot passed to `send`.
   void OnSnapshotSent(MemberId to, bool ok);
-  // Takes this member out of every quorum, permanently; see RaftFence.
-  void Fence();
+  // Takes this member out of every quorum, or lets it return; see RaftFence.
+  void SetFenced(bool fenced);
   // Signals that the ReadIndexQueue has new reads.
   void WakeForReads();
   // Reports completed WAL writes. The calling thread must be allowed to block, because it may apply

@@ -191,6 +191,11 @@ bool WaitList::Abandon(ProposalWaiter* waiter) {
   return false;
 }
 
+void WaitList::Reopen() {
+  absl::MutexLock lock(&mutex_);
+  closed_ = false;
+}
+
 void WaitList::Close(Error error) {
   {
     absl::MutexLock lock(&mutex_);

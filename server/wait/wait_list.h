@@ -89,6 +89,8 @@ class WaitList {
   void FailAll(Error error);
   // Like FailAll, and also rejects new waiters.
   void Close(Error error);
+  // Accepts waiters again after Close.
+  void Reopen();
 
   size_t size() const;
 

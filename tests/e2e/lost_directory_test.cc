@@ -234,6 +234,22 @@ TEST_F(LostDirectoryTest, NoMemberExitsWhenAllLoseTheirData) {
   }
 }
 
+TEST_F(LostDirectoryTest, AllMembersResumeWhenTheirDirectoriesAreLinkedBack) {
+  Cluster cluster({.dir = dir_.path()});
+  cluster.Start();
+  PutKeys(cluster.endpoint(0), 3);
+  const auto moved = [&](size_t i) { return cluster.data_dir(i) + ".moved"; };
+  for (size_t i = 0; i < cluster.size(); ++i) fs::rename(cluster.data_dir(i), moved(i));
+  for (size_t i = 0; i < cluster.size(); ++i) {
+    ASSERT_TRUE(cluster.member(i).WaitForOutput(kFenced)) << cluster.member(i).output();
+  }
+  for (size_t i = 0; i < cluster.size(); ++i) fs::create_symlink(moved(i), cluster.data_dir(i));
+  for (size_t i = 0; i < cluster.size(); ++i) PutKeys(cluster.endpoint(i), 5);
+  cluster.Stop();
+  cluster.Start();
+  EXPECT_EQ(CountKeys(cluster.endpoint(0)), 5);
+}
+
 TEST_F(LostDirectoryTest, AnEmptyClusterWithTheSameIdsIsNoReasonToExit) {
   Cluster cluster({.dir = dir_.path()});
   cluster.Start();

@@ -189,6 +189,15 @@ func displacedDirectory(tr *trial) {
 		checks, undos = append(checks, tr.seal(foreign)), append(undos, undo)
 	})
 	tr.expect(tr.lossOfDirectory(victims))
+	// Without a quorum no member exits, so they must resume when their directories return.
+	if tr.quorumWithout(victims...) == nil && tr.choose("the members", "restart", "resume") == "resume" {
+		tr.atOneInstant(victims, func(m *member) {
+			i := slices.Index(victims, m)
+			checks[i]()
+			undos[i]()
+		})
+		return
+	}
 	tr.stop(victims...)
 	for _, step := range slices.Concat(checks, undos) {
 		step()

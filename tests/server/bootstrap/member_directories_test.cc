@@ -71,6 +71,35 @@ TEST_F(MemberDirectoriesTest, OnlyADeletedMemberDirectoryCountsAsRecreated) {
   EXPECT_FALSE(directories_.IsMemberDirRecreated());
 }
 
+TEST_F(MemberDirectoriesTest, OnlyTheSameInodesCountAsReturned) {
+  namespace fs = std::filesystem;
+  Hold("wal/tail.wal", OpenMode::kReadWrite);
+  fs::rename(dir_ / "wal", dir_ / "moved");
+  EXPECT_FALSE(directories_.HaveReturned());
+  fs::copy(dir_ / "moved", dir_ / "copy");
+  // The link to itself cannot be resolved, which proves neither a loss nor a return.
+  for (const std::string target : {"copy", "wal", "moved"}) {
+    fs::remove(dir_ / "wal");
+    fs::create_symlink(dir_ / target, dir_ / "wal");
+    EXPECT_EQ(directories_.HaveReturned(), target == "moved") << target;
+  }
+  fs::rename(dir_ / "copy/tail.wal", dir_ / "wal/tail.wal");
+  EXPECT_FALSE(directories_.HaveReturned());
+  files_.clear();
+  EXPECT_FALSE(directories_.HaveReturned()) << "closing a lost file does not bring it back";
+}
+
+TEST_F(MemberDirectoriesTest, FindsTheTracesOfOtherProcesses) {
+  Hold("data/member/LOCK", OpenMode::kReadWrite);
+  ASSERT_OK(PosixEnv().WriteFile(dir_ / "data/member/snap/db", ""));
+  EXPECT_FALSE(directories_.CheckUnusedByOthers().ok());
+  std::filesystem::remove(dir_ / "data/member/snap/db");
+  EXPECT_OK(directories_.CheckUnusedByOthers());
+  std::filesystem::remove(dir_ / "data/member/LOCK");
+  ASSERT_OK(PosixEnv().WriteFile(dir_ / "data/member/LOCK", ""));
+  EXPECT_FALSE(directories_.CheckUnusedByOthers().ok());
+}
+
 TEST_F(MemberDirectoriesTest, TheAuditDirectoryMayBeRecreated) {
   Hold("data/audit/audit.log", OpenMode::kReadWrite);
   EXPECT_EQ(LossAfterRemoving("data/audit"), "");

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <climits>
 #include <memory>
 
 #include "base/threads/notification.h"
@@ -19,11 +20,13 @@ class DirectoryGuardTest : public ::testing::Test {
   struct World {
     std::atomic<bool> lost = false;
     std::atomic<bool> open_data = false;
+    std::atomic<bool> others_serve = false;
+    std::atomic<bool> used_by_others = false;
     std::atomic<bool> hang = false;
     std::atomic<int> checks_of_loss = 0;
     std::atomic<int> probes = 0;
     std::atomic<Duration> first_probe_after = Duration::zero();
-    Notification hanging, released, checked_repeatedly, fenced, exited;
+    Notification hanging, released, checked_repeatedly, fenced, unfenced, told_to_restart, exited;
   };
 
   void Start(Duration interval = std::chrono::milliseconds(1), Duration check_timeout = kLong) {
@@ -46,14 +49,38 @@ class DirectoryGuardTest : public ::testing::Test {
   }
   // The other members serve from the given probe on.
   void Attach(int serving_from) {
-    guard_->Attach({.fence = [world = world_](const Condition&) { world->fenced.Notify(); },
+    const auto fence = [world = world_](const Condition& loss) {
+      (loss.detail.ends_with("restart this member.") ? world->told_to_restart : world->fenced)
+          .Notify();
+    };
+    const auto unfence = [world = world_] {
+      if (world->used_by_others) return absl::FailedPreconditionError("it was used");
+      world->unfenced.Notify();
+      return absl::OkStatus();
+    };
+    guard_->Attach({.fence = fence,
                     .others_serve =
                         [world = world_, serving_from](TimePoint lost_at) {
                           if (++world->probes == 1) {
                             world->first_probe_after = SystemClock().Now() - lost_at;
                           }
-                          return world->probes >= serving_from;
-                        }});
+                          return world->probes >= serving_from || world->others_serve;
+                        },
+                    .have_returned = [world = world_] { return !world->lost; },
+                    .unfence = unfence});
+  }
+  void StartAndLoseDirectory() {
+    Start();
+    Attach(/*serving_from=*/INT_MAX);
+    world_->lost = true;
+    ASSERT_TRUE(world_->fenced.WaitFor(kLong));
+  }
+  void ExpectRestartAfterReturn() {
+    world_->lost = false;
+    EXPECT_TRUE(world_->told_to_restart.WaitFor(kLong));
+    world_->others_serve = true;
+    EXPECT_TRUE(world_->exited.WaitFor(kLong));
+    EXPECT_FALSE(world_->unfenced.WaitFor(Duration::zero()));
   }
 
   const std::shared_ptr<World> world_ = std::make_shared<World>();
@@ -71,6 +98,28 @@ TEST_F(DirectoryGuardTest, ExitsOnlyAfterTheGracePeriodAndOnceTheOthersServe) {
   EXPECT_EQ(world_->probes, 5);
   EXPECT_GE(world_->first_probe_after.load(), grace_);
   EXPECT_FALSE(guard_->Stop());
+}
+
+TEST_F(DirectoryGuardTest, LiftsTheFenceAndDetectsTheNextLoss) {
+  StartAndLoseDirectory();
+  world_->lost = false;
+  ASSERT_TRUE(world_->unfenced.WaitFor(kLong));
+  world_->lost = true;
+  world_->others_serve = true;
+  EXPECT_TRUE(world_->exited.WaitFor(kLong));
+  EXPECT_EQ(world_->checks_of_loss, 2);
+}
+
+TEST_F(DirectoryGuardTest, AFailedWriteRequiresARestart) {
+  StartAndLoseDirectory();
+  ASSERT_TRUE(guard_->IsFailureDueToLoss());
+  ExpectRestartAfterReturn();
+}
+
+TEST_F(DirectoryGuardTest, AUseByAnotherProcessRequiresARestart) {
+  StartAndLoseDirectory();
+  world_->used_by_others = true;
+  ExpectRestartAfterReturn();
 }
 
 TEST_F(DirectoryGuardTest, AMemberThatWaitsWithoutDataExits) {

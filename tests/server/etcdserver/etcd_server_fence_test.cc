@@ -72,5 +72,44 @@ TEST(FenceTest, TheOnlyMemberFailsPendingWritesAndServesReads) {
   EXPECT_EQ(cluster.at(0).conditions().Active()[0].members, std::vector{cluster.IdOf(0)});
 }
 
+TEST(FenceTest, AClusterResumesWhenItsFencesAreLifted) {
+  for (const size_t size : {1, 3}) {
+    ClusterHarness cluster(size);
+    cluster.OpenAndWaitReady();
+    for (size_t i = 0; i < size; ++i) FenceMember(cluster, i);
+    cluster.StepFor(kManyElections);
+    for (size_t i = 0; i < size; ++i) ASSERT_OK(cluster.at(i).Unfence());
+    ASSERT_TRUE(cluster.StepUntil([&] { return cluster.leader() != kNobody; }));
+    for (size_t i = 0; i < size; ++i) {
+      EXPECT_EQ(cluster.Put(i, "a", "1"), Error::kOk);
+      EXPECT_TRUE(cluster.at(i).conditions().Active().empty());
+    }
+    TestWait compacted;
+    TestWait defragmented;
+    cluster.at(0).WaitCompacted(&compacted);
+    cluster.at(0).Defragment(&defragmented);
+    ASSERT_TRUE(cluster.StepUntil([&] { return compacted.done() && defragmented.done(); }));
+    EXPECT_EQ(compacted.error, Error::kOk);
+    EXPECT_EQ(defragmented.error, Error::kOk);
+  }
+}
+
+TEST(FenceTest, AMemberThatWasNotReadyStaysFenced) {
+  ClusterHarness cluster(3);
+  ASSERT_OK(cluster.Open(0));
+  FenceMember(cluster, 0);
+  EXPECT_FALSE(cluster.at(0).Unfence().ok());
+  EXPECT_TRUE(cluster.at(0).conditions().HasAny(ConditionType::kDirectoryLost));
+}
+
+TEST(FenceTest, AMemberWhoseBackendCannotWriteStaysFenced) {
+  MemberHarness member;
+  member.OpenAndWaitReady();
+  member.server->Fence({.type = ConditionType::kDirectoryLost, .subject = "data"});
+  member.env.Inject({.and_all_after = true, .path_part = ".sst"});
+  EXPECT_FALSE(member.server->Unfence().ok());
+  EXPECT_FALSE(member.server->has_leader());
+}
+
 }  // namespace
 }  // namespace kvorum::server
