@@ -49,6 +49,7 @@ kvorum_library(kvorum_server
     bootstrap/cluster_plan.cc
     bootstrap/copy_log.cc
     bootstrap/data_lock.cc
+    bootstrap/directory_facts.cc
     bootstrap/directory_ids.cc
     bootstrap/etcd_database_writer.cc
     bootstrap/etcd_directory.cc
@@ -59,16 +60,16 @@ kvorum_library(kvorum_server
     bootstrap/member_directories.cc
     bootstrap/member_history.cc
     bootstrap/nearby_data.cc
+    bootstrap/next_step.cc
     bootstrap/open_store.cc
     bootstrap/received_snapshot.cc
     bootstrap/replicated_state.cc
     bootstrap/restored_directory.cc
-    bootstrap/returned_directory.cc
     bootstrap/snapshot_members.cc
     bootstrap/stale_copy.cc
+    bootstrap/start_plan.cc
     bootstrap/takeover_plan.cc
     bootstrap/unapplied_entries.cc
-    bootstrap/verify_directory.cc
     calls/directory_id_check.cc
     calls/lease_calls.cc
     calls/member_calls.cc

@@ -15,8 +15,8 @@
 #include "net/tls/differences.h"
 #include "server/bootstrap/cluster_plan.h"
 #include "server/bootstrap/data_paths.h"
+#include "server/bootstrap/has_member.h"
 #include "server/discovery/find_cluster.h"
-#include "wal/wal.h"
 
 namespace kvorum {
 namespace {
@@ -90,7 +90,7 @@ Status CheckBootstrapSettings(const server::Config& config,
                               const server::discovery::Options& options) {
   if (config.external_bootstrap) return absl::OkStatus();  // The list need not name this member.
   Status status = CheckForNewMember(config, options);
-  if (status.ok() || !wal::Exists(PosixEnv(), server::DataPaths::Of(config).wal)) return status;
+  if (status.ok() || !server::HasMember(config, PosixEnv())) return status;
   LOG_WARN("the bootstrap settings are invalid, but a member with existing data ignores them",
            {"data-dir", config.data_dir}, {"error", status});
   return absl::OkStatus();

@@ -8,8 +8,8 @@
 #include "net/tls/context.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/etcd_files.h"
+#include "server/bootstrap/start_plan.h"
 #include "server/bootstrap/takeover_plan.h"
-#include "server/bootstrap/verify_directory.h"
 #include "server/peer/peer_client.h"
 #include "wal/inspect.h"
 
@@ -29,19 +29,22 @@ bool NeedsFullStop(const server::TakeoverPlan& plan) {
 StatusOr<std::optional<server::TakeoverPlan>> PlanIfNeeded(const server::Config& config, Env& env,
                                                            const server::DataPaths& paths,
                                                            bool running) {
-  RETURN_IF_ERROR(server::CheckEtcdDirectory(env, paths));
-  if (running) {
+  const server::TakeoverOptions options{.max_learners = config.max_learners, .running = running};
+  if (running) {  // The directory cannot be inspected while it changes.
     ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
     ASSIGN_OR_RETURN(const bool own, server::HasOwnEtcdDatabase(env, paths));
     if (!has_database || own) return std::nullopt;
-  } else {
-    ASSIGN_OR_RETURN(const server::DirectoryState state, server::VerifyDataDirectory(env, paths));
-    if (!state.takes_over) return std::nullopt;
+    ASSIGN_OR_RETURN(const auto head,
+                     mvcc::boltfile::ReadDatabaseSummary(env, paths.etcd_database()));
+    RETURN_IF_ERROR(server::CheckConvertible(env, paths, head));
+    return server::PlanTakeover(env, paths, options);
   }
-  ASSIGN_OR_RETURN(
-      server::TakeoverPlan plan,
-      server::PlanTakeover(env, paths, {.max_learners = config.max_learners, .running = running}));
-  return plan;
+  const server::DirectoryFacts facts = server::InspectDirectory(env, paths, options);
+  const server::StartPlan plan = server::PlanStart(facts, config);
+  auto takeover = facts.database ? facts.database->takeover : std::nullopt;
+  // The report lists the obstacles of a takeover one by one.
+  if (!takeover || !plan.etcd_only) RETURN_IF_ERROR(plan.refusal);
+  return takeover;
 }
 
 std::string_view RouteOf(const server::TakeoverPlan& plan) {

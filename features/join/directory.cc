@@ -14,14 +14,11 @@
 #include "base/crc32c.h"
 #include "base/files/durable_dirs.h"
 #include "base/files/unused_path.h"
-#include "base/serialize.h"
 #include "base/strings.h"
 #include "features/join/decision.h"
 #include "mvcc/backend/store_dir.h"
 #include "server/bootstrap/etcd_files.h"
-#include "server/bootstrap/open_store.h"
-#include "server/bootstrap/restored_directory.h"
-#include "server/bootstrap/verify_directory.h"
+#include "server/bootstrap/start_plan.h"
 #include "server/datadir/core_files.h"
 #include "server/jobs/set_aside.h"
 #include "server/membership/member_table.h"
@@ -117,19 +114,6 @@ std::optional<Record> ParseRecord(const std::string& text) {
   return record;
 }
 
-// Returns the member that `entry` adds, if it is an entry that founding members write themselves.
-// Every leader has a term above 1.
-std::optional<server::MemberInfo> FounderOf(const LogEntry& entry) {
-  raftpb::ConfChange change;
-  if (entry.term != Term(1) || entry.type != EntryType::kConfChange ||
-      !ParseMessage(entry.data.view(), &change) || change.type() != raftpb::ConfChangeAddNode) {
-    return std::nullopt;
-  }
-  const StatusOr<server::ConfChangeContext> context = server::ContextOf(change);
-  if (!context.ok()) return std::nullopt;
-  return context->member;
-}
-
 using NameFilter = std::function<bool(const std::string& name)>;
 
 Status MoveFiles(Env& env, const std::string& from, const std::string& to,
@@ -193,42 +177,29 @@ std::optional<BlankLog> Directory::ReadBlankLog() {
     return std::nullopt;
   }
   if (wal::IsLocked(env_, paths_.wal)) return std::nullopt;
-  const StatusOr<wal::Inspection> log = wal::Inspect(env_, paths_.wal);
-  if (!log.ok()) return std::nullopt;
-  if (log->start.index != Index(0)) return ReadRestoredLog(*log);
-  if (snapshots.ok() && std::ranges::any_of(*snapshots, IsMemberFile)) return std::nullopt;
-  BlankLog blank{.identity = log->replay.metadata};
-  for (const LogEntry& entry : log->replay.entries) {
-    std::optional<server::MemberInfo> founder = FounderOf(entry);
-    if (!founder) return std::nullopt;
-    blank.founders.push_back(*std::move(founder));
-  }
-  // A backend that is ahead of the WAL has data.
-  if (!server::VerifyDataDirectory(env_, paths_).ok()) return std::nullopt;
-  if (!AreFounders(blank.founders, blank.identity.cluster) ||
-      log->replay.hard_state.commit < log->last_index()) {
-    blank.founders.clear();
-  }
-  return blank;
-}
-
-// The cluster ID tells this WAL from the result of `snapshot restore`, which is never blank.
-std::optional<BlankLog> Directory::ReadRestoredLog(const wal::Inspection& log) {
-  const auto additions =
-      server::ReadRestoredMembers(env_, paths_, log.start, !log.replay.entries.empty());
-  if (!additions.ok()) return std::nullopt;
-  BlankLog blank{.identity = log.replay.metadata, .restored = true};
-  for (const raftpb::ConfChange& addition : *additions) {
+  const StatusOr<server::WalFacts> log = server::InspectWal(env_, paths_);
+  if (!log.ok() || !log->founders) return std::nullopt;
+  BlankLog blank{.identity = log->identity, .restored = log->is_restored()};
+  for (const raftpb::ConfChange& addition : *log->founders) {
     const StatusOr<server::ConfChangeContext> context = server::ContextOf(addition);
     if (!context.ok()) return std::nullopt;
     blank.founders.push_back(context->member);
   }
-  if (!AreRestoredFounders(blank.founders, blank.identity.cluster)) return std::nullopt;
-  // The backend is missing while it is created or discarded. One that is ahead has data.
-  const StatusOr<bool> has_store = server::HasStore(env_, paths_);
-  if (!has_store.ok() || (*has_store && !server::VerifyDataDirectory(env_, paths_).ok())) {
+  if (blank.restored) {
+    // The cluster ID tells this WAL from the result of `snapshot restore`, which is never blank.
+    if (!AreRestoredFounders(blank.founders, blank.identity.cluster)) return std::nullopt;
+  } else if (snapshots.ok() && std::ranges::any_of(*snapshots, IsMemberFile)) {
     return std::nullopt;
+  } else if (!AreFounders(blank.founders, blank.identity.cluster) ||
+             log->hard_state.commit < log->last.index) {
+    blank.founders.clear();
   }
+  const server::DirectoryFacts facts = server::InspectDirectory(env_, paths_);
+  blank.has_backend = facts.backend.has_value();
+  // A restored backend is missing while it is created or discarded. Any other refusal can mean that
+  // a backend has data which the WAL lacks.
+  const bool in_transition = blank.restored && facts.error.ok() && !facts.backend;
+  if (!in_transition && !server::PlanStart(facts).refusal.ok()) return std::nullopt;
   return blank;
 }
 

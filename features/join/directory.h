@@ -19,7 +19,6 @@
 #include "server/bootstrap/data_paths.h"
 #include "server/datadir/state_file.h"
 #include "server/member.h"
-#include "wal/inspect.h"
 #include "wal/wal.h"
 
 namespace kvorum::join {
@@ -51,6 +50,7 @@ struct BlankLog {
   std::vector<server::MemberInfo> founders;  // Empty unless the WAL has all their entries.
   // True if the founders have restored a backup. The backend then has the data of that backup.
   bool restored = false;
+  bool has_backend = false;
 };
 
 class Directory {
@@ -83,7 +83,6 @@ class Directory {
   std::string copy_path(const std::string& name) const { return JoinPath(paths_.data, name); }
 
  private:
-  std::optional<BlankLog> ReadRestoredLog(const wal::Inspection& log);
   bool HasOwnWalDir() const { return paths_.wal != JoinPath(paths_.member, "wal"); }
 
   Env& env_;

@@ -18,8 +18,8 @@
 #include "features/join/restored_member.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/nearby_data.h"
-#include "server/bootstrap/open_store.h"
-#include "server/bootstrap/verify_directory.h"
+#include "server/bootstrap/next_step.h"
+#include "server/bootstrap/start_plan.h"
 #include "server/version.h"
 
 namespace kvorum::join {
@@ -162,7 +162,13 @@ Status Joiner::Begin(const Status& damage) {
 Status Joiner::LoadDirectory() {
   const server::DataPaths paths = server::DataPaths::Of(config_);
   RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, paths));
-  ASSIGN_OR_RETURN(const std::optional<Record> record, directory_.ReadRecord());
+  ASSIGN_OR_RETURN(std::optional<Record> record, directory_.ReadRecord());
+  const auto plan = [&] { return server::PlanStart(server::InspectDirectory(*deps_.env, paths)); };
+  // The record does not describe a restore that was copied over the member's files.
+  if (record && deps_.env->Exists(paths.etcd_database()) &&
+      plan().action == server::StartAction::kImport) {
+    record.reset();
+  }
   if (record) {
     responder_->AddOthers(record->peer_urls);
     view_.known_cluster = record->cluster;
@@ -173,7 +179,7 @@ Status Joiner::LoadDirectory() {
     return FinishReplacement();
   }
   if (!wal::Exists(*deps_.env, paths.wal)) {
-    RETURN_IF_ERROR(server::VerifyNoDataWithoutWal(*deps_.env, paths));
+    RETURN_IF_ERROR(plan().refusal);
     if (record) return BecomeEmpty(*record);
     server::WarnOfNearbyData(*deps_.env, paths.data);
     // The directory may be a mount point without its volume. This member confirms no list, so its
@@ -199,14 +205,9 @@ Status Joiner::LoadLog(const std::optional<Record>& record) {
   const std::optional<BlankLog> log = directory_.ReadBlankLog();
   // The record is removed before Raft starts, which needs a backend. Without either, the creation
   // of this WAL was interrupted, and nobody has seen it.
-  if (log && record && !record->damaged) {
-    ASSIGN_OR_RETURN(const bool has_store,
-                     server::HasStore(*deps_.env, server::DataPaths::Of(config_)));
-    if (!has_store) {
-      RETURN_IF_ERROR(log->restored ? directory_.DiscardRestoredLog()
-                                    : directory_.DiscardBlankLog());
-      return BecomeEmpty(*record);
-    }
+  if (log && !log->has_backend && record && !record->damaged) {
+    RETURN_IF_ERROR(log->restored ? directory_.DiscardRestoredLog() : directory_.DiscardBlankLog());
+    return BecomeEmpty(*record);
   }
   // A killed process may have removed the record without a sync.
   RETURN_IF_ERROR(directory_.RemoveRecord());

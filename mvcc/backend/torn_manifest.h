@@ -6,7 +6,7 @@
 //
 // Later damage to a synced record can look the same, and a writable open deletes the SST files that
 // the MANIFEST does not list. So callers must first open read-only, and check that the WAL has
-// every entry that the backend lacks (server/bootstrap/verify_directory.h).
+// every entry that the backend lacks (server/bootstrap/start_plan.h).
 
 #include <rocksdb/file_system.h>
 

@@ -1,7 +1,5 @@
 #include "server/bootstrap/bootstrap.h"
 
-#include <absl/strings/str_join.h>
-
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -11,13 +9,12 @@
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "server/bootstrap/applied_snapshot.h"
-#include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/force_new_cluster.h"
-#include "server/bootstrap/incomplete_backend.h"
 #include "server/bootstrap/nearby_data.h"
+#include "server/bootstrap/next_step.h"
 #include "server/bootstrap/open_store.h"
+#include "server/bootstrap/start_plan.h"
 #include "server/bootstrap/takeover_plan.h"
-#include "server/bootstrap/verify_directory.h"
 #include "server/membership/membership.h"
 #include "server/metrics.h"
 #include "wal/inspect.h"
@@ -85,26 +82,19 @@ Status CreateLog(const Config& config, Env& env, const DataPaths& paths,
   return WriteLog(env, paths, options, plan);
 }
 
-// Returns true if a crash in CreateLog left a WAL without the hard state that commits the initial
-// members. A torn write may have kept some of their entries, but the member would never apply them
-// and so never campaign. For a joining member, a WAL with only its metadata is normal.
-bool IsUnfinished(const Config& config, const wal::Replay& replay, const wal::WalSnapshot& start) {
-  const auto is_initial = [](const LogEntry& entry) {
-    return entry.type == EntryType::kConfChange && entry.term == Term(1);
-  };
-  return config.initial_cluster_state != "existing" && start.index == Index(0) &&
-         replay.hard_state.empty() && std::ranges::all_of(replay.entries, is_initial);
-}
-
-Status FinishLog(const Config& config, wal::Wal& wal, const PlanDeps& deps, wal::Replay* replay) {
+// Completes a WAL whose creation was interrupted.
+Status FinishLog(const Config& config, Env& env, const DirectoryFacts& facts,
+                 const wal::Options& options, const PlanDeps& deps) {
   ASSIGN_OR_RETURN(const ClusterPlan plan, PlanCluster(config, deps));
-  if (replay->metadata != wal::Metadata{.node = plan.self, .cluster = plan.cluster}) {
+  if (facts.wal->identity != wal::Metadata{.node = plan.self, .cluster = plan.cluster}) {
     return absl::FailedPreconditionError(StrCat(
-        "the WAL in ", DataPaths::Of(config).wal,
+        "the WAL in ", facts.paths.wal,
         " is incomplete and belongs to a different member than the one that --name and "
         "--initial-cluster describe. Correct these flags, or start with an empty data directory"));
   }
-  return WriteInitialLog(plan, wal);
+  ASSIGN_OR_RETURN(const auto opened, wal::OpenRepairing(env, facts.paths.wal, {}, options));
+  RETURN_IF_ERROR(WriteInitialLog(plan, *opened.wal));
+  return opened.wal->Close();
 }
 
 // Builds the in-memory Raft log. The ConfState comes from the backend, which is at least as recent
@@ -131,61 +121,45 @@ uint64_t LogBytesUpTo(const raft::MemoryStorage& storage, Index applied) {
   return bytes;
 }
 
-// Performs only reads.
-StatusOr<DirectoryState> VerifyExisting(Env& env, const DataPaths& paths) {
-  // A running etcd does not take our directory lock, and its writes would look like corruption.
-  if (wal::IsLocked(env, paths.wal)) {
-    return absl::FailedPreconditionError(
-        StrCat("failed to open WAL: ", paths.wal,
-               ": fileutil: file already locked. Stop the server that is using this directory"));
-  }
-  RETURN_IF_ERROR(CheckEtcdDirectory(env, paths));
-  return VerifyDataDirectory(env, paths);
-}
-
-// Performs only reads, and queries the versions of the peers.
-StatusOr<TakeoverPlan> AcceptTakeover(const Config& config, Env& env, const DataPaths& paths,
-                                      Peers* peers) {
-  ASSIGN_OR_RETURN(TakeoverPlan plan,
-                   PlanTakeover(env, paths, {.max_learners = config.max_learners}));
+// Inspects the directory and, before a takeover, queries the versions of the peers.
+DirectoryFacts GatherFacts(const Config& config, Env& env, const DataPaths& paths, Peers* peers) {
+  DirectoryFacts facts = InspectDirectory(env, paths, {.max_learners = config.max_learners});
   const auto query = [peers](const Peers::Urls& urls, Duration timeout) -> StatusOr<std::string> {
     ASSIGN_OR_RETURN(peer::Versions versions, peers->QueryVersions(urls, timeout));
     return std::move(versions.server);
   };
-  if (peers != nullptr) CheckRunningPeers(query, &plan);
-  if (plan.obstacles.empty()) return plan;
-  return absl::FailedPreconditionError(
-      StrCat("cannot migrate the etcd data directory ", paths.data,
-             ", which was not modified: ", absl::StrJoin(plan.obstacles, ". In addition, ")));
+  if (peers != nullptr && facts.database && facts.database->takeover) {
+    CheckRunningPeers(query, &*facts.database->takeover);
+  }
+  return facts;
 }
 
 // Returns true if the backend's entries were applied by an etcd with other results. A 3.4 cluster
 // keeps its version until all members are converted, so a crash does not lose that knowledge. At
 // 3.5 and 3.6, the running member takes a snapshot in any case (server/jobs/downgrade_files.h).
-bool AppliedByOlderEtcd(const std::optional<TakeoverPlan>& takeover, const Membership& membership) {
-  if (takeover) return takeover->release < Release{.major = 3, .minor = 7};
+bool AppliedByOlderEtcd(const DirectoryFacts& facts, const Membership& membership) {
+  if (facts.database && facts.database->takeover) {
+    return facts.database->takeover->release < Release{.major = 3, .minor = 7};
+  }
   return membership.cluster_version().starts_with("3.4.");
 }
 
-// Rolls an incomplete backend back, and applies the entries that the backend lacks before the WAL's
-// last snapshot record, if any.
-Status RepairBackend(Env& env, const DataPaths& paths, const DirectoryState& state,
-                     const CatchUp& catch_up) {
-  if (state.missing && !catch_up) {
-    return absl::FailedPreconditionError("the backend is older than the WAL");
-  }
-  if (state.rollback) RETURN_IF_ERROR(RollBackBackend(env, paths, state.identity, *state.rollback));
-  if (!state.missing) return absl::OkStatus();
-  const wal::WalSnapshot& after = state.missing->after;
+// Obtains the backend, and applies the entries that it lacks before the WAL's last snapshot record.
+StatusOr<std::unique_ptr<mvcc::Backend>> RecoverBackend(Env& env, const DirectoryFacts& facts,
+                                                        const StartPlan& plan,
+                                                        const mvcc::StoreIdentity& identity,
+                                                        const CatchUp& catch_up) {
+  if (!plan.missing) return OpenPlannedBackend(env, facts, plan, identity);
+  if (!catch_up) return absl::FailedPreconditionError("the backend is older than the WAL");
+  ASSIGN_OR_RETURN(auto backend, OpenPlannedBackend(env, facts, plan, identity));
   LOG_WARN(
       "the RocksDB backend is older than the last snapshot in the WAL; replaying the missing "
       "entries from earlier WAL segments",
-      {"applied-index", after.index.value()}, {"snapshot-index", state.start.index.value()});
-  const mvcc::StoreIdentity identity{.cluster = state.identity.cluster,
-                                     .member = state.identity.node};
-  ASSIGN_OR_RETURN(auto backend, OpenMemberStore(env, paths, identity, after, {}));
-  return WithContext(catch_up(identity.member, std::move(backend), *state.missing),
-                     "failed to replay the WAL into the RocksDB backend");
+      {"applied-index", plan.missing->after.index.value()},
+      {"snapshot-index", facts.wal->start.index.value()});
+  RETURN_IF_ERROR(catch_up(identity.member, std::move(backend), *plan.missing),
+                  "failed to replay the WAL into the RocksDB backend");
+  return OpenCurrentBackend(env, facts.paths, identity);
 }
 
 // On a full disk, the WAL has given up its preallocated space so that the backend could open. This
@@ -196,45 +170,30 @@ void ReserveTail(const wal::Options& options, wal::Wal& wal) {
   if (!reserved.ok()) LOG_WARN("not enough disk space to preallocate the WAL", {"error", reserved});
 }
 
-StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& paths,
-                            wal::WalSnapshot start, const wal::Options& options,
-                            const PlanDeps& deps, bool fresh,
-                            const std::optional<TakeoverPlan>& takeover) {
+StatusOr<Recovered> Recover(const Config& config, Env& env, const DirectoryFacts& facts,
+                            const StartPlan& plan, const wal::Options& options,
+                            const CatchUp& catch_up) {
+  const DataPaths& paths = facts.paths;
+  wal::WalSnapshot start = facts.wal ? facts.wal->start : wal::WalSnapshot();
   Recovered result;
-  result.fresh = fresh;
+  result.fresh = !facts.wal;
   ASSIGN_OR_RETURN(auto opened, wal::OpenRepairing(env, paths.wal, start, options));
   wal::Replay& replay = opened.replay;
-  if (IsUnfinished(config, replay, start)) {
-    ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
-    if (has_database && replay.entries.empty()) {
-      return absl::FailedPreconditionError(StrCat("found the database ", paths.etcd_database(),
-                                                  ", but no entries in the WAL in ", paths.wal,
-                                                  ". ", kRestoreCutShort));
-    }
-    if (!has_database && !config.external_bootstrap) {
-      RETURN_IF_ERROR(FinishLog(config, *opened.wal, deps, &replay));
-      RETURN_IF_ERROR(opened.wal->Close());
-      opened.wal.reset();
-      ASSIGN_OR_RETURN(opened, wal::OpenRepairing(env, paths.wal, start, options));
-    }
-  }
   result.wal = std::move(opened.wal);
   result.identity = {.cluster = replay.metadata.cluster, .member = replay.metadata.node};
-  ASSIGN_OR_RETURN(result.backend,
-                   OpenMemberStore(env, paths, result.identity, start, replay.entries,
-                                   takeover ? takeover->members : std::nullopt));
+  ASSIGN_OR_RETURN(result.backend, RecoverBackend(env, facts, plan, result.identity, catch_up));
   RETURN_IF_ERROR(result.wal->EnableSyncMarks());
   ReserveTail(options, *result.wal);
   result.membership = std::make_unique<Membership>(replay.metadata.node, config.max_learners);
   RETURN_IF_ERROR(result.membership->Load(*result.backend));
 
   ASSIGN_OR_RETURN(const raft::EntryId store, AppliedTo(*result.backend));
-  if (store.index > start.index && AppliedByOlderEtcd(takeover, *result.membership)) {
+  if (store.index > start.index && AppliedByOlderEtcd(facts, *result.membership)) {
     ASSIGN_OR_RETURN(
         start, SnapshotAppliedState(env, paths, store, *result.membership, *result.wal, &replay));
   }
   result.snapshot_index = start.index;
-  if (config.force_new_cluster && !fresh) {
+  if (config.force_new_cluster && !result.fresh) {
     const ForceDeps force{.self = result.identity.member,
                           .cluster = result.identity.cluster,
                           .start = {.term = start.term, .index = start.index},
@@ -281,29 +240,24 @@ Status CreateMemberLog(const Config& config, Env& env, Clock& clock, const Clust
 StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers,
                               const CatchUp& catch_up) {
   const DataPaths paths = DataPaths::Of(config);
-  const bool fresh = !wal::Exists(env, paths.wal);
-  DirectoryState state;
-  if (fresh) {
-    RETURN_IF_ERROR(WithNextStep(VerifyNoDataWithoutWal(env, paths), paths));
-  } else {
-    StatusOr<DirectoryState> verified = VerifyExisting(env, paths);
-    RETURN_IF_ERROR(WithNextStep(verified.status(), paths));
-    state = *std::move(verified);
+  // A running etcd does not take our directory lock, and its writes would look like corruption.
+  if (wal::IsLocked(env, paths.wal)) {
+    return absl::FailedPreconditionError(
+        StrCat("failed to open WAL: ", paths.wal,
+               ": fileutil: file already locked. Stop the server that is using this directory"));
   }
-  std::optional<TakeoverPlan> takeover;
-  if (state.takes_over) {
-    StatusOr<TakeoverPlan> plan = AcceptTakeover(config, env, paths, peers);
-    RETURN_IF_ERROR(WithNextStep(plan.status(), paths));
-    takeover = *std::move(plan);
-  }
+  const DirectoryFacts facts = GatherFacts(config, env, paths, peers);
+  const StartPlan plan = PlanStart(facts, config);
+  RETURN_IF_ERROR(plan.refusal);
+  LOG_INFO("inspected the data directory", {"data-dir", paths.data}, {"plan", NameOf(plan.action)});
   RETURN_IF_ERROR(WithNextStep(PrepareDirectories(env, paths), paths));
-  RETURN_IF_ERROR(WithNextStep(RepairBackend(env, paths, state, catch_up), paths));
   const wal::Options options = WalOptionsOf(config, clock);
-  const PlanDeps deps{.peers = peers, .clock = &clock};
   std::vector<MemberInfo> remotes;
-  if (fresh) RETURN_IF_ERROR(CreateLog(config, env, paths, options, deps, &remotes));
-  StatusOr<Recovered> recovered =
-      Recover(config, env, paths, state.start, options, deps, fresh, takeover);
+  const PlanDeps deps{.peers = peers, .clock = &clock};
+  if (!facts.wal) RETURN_IF_ERROR(CreateLog(config, env, paths, options, deps, &remotes));
+  if (plan.finishes_wal)
+    RETURN_IF_ERROR(WithNextStep(FinishLog(config, env, facts, options, deps), paths));
+  StatusOr<Recovered> recovered = Recover(config, env, facts, plan, options, catch_up);
   RETURN_IF_ERROR(WithNextStep(recovered.status(), paths));
   recovered->remotes = std::move(remotes);
   return recovered;

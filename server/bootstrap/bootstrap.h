@@ -8,9 +8,7 @@
 // from it. A crash during creation therefore leaves either nothing or a WAL that the next start
 // completes.
 //
-// Nothing is written before verify_directory.h has accepted the directory. It refuses a corrupt WAL
-// and parts that do not belong together, such as another member's backend, a backend without a WAL,
-// or a WAL that lacks entries which the backend has applied.
+// Bootstrap executes the plan of start_plan.h, and writes nothing if that is a refusal.
 // Follows etcd server/etcdserver/bootstrap.go.
 
 #include <functional>

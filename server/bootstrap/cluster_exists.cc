@@ -4,8 +4,6 @@
 #include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/has_member.h"
 #include "server/bootstrap/nearby_data.h"
-#include "server/bootstrap/verify_directory.h"
-#include "wal/wal.h"
 
 namespace kvorum::server {
 
@@ -14,11 +12,7 @@ Status CheckClusterExists(const Config& config, Env& env) {
       config.initial_cluster_state == "existing" || HasMember(config, env)) {
     return absl::OkStatus();
   }
-  const DataPaths paths = DataPaths::Of(config);
-  if (!wal::Exists(env, paths.wal)) {
-    RETURN_IF_ERROR(WithNextStep(VerifyNoDataWithoutWal(env, paths), paths));
-    WarnOfNearbyData(env, paths.data);
-  }
+  WarnOfNearbyData(env, DataPaths::Of(config).data);
   return FoundingRefused(config);
 }
 

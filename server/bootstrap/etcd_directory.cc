@@ -8,9 +8,9 @@
 #include "base/files/unused_path.h"
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "server/bootstrap/bolt_backend.h"
 #include "server/bootstrap/copy_log.h"
 #include "server/bootstrap/etcd_files.h"
-#include "server/bootstrap/restored_directory.h"
 #include "server/membership/membership.h"
 #include "server/membership/v2_store.h"
 #include "wal/snap/snap_db.h"
@@ -56,19 +56,22 @@ Status StoreMembers(const MemberTable& members, mvcc::boltfile::ImportedStore* i
 
 }  // namespace
 
-StatusOr<raft::EntryId> PlaceInLog(const std::string& database, raft::EntryId applied,
-                                   const wal::WalSnapshot& start,
-                                   std::span<const LogEntry> entries) {
-  if (applied.index == start.index) return raft::EntryId{.term = start.term, .index = start.index};
-  const auto entry = std::ranges::find(entries, applied.index, &LogEntry::index);
+Status PlaceInLog(const std::string& database, const wal::Inspection& log, raft::EntryId* applied) {
+  const bool at_start = applied->index == log.start.index;
+  const auto entry = std::ranges::find(log.replay.entries, applied->index, &LogEntry::index);
   // A recently created bbolt file may not record a term yet.
-  if (entry != entries.end() && (applied.term == Term(0) || entry->term == applied.term)) {
-    return raft::EntryId{.term = entry->term, .index = entry->index};
+  if (at_start || (entry != log.replay.entries.end() &&
+                   (applied->term == Term(0) || entry->term == applied->term))) {
+    applied->term = at_start ? log.start.term : entry->term;
+    return absl::OkStatus();
   }
   return absl::FailedPreconditionError(StrCat(
-      "the database ", database, " has applied entry ", applied.index.value(), " of term ",
-      applied.term.value(), ", but the WAL, which begins after index ", start.index.value(),
-      " and ends at index ", start.index.value() + entries.size(),
+      applied->index < log.start.index  // These are etcd's texts.
+          ? "failed to find database snapshot file (snap: snapshot file doesn't exist)"
+          : kAheadOfWal,
+      ": the database ", database, " has applied entry ", applied->index.value(), " of term ",
+      applied->term.value(), ", but the WAL, which begins after index ", log.start.index.value(),
+      " and ends at index ", log.last_index().value(), " in ", log.last_segment,
       ", does not contain that entry: one of the two is out of date or belongs to another member. ",
       kRestoreCutShort));
 }
@@ -93,45 +96,31 @@ StatusOr<Release> CheckRelease(const mvcc::boltfile::DatabaseSummary& head,
       kRestoreCutShort));
 }
 
-Status CheckEtcdDirectory(Env& env, const DataPaths& paths) {
-  const std::string database = paths.etcd_database();
-  ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(database));
-  if (!has_database || !wal::Exists(env, paths.wal)) return absl::OkStatus();
-  if (mvcc::CurrentStoreDir(env, paths.member).ok()) return absl::OkStatus();
-  const auto head = mvcc::boltfile::ReadDatabaseSummary(env, database);
-  // A later read may succeed, and the takeover would then skip this check.
-  if (absl::IsInternal(head.status())) return WithContext(head.status(), "cannot read " + database);
-  // Later checks report a damaged file. The file of a restored snapshot may have any version.
-  if (!head.ok()) return absl::OkStatus();
-  const StatusOr<Release> release = CheckRelease(*head, database);
-  if (release.ok()) {
-    if (*release >= Release{.major = 3, .minor = 6}) return absl::OkStatus();
-    return CheckNoPendingSnapshot(env, paths, head->position.index);
+Status CheckConvertible(Env& env, const DataPaths& paths,
+                        const mvcc::boltfile::DatabaseSummary& head) {
+  ASSIGN_OR_RETURN(const Release release, CheckRelease(head, paths.etcd_database()));
+  if (release >= Release{.major = 3, .minor = 6}) return absl::OkStatus();
+  return CheckNoPendingSnapshot(env, paths, head.position.index);
+}
+
+Status CheckKnowsMember(Env& env, const std::string& database, MemberId self) {
+  ASSIGN_OR_RETURN(const auto file, OpenBoltBackend(env, database));
+  for (const mvcc::Bucket bucket : {mvcc::Bucket::kMembers, mvcc::Bucket::kMembersRemoved}) {
+    ASSIGN_OR_RETURN(const auto record, file->Get(bucket, HexId(self)));
+    if (record) return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const auto records, wal::ValidSnapshotEntries(env, paths.wal));
-  const wal::WalSnapshot start = wal::FurthestSnapshot(records);
-  const StatusOr<wal::Replay> log = wal::ReadLog(env, paths.wal, start);
-  if (log.ok()) {
-    ASSIGN_OR_RETURN(const auto additions,
-                     ReadRestoredMembers(env, paths, start, !log->entries.empty()));
-    if (!additions.empty()) return absl::OkStatus();
-  }
-  return release.status();
+  return absl::FailedPreconditionError(
+      StrCat("it belongs to another cluster, which has no member ", HexId(self)));
 }
 
 StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(
-    Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
-    const wal::WalSnapshot& start, std::span<const LogEntry> entries,
-    const std::optional<MemberTable>& members) {
+    Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity, Index start,
+    raft::EntryId place, const std::optional<MemberTable>& members) {
   LOG_INFO("migrating an etcd data directory", {"path", paths.etcd_database()});
   mvcc::boltfile::ImportOptions options;
   options.database = paths.etcd_database();
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
-  options.number = start.index.value();
-  ASSIGN_OR_RETURN(const auto head, mvcc::boltfile::ReadDatabaseSummary(env, options.database));
-  const raft::EntryId applied{.term = head.position.term, .index = head.position.index};
-  ASSIGN_OR_RETURN(const raft::EntryId place,
-                   PlaceInLog(options.database, applied, start, entries));
+  options.number = start.value();
   options.position = {.index = place.index, .term = place.term};
   ASSIGN_OR_RETURN(mvcc::boltfile::ImportedStore imported, mvcc::boltfile::ImportDatabase(options));
   Status prepared = members ? StoreMembers(*members, &imported) : absl::OkStatus();

@@ -20,11 +20,9 @@
 
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 
 #include "base/files/env.h"
-#include "base/raft_entry.h"
 #include "base/release.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
@@ -33,7 +31,7 @@
 #include "raft/types.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/membership/member_table.h"
-#include "wal/wal.h"
+#include "wal/inspect.h"
 
 namespace kvorum::server {
 
@@ -43,6 +41,9 @@ inline constexpr char kRestoreCutShort[] =
     "If a snapshot restore into this directory was interrupted, restore the snapshot again into a "
     "new directory";
 
+// etcd's message for a backend that has applied entries which the WAL lacks.
+inline constexpr char kAheadOfWal[] = "adjusted commit index is ahead of the last WAL entry";
+
 // The remedy for entries that only etcd can apply. Every start of etcd appends entries, after which
 // it then saves its consistent index and a `.snap` file.
 inline constexpr char kLetEtcdSnapshot[] =
@@ -51,31 +52,27 @@ inline constexpr char kLetEtcdSnapshot[] =
 
 // Returns FailedPrecondition if an unsupported etcd release left the directory, or if etcd 3.5 or
 // older has yet to install a snapshot that it received. Does not write.
-Status CheckEtcdDirectory(Env& env, const DataPaths& paths);
+Status CheckConvertible(Env& env, const DataPaths& paths,
+                        const mvcc::boltfile::DatabaseSummary& head);
+
+// Checks that the bbolt file lists `self` as a current or a removed member.
+Status CheckKnowsMember(Env& env, const std::string& database, MemberId self);
 
 // Returns the oldest minor release that may have run in the cluster of a bbolt file, or
 // FailedPrecondition if it is not supported.
 StatusOr<Release> CheckRelease(const mvcc::boltfile::DatabaseSummary& head,
                                const std::string& database);
 
-// Finds the last entry that the bbolt file `database` has applied in the WAL, and returns its term
-// and index. `start` is the WAL's last snapshot record, and `entries` are the entries after it.
-// Returns FailedPrecondition if the entry is not there, which means that the file and the WAL are
-// from different times or members.
-StatusOr<raft::EntryId> PlaceInLog(const std::string& database, raft::EntryId applied,
-                                   const wal::WalSnapshot& start,
-                                   std::span<const LogEntry> entries);
+// Finds the last entry that the bbolt file `database` has applied in the WAL, and sets its term.
+// Returns FailedPrecondition if the file and the WAL are from different times or members.
+Status PlaceInLog(const std::string& database, const wal::Inspection& log, raft::EntryId* applied);
 
-// Builds the backend from the bbolt file, makes it current and returns it, flushed. `start` and
-// `entries` are as for PlaceInLog. `members`, if set, replaces the file's member list. Takes about
-// 2 us per record.
-//
-// Returns FailedPrecondition if the WAL and the bbolt file do not match, or an error of
-// mvcc::boltfile::ImportDatabase. After an error, etcd can still use the directory.
+// Builds the backend from the bbolt file, makes it current and returns it, flushed. `start` is the
+// WAL's last snapshot record, and `place` is from PlaceInLog. `members`, if set, replaces the
+// file's member list. Takes about 2 us per record. After an error, etcd can use the directory.
 StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(
-    Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
-    const wal::WalSnapshot& start, std::span<const LogEntry> entries,
-    const std::optional<MemberTable>& members);
+    Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity, Index start,
+    raft::EntryId place, const std::optional<MemberTable>& members);
 
 // Returns true if a crash has interrupted a migration.
 bool IsTakeoverUnfinished(Env& env, const DataPaths& paths);

@@ -8,7 +8,7 @@
 //
 // Any write to the bbolt file changes its transaction ID, so a start can tell whether the file is
 // still as kvorum wrote it. If so, the RocksDB backend has all of its contents and the file can be
-// removed. Otherwise another program has changed it (returned_directory.h).
+// removed. Otherwise another program has changed it (start_plan.h).
 //
 // A crash leaves the complete new file, the previous file, or none. When etcd starts on the file,
 // it applies the later WAL entries. It refuses to start if the WAL has been truncated past the

@@ -47,7 +47,7 @@ struct ForceDeps {
 
 // Appends the changes to `wal`, syncs it, and updates `replay` to match. FailedPrecondition and
 // DataLoss are returned before anything is written. After a WAL error, the state is undefined.
-// REQUIRES: `wal` is open for writing, `replay` was read from it, and VerifyDataDirectory has found
+// REQUIRES: `wal` is open for writing, `replay` was read from it, and PlanStart has found
 // the applied and the committed entries in it.
 Status ForceNewCluster(ForceDeps deps, wal::Wal& wal, wal::Replay* replay);
 

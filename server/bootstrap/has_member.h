@@ -6,8 +6,8 @@
 
 namespace kvorum::server {
 
-// Returns false for a new directory and for one whose creation was interrupted. Bootstrap then
-// needs the initial cluster. Reads the WAL only if there is neither a backend nor a bbolt file.
+// Returns false if the plan of a start is to create the member, for which it needs the initial
+// cluster. Reads the WAL only if there is neither a backend nor a bbolt file.
 bool HasMember(const Config& config, Env& env);
 
 }  // namespace kvorum::server

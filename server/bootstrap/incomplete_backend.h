@@ -3,7 +3,7 @@
 //
 // The backend returns to its newest complete version (mvcc/backend/store_version.h), or to an empty
 // state, and the start then treats it like any backend that is older than the WAL. The decision
-// only reads; verify_directory.h completes it by checking that the WAL continues that state.
+// only reads; start_plan.h completes it by checking that the WAL continues that state.
 
 #include <optional>
 #include <string>

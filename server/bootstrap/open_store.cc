@@ -1,13 +1,14 @@
 #include "server/bootstrap/open_store.h"
 
+#include "base/check.h"
 #include "base/files/missing_space.h"
+#include "base/files/unused_path.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "server/bootstrap/restored_directory.h"
-#include "server/bootstrap/returned_directory.h"
 
 namespace kvorum::server {
 namespace {
@@ -26,120 +27,97 @@ StatusOr<uint64_t> ReadNumber(mvcc::Backend& backend, std::string_view key) {
   return ReadBigEndian64(*bytes);
 }
 
+Status KeepStore(Env& env, const DirectoryFacts& facts, const std::string& dir) {
+  const DataPaths& paths = facts.paths;
+  const bool current = facts.backend && facts.backend->dir && facts.backend->dir->path == dir;
+  if (current) {
+    RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
+    ASSIGN_OR_RETURN(const FileInfo database, env.Stat(paths.etcd_database()));
+    RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, database.size),
+                    "cannot build the RocksDB backend from " + paths.etcd_database());
+    RETURN_IF_ERROR(DisownEtcdDatabase(env, paths));
+  }
+  const std::string name = current ? JoinPath(paths.member, kReplacedStore) : dir + ".orphaned";
+  ASSIGN_OR_RETURN(const std::string kept, UnusedPath(env, name, "-"));
+  RETURN_IF_ERROR(env.Rename(dir, kept));
+  if (current) {
+    LOG_WARN(
+        "the bbolt file was modified after kvorum last ran and replaces the RocksDB backend; "
+        "the old backend is kept, so remove it when it is no longer needed",
+        {"database", paths.etcd_database()}, {"path", kept});
+  } else {
+    LOG_WARN("found a backend directory that the STORE file does not name; keeping it",
+             {"path", dir}, {"moved-to", kept});
+  }
+  return env.SyncDir(paths.member);
+}
+
+// Moves aside or deletes the parts that the plan does not use. This precedes the building of a new
+// backend, because the disk may not have space for both.
+Status ClearUnusedParts(Env& env, const DirectoryFacts& facts, const StartPlan& plan) {
+  const DataPaths& paths = facts.paths;
+  const bool installs = plan.action == StartAction::kInstall;
+  RETURN_IF_ERROR(RemoveReceivedSnapshots(
+      env, paths, [&](Index index) { return !installs || index != facts.received->index; }));
+  for (const std::string& dir : plan.kept_stores) RETURN_IF_ERROR(KeepStore(env, facts, dir));
+  RETURN_IF_ERROR(plan.uses_backend() ? FinishTakeover(env, paths)
+                                      : mvcc::DisownStoreDir(env, paths.member));
+  // The other actions may build the backend in an empty directory that the operator has prepared.
+  if (plan.uses_backend() || installs)
+    RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
+  if (plan.deletes_database) return RemoveEtcdDatabase(env, paths);
+  return facts.database ? absl::OkStatus() : DisownEtcdDatabase(env, paths);
+}
+
 }  // namespace
 
-StatusOr<bool> HasStore(Env& env, const DataPaths& paths) {
-  const StatusOr<std::string> current = mvcc::CurrentStoreDir(env, paths.member);
-  if (absl::IsNotFound(current.status())) return false;
-  RETURN_IF_ERROR(current.status());
-  return true;
+StatusOr<std::unique_ptr<mvcc::Backend>> OpenPlannedBackend(Env& env, const DirectoryFacts& facts,
+                                                            const StartPlan& plan,
+                                                            const mvcc::StoreIdentity& identity) {
+  const DataPaths& paths = facts.paths;
+  CHECK(plan.action != StartAction::kRefuse);
+  if (plan.rollback)
+    RETURN_IF_ERROR(RollBackBackend(env, paths, facts.wal->identity, *plan.rollback));
+  RETURN_IF_ERROR(ClearUnusedParts(env, facts, plan));
+  switch (plan.action) {
+    case StartAction::kOpen:
+    case StartAction::kRollBack:
+      return OpenCurrentBackend(env, paths, identity);
+    case StartAction::kInstall:
+      LOG_INFO("Recovering from snapshot backend",
+               {"snapshot-index", facts.received->index.value()});
+      return InstallReceivedDatabase(env, paths, identity, facts.received->index);
+    case StartAction::kImport:
+      return ImportRestoredDatabase(env, paths, identity, facts.wal->start, *facts.wal->founders);
+    case StartAction::kTakeOver: {
+      const DatabaseFacts& database = *facts.database;
+      return TakeOverEtcdDirectory(env, paths, identity, facts.wal->start.index, *database.applied,
+                                   database.takeover ? database.takeover->members : std::nullopt);
+    }
+    case StartAction::kCreate:
+    case StartAction::kReplay:
+    case StartAction::kRefuse:
+      break;
+  }
+  RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, kOpenBytes),
+                  "cannot create the RocksDB backend");
+  ASSIGN_OR_RETURN(
+      auto backend,
+      mvcc::CreateStoreDir({.env = &env, .member_dir = paths.member, .identity = identity}, 0));
+  RETURN_IF_ERROR(mvcc::PublishStoreDir(env, paths.member, 0));
+  return backend;
+}
+
+StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrentBackend(Env& env, const DataPaths& paths,
+                                                            const mvcc::StoreIdentity& identity) {
+  RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, kOpenBytes), "cannot open the RocksDB backend");
+  return mvcc::OpenStoreDir({.env = &env, .member_dir = paths.member, .identity = identity});
 }
 
 StatusOr<raft::EntryId> AppliedTo(mvcc::Backend& backend) {
   ASSIGN_OR_RETURN(const uint64_t index, ReadNumber(backend, mvcc::kConsistentIndexKey));
   ASSIGN_OR_RETURN(const uint64_t term, ReadNumber(backend, mvcc::kTermKey));
   return raft::EntryId{.term = Term(term), .index = Index(index)};
-}
-
-namespace {
-
-// Opens the current backend. `received` is the leader's snapshot at `log_start`, if it is on
-// disk. In that case, returns null when the backend must be rebuilt from it, because the backend is
-// older or cannot be opened.
-StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrent(
-    Env& env, const DataPaths& paths, const mvcc::StoreDirOptions& options, Index log_start,
-    const std::optional<ReceivedSnapshot>& received) {
-  RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
-  // With a received snapshot, a backend that fails to open is removed, which frees disk space.
-  if (!received) {
-    RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, kOpenBytes),
-                    "cannot open the RocksDB backend");
-  }
-  StatusOr<std::unique_ptr<mvcc::Backend>> backend = mvcc::OpenStoreDir(options);
-  if (!received) return backend;
-  if (!backend.ok()) {
-    // The backend belongs to another member or is in use.
-    if (absl::IsFailedPrecondition(backend.status())) return backend.status();
-    // VerifyDataDirectory skips the snapshot if it can read an up-to-date backend. The snapshot may
-    // then be partly deleted, and the backend is this member's only copy.
-    const StatusOr<Index> index = VerifyReceivedSnapshot(env, paths, *received, options.identity);
-    if (!index.ok()) return WithBackendError(index.status(), backend.status());
-    if (*index != log_start) return backend.status();
-    LOG_WARN("failed to open the RocksDB backend; rebuilding it from the received snapshot",
-             {"error", backend.status()});
-    return nullptr;
-  }
-  ASSIGN_OR_RETURN(const raft::EntryId applied, AppliedTo(**backend));
-  if (applied.index < log_start) return nullptr;
-  return backend;
-}
-
-}  // namespace
-
-StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(
-    Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
-    const wal::WalSnapshot& start, std::span<const LogEntry> entries,
-    const std::optional<MemberTable>& etcd_members) {
-  const mvcc::StoreDirOptions options{
-      .env = &env, .member_dir = paths.member, .identity = identity};
-  // The WAL refers to no other received snapshot. Removing them frees space for opening the
-  // backend.
-  RETURN_IF_ERROR(
-      RemoveReceivedSnapshots(env, paths, [&start](Index index) { return index != start.index; }));
-  // If the WAL begins with a snapshot from the leader, its backend may not have been built yet.
-  ASSIGN_OR_RETURN(auto received, FindReceivedSnapshot(env, paths, start.index));
-  if (start.index == Index(0)) received.reset();
-  RETURN_IF_ERROR(FinishMovingAside(env, paths));
-  ASSIGN_OR_RETURN(const bool exists, HasStore(env, paths));
-  if (exists) {
-    ASSIGN_OR_RETURN(auto backend, OpenCurrent(env, paths, options, start.index, received));
-    if (backend != nullptr) {
-      ASSIGN_OR_RETURN(const raft::EntryId applied, AppliedTo(*backend));
-      ASSIGN_OR_RETURN(const bool replaced,
-                       DatabaseReplacesStore(env, paths, identity.member, applied, start, entries));
-      if (replaced) {
-        backend.reset();
-        RETURN_IF_ERROR(MoveStoreAside(env, paths));
-        return TakeOverEtcdDirectory(env, paths, identity, start, entries, etcd_members);
-      }
-      RETURN_IF_ERROR(FinishTakeover(env, paths));
-      // A bbolt file that kvorum wrote may still be needed. The running member removes it otherwise
-      // (server/jobs/downgrade_files.h).
-      ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
-      if (!own) RETURN_IF_ERROR(RemoveEtcdDatabase(env, paths));
-      RETURN_IF_ERROR(RemoveReceivedSnapshots(env, paths, [](Index) { return true; }));
-      return backend;
-    }
-  }
-  if (received) {
-    LOG_INFO("Recovering from snapshot backend", {"snapshot-index", start.index.value()});
-    // Remove the old backend first: it has no readers, and the disk may not have space for both.
-    RETURN_IF_ERROR(mvcc::DisownStoreDir(env, paths.member));
-    RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
-    // Remove the outdated snap/db too. etcd would also replace it with the received snapshot.
-    RETURN_IF_ERROR(RemoveEtcdDatabase(env, paths));
-    return InstallReceivedDatabase(env, paths, identity, start.index);
-  }
-  ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
-  if (has_database) {
-    ASSIGN_OR_RETURN(const auto additions,
-                     ReadRestoredMembers(env, paths, start, /*continues=*/!entries.empty()));
-    if (additions.empty()) {
-      return TakeOverEtcdDirectory(env, paths, identity, start, entries, etcd_members);
-    }
-    return ImportRestoredDatabase(env, paths, identity, start, additions);
-  }
-  // The WAL can rebuild the whole state only if it begins at the first entry.
-  if (start.index > Index(0)) {
-    return absl::FailedPreconditionError(
-        StrCat("database of the backend is missing in ", paths.member,
-               ", and the WAL begins only after index ", start.index.value()));
-  }
-  RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, kOpenBytes),
-                  "cannot create the RocksDB backend");
-  ASSIGN_OR_RETURN(auto backend, mvcc::CreateStoreDir(options, 0));
-  RETURN_IF_ERROR(mvcc::PublishStoreDir(env, paths.member, 0));
-  return backend;
 }
 
 }  // namespace kvorum::server

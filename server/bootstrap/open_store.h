@@ -1,45 +1,35 @@
 #pragma once
-// OpenMemberStore: opens or builds the RocksDB backend that matches a member's WAL. That is one of:
-//   - the current backend;
-//   - a backend built from the leader's snapshot, if the WAL already records that snapshot;
-//   - a backend built from `snap/db`, after `snapshot restore` (restored_directory.h), after etcd
-//     has used the directory (etcd_directory.h), or after etcd has used it between two runs of
-//     kvorum (returned_directory.h);
-//   - an empty backend, if the WAL begins at the first entry.
-// The caller must refuse a backend that does not match the start of the WAL.
+// Executes the part of a StartPlan that concerns the RocksDB backend.
 //
 // Files that no start needs are removed first, in case the disk is full. If there is still too
 // little disk space to open or build the backend, the start changes nothing else and reports the
-// free and the required space. It can be retried, and fails in the same way until space is freed.
-//
+// free and the required space. After an error or a crash, the next start makes a new plan.
 // Follows etcd server/etcdserver/bootstrap.go bootstrapBackend, recoverSnapshot.
 
 #include <memory>
-#include <optional>
-#include <span>
+#include <string_view>
 
 #include "base/files/env.h"
-#include "base/raft_entry.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/store_dir.h"
 #include "raft/types.h"
 #include "server/bootstrap/data_paths.h"
-#include "server/membership/member_table.h"
-#include "wal/wal.h"
+#include "server/bootstrap/start_plan.h"
 
 namespace kvorum::server {
 
-StatusOr<bool> HasStore(Env& env, const DataPaths& paths);
+// The name under which member/ keeps a backend that snap/db has replaced.
+inline constexpr std::string_view kReplacedStore = "replaced-store";
 
-// `start` is the snapshot record at which WAL replay begins, and `entries` are the entries after
-// it. Returns FailedPrecondition if there is no backend and the WAL alone cannot rebuild it, or an
-// error of the backend. Blocks during the import if the backend is built from a bbolt file.
-// `etcd_members` is passed to TakeOverEtcdDirectory.
-StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(
-    Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
-    const wal::WalSnapshot& start, std::span<const LogEntry> entries,
-    const std::optional<MemberTable>& etcd_members = std::nullopt);
+// Leaves `plan.missing` to the caller. REQUIRES: `plan` is from `facts`, and is no refusal.
+StatusOr<std::unique_ptr<mvcc::Backend>> OpenPlannedBackend(Env& env, const DirectoryFacts& facts,
+                                                            const StartPlan& plan,
+                                                            const mvcc::StoreIdentity& identity);
+
+// Opens the backend that member/STORE names.
+StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrentBackend(Env& env, const DataPaths& paths,
+                                                            const mvcc::StoreIdentity& identity);
 
 // Returns the last entry that the backend has applied, with term and index 0 if there is none.
 // Returns DataLoss if the stored values are malformed.

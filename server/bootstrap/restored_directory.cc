@@ -5,10 +5,12 @@
 #include <vector>
 
 #include "base/log/log.h"
+#include "base/serialize.h"
 #include "base/strings.h"
 #include "mvcc/backend/schema.h"
 #include "mvcc/boltfile/import.h"
 #include "mvcc/revision.h"
+#include "server/bootstrap/bolt_backend.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/datadir/state_file.h"
 #include "server/membership/membership.h"
@@ -81,26 +83,44 @@ Status Adjust(const std::vector<raftpb::ConfChange>& additions, const wal::WalSn
 
 }  // namespace
 
+std::optional<std::vector<raftpb::ConfChange>> ParseFounders(std::span<const LogEntry> entries) {
+  std::vector<raftpb::ConfChange> additions;
+  for (const LogEntry& entry : entries) {
+    raftpb::ConfChange& change = additions.emplace_back();
+    // Every leader has a term above 1.
+    if (entry.type != EntryType::kConfChange || entry.term != Term(1) ||
+        !ParseMessage(entry.data.view(), &change) || change.type() != raftpb::ConfChangeAddNode) {
+      return std::nullopt;
+    }
+  }
+  return additions;
+}
+
 StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const DataPaths& paths,
                                                               const wal::WalSnapshot& start,
                                                               bool continues) {
   const std::vector<raftpb::ConfChange> none;
-  if (start.index == Index(0) || start.index > kMaxMembers || continues) return none;
+  if (start.term != Term(1) || start.index > kMaxMembers || continues) return none;
   StatusOr<wal::Replay> log = wal::ReadLog(env, paths.wal, wal::WalSnapshot());
   if (absl::IsNotFound(log.status())) return none;
   RETURN_IF_ERROR(log.status());
   if (log->entries.empty() || log->entries.back().index != start.index) return none;
-  std::vector<raftpb::ConfChange> additions;
-  for (const LogEntry& entry : log->entries) {
-    raftpb::ConfChange change;
-    if (entry.type != EntryType::kConfChange || entry.term != Term(1) ||
-        !change.ParseFromString(std::string(entry.data.view())) ||
-        change.type() != raftpb::ConfChangeAddNode) {
-      return none;
+  return ParseFounders(log->entries).value_or(none);
+}
+
+StatusOr<bool> HasSameUserData(Env& env, const std::string& database, mvcc::Backend& backend) {
+  using enum mvcc::Bucket;
+  ASSIGN_OR_RETURN(const auto file, OpenBoltBackend(env, database));
+  for (const mvcc::Bucket bucket : {kAuth, kAuthRoles, kAuthUsers, kLease, kKey}) {
+    const auto saved = file->NewIterator(bucket);
+    const auto stored = backend.NewIterator(bucket);
+    for (; saved->Valid() && stored->Valid(); saved->Next(), stored->Next()) {
+      if (saved->key() != stored->key() || saved->value() != stored->value()) return false;
     }
-    additions.push_back(std::move(change));
+    RETURN_IF_ERROR(saved->status(), "cannot read " + database);
+    if (saved->Valid() || stored->Valid() || !stored->status().ok()) return false;
   }
-  return additions;
+  return true;
 }
 
 StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(

@@ -13,6 +13,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -26,12 +27,18 @@
 
 namespace kvorum::server {
 
+// Returns the changes in `entries`, or nullopt unless founders have written all of them.
+std::optional<std::vector<raftpb::ConfChange>> ParseFounders(std::span<const LogEntry> entries);
+
 // Returns the AddNode changes that a restore wrote to the WAL. The result is empty if the WAL is
 // not fresh from a restore, because a member has run on it. `start` is the WAL's last snapshot
 // record, and `continues` is true if entries follow it.
 StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const DataPaths& paths,
                                                               const wal::WalSnapshot& start,
                                                               bool continues);
+
+// Returns true if the bbolt file and `backend` have the same keys, leases, users and roles.
+StatusOr<bool> HasSameUserData(Env& env, const std::string& database, mvcc::Backend& backend);
 
 // The options of an import whose file `snapshot restore` has not prepared.
 struct RestoreChanges {

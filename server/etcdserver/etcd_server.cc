@@ -8,7 +8,7 @@
 #include "base/threads/notification.h"
 #include "server/bootstrap/directory_ids.h"
 #include "server/bootstrap/etcd_files.h"
-#include "server/bootstrap/verify_directory.h"
+#include "server/bootstrap/next_step.h"
 #include "server/etcdserver/backend_catch_up.h"
 #include "server/exit_on_corruption.h"
 #include "server/fatal.h"

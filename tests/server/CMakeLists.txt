@@ -49,8 +49,9 @@ kvorum_test(server_unit_test PROGRAM server_tests
 kvorum_test(server_test PROGRAM server_tests
   SOURCES
     bootstrap/bootstrap_test.cc
+    bootstrap/directory_facts_test.cc
     bootstrap/has_member_test.cc
-    bootstrap/verify_directory_test.cc
+    bootstrap/start_plan_test.cc
     snapshot/checkpoint_inbox_test.cc
     snapshot/database_snapshot_test.cc
     calls/lease_calls_test.cc

@@ -25,15 +25,16 @@ std::string FindingsText(std::string_view label, const std::vector<Finding>& fin
 
 std::string CheckText(const DirectoryReport& report) {
   std::string text = FindingsText("ERROR", report.errors) + FindingsText("NOTICE", report.notices);
-  if (const auto& state = report.state) {
-    StrAppend(
-        &text, "Member ", HexId(state->identity.node), " of cluster ",
-        HexId(state->identity.cluster), "\nRaft indexes: snapshot ", state->start.index.value(),
-        state->applied ? StrCat(", applied ", state->applied->index.value()) : "", ", committed ",
-        state->hard_state.commit.value(), ", last ", state->last_index.value(), "\n");
-    StrAppend(&text, "Last entry: term ", state->last_term.value(), ", index ",
-              state->last_index.value(), "\n");
+  if (const auto& state = report.wal) {
+    StrAppend(&text, "Member ", HexId(state->identity.node), " of cluster ",
+              HexId(state->identity.cluster), "\nRaft indexes: snapshot ",
+              state->start.index.value(),
+              report.applied ? StrCat(", applied ", report.applied->value()) : "", ", committed ",
+              state->hard_state.commit.value(), ", last ", state->last.index.value(), "\n");
+    StrAppend(&text, "Last entry: term ", state->last.term.value(), ", index ",
+              state->last.index.value(), "\n");
   }
+  StrAppend(&text, "Next start: ", NameOf(report.next_start), "\n");
   StrAppend(&text, "Files checked: ", report.wal_segments, " WAL, ", report.sst_files, " SST, ",
             report.snapshot_files, " snapshot\n");
   if (report.errors.empty()) text += "No damage found.\n";
@@ -53,16 +54,17 @@ std::string CheckJson(const DirectoryReport& report) {
   std::string json = StrCat("{\"ok\":", report.errors.empty() ? "true" : "false",
                             ",\"errors\":", FindingsJson(report.errors),
                             ",\"notices\":", FindingsJson(report.notices));
-  if (const auto& state = report.state) {
+  if (const auto& state = report.wal) {
     StrAppend(&json, ",\"memberId\":\"", HexId(state->identity.node), "\",\"clusterId\":\"",
               HexId(state->identity.cluster), "\",\"snapshotIndex\":", state->start.index.value(),
-              state->applied ? StrCat(",\"appliedIndex\":", state->applied->index.value()) : "",
+              report.applied ? StrCat(",\"appliedIndex\":", report.applied->value()) : "",
               ",\"commitIndex\":", state->hard_state.commit.value(),
-              ",\"lastIndex\":", state->last_index.value(),
-              ",\"lastTerm\":", state->last_term.value());
+              ",\"lastIndex\":", state->last.index.value(),
+              ",\"lastTerm\":", state->last.term.value());
   }
   return StrCat(json, ",\"walSegments\":", report.wal_segments, ",\"sstFiles\":", report.sst_files,
-                ",\"snapshotFiles\":", report.snapshot_files, "}\n");
+                ",\"snapshotFiles\":", report.snapshot_files, ",\"nextStart\":\"",
+                NameOf(report.next_start), "\"}\n");
 }
 
 cli::Ending RunCheck(const cli::Invocation& invocation, const cli::CommandContext& context) {

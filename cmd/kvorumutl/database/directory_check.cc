@@ -14,7 +14,6 @@
 #include "mvcc/boltfile/checker.h"
 #include "mvcc/boltfile/import.h"
 #include "mvcc/store/store.h"
-#include "server/bootstrap/etcd_directory.h"
 #include "wal/segment.h"
 #include "wal/segment_tail.h"
 #include "wal/snap/snap_db.h"
@@ -113,11 +112,6 @@ Status VerifyBoltFile(Env& env, const std::string& path) {
   return mvcc::boltfile::CheckDatabaseRows(env, path);
 }
 
-// Returns the name of the only received snapshot that startup would use.
-std::string NeededSnapDbName(const server::DirectoryState& state) {
-  return wal::snap::SnapDbName(state.missing ? state.missing->after.index : state.start.index);
-}
-
 // Builds the key index as a server does, which checks the records against the stored counters.
 Status VerifyBackendRecords(Env& env, const std::string& dir) {
   ASSIGN_OR_RETURN(std::unique_ptr<mvcc::Backend> backend,
@@ -135,7 +129,7 @@ class DirectoryChecker {
     CheckWalSegments();
     CheckBackend();
     CheckSnapshotFiles();
-    if (report_.state) AddStateNotices(*report_.state);
+    if (report_.wal) AddStateNotices(*report_.wal);
     return std::move(report_);
   }
 
@@ -159,14 +153,24 @@ class DirectoryChecker {
   }
 
   void CheckStartup() {
-    Status status;
-    if (!wal::Exists(env_, paths_.wal)) status = server::VerifyNoDataWithoutWal(env_, paths_);
-    if (status.ok()) {
-      StatusOr<server::DirectoryState> state = server::VerifyDataDirectory(env_, paths_);
-      status = state.status();
-      if (state.ok()) report_.state = *std::move(state);
+    report_.next_start = plan_.action;
+    Status status = plan_.refusal;
+    if (plan_.etcd_only) {
+      report_.notices.push_back(StartupFinding(ToStd(status.message()), paths_));
+      status = absl::OkStatus();
     }
-    if (status.ok()) return;
+    // A start would create a member, but there is nothing to check.
+    if (status.ok() && !facts_.wal) status = server::InspectWal(env_, paths_).status();
+    if (status.ok()) {
+      report_.wal = facts_.wal;
+      if (plan_.action == server::StartAction::kRollBack) {
+        report_.applied = plan_.rollback->applied.index;
+      } else if (facts_.backend && facts_.backend->applied.ok() &&
+                 plan_.action != server::StartAction::kInstall) {
+        report_.applied = facts_.backend->applied->index;
+      }
+      return;
+    }
     startup_error_ = StartupFinding(ToStd(status.message()), paths_);
     report_.errors.push_back(startup_error_);
   }
@@ -175,7 +179,7 @@ class DirectoryChecker {
     const auto names = wal::ListSegments(env_, paths_.wal);
     if (!names.ok()) return;  // CheckStartup() has reported the error.
     report_.wal_segments = static_cast<int>(names->size());
-    if (report_.state) return;  // CheckStartup() has verified every segment.
+    if (report_.wal) return;  // CheckStartup() has verified every segment.
     uint32_t crc = 0;
     uint64_t expected = names->front().seq;
     for (const wal::SegmentName& name : *names) {
@@ -198,9 +202,9 @@ class DirectoryChecker {
       return;
     }
     // Startup completes an interrupted replacement of the backend by snap/db.
-    if (report_.state && !env_.Exists(*dir)) return;
-    if (report_.state && report_.state->rollback) {
-      ReportIncomplete(report_.state->rollback->store);
+    if (report_.wal && !env_.Exists(*dir)) return;
+    if (plan_.rollback) {
+      ReportIncomplete(plan_.rollback->store);
       return;
     }
     StatusOr<std::vector<std::string>> files = mvcc::ListLiveSstFiles(env_, *dir);
@@ -233,11 +237,12 @@ class DirectoryChecker {
       ++report_.snapshot_files;
     }
     for (const std::string& path : PathsWithSuffix(paths_.snap, ".snap.db")) {
-      const bool unused = report_.state && !path.ends_with(NeededSnapDbName(*report_.state));
-      CheckBoltFile(path, unused);
+      const bool needed = facts_.received && !plan_.uses_backend() &&
+                          path.ends_with(wal::snap::SnapDbName(facts_.received->index));
+      CheckBoltFile(path, report_.wal && !needed);
     }
     if (env_.Exists(paths_.etcd_database())) {
-      CheckBoltFile(paths_.etcd_database(), BackendIsUsable() && !EtcdDatabaseIsAhead());
+      CheckBoltFile(paths_.etcd_database(), plan_.uses_backend());
     }
   }
 
@@ -251,24 +256,16 @@ class DirectoryChecker {
            "start");
   }
 
-  bool BackendIsUsable() const { return report_.state && report_.state->applied; }
-
-  // REQUIRES: BackendIsUsable().
-  bool EtcdDatabaseIsAhead() {
-    const auto head = mvcc::boltfile::ReadDatabaseSummary(env_, paths_.etcd_database());
-    return head.ok() && head->position.index > report_.state->applied->index;
-  }
-
-  void AddStateNotices(const server::DirectoryState& state) {
+  void AddStateNotices(const server::WalFacts& state) {
     if (state.torn_tail) {
       Notice(state.torn_tail->path,
              StrCat("torn write at offset ", state.torn_tail->offset,
                     ", as a crash or power loss leaves it"),
              "None; the next start repairs it");
     }
-    if (state.missing) {
+    if (plan_.missing) {
       Notice(paths_.member,
-             StrCat("the data ends at entry ", state.missing->after.index.value(),
+             StrCat("the data ends at entry ", plan_.missing->after.index.value(),
                     ", before the WAL's last snapshot at entry ", state.start.index.value(),
                     ", as in a copy that is older than the WAL"),
              "None; the next start replays the missing entries from the WAL");
@@ -284,13 +281,12 @@ class DirectoryChecker {
       Notice(snap_file, "the WAL records this snapshot, but the file is missing",
              "None for kvorum; etcd 3.6 needs the file, and the next snapshot writes a new one");
     }
-    if (BackendIsUsable() && EtcdDatabaseIsAhead()) {
+    const bool imports = plan_.action == server::StartAction::kImport;
+    if (facts_.backend && (imports || plan_.action == server::StartAction::kTakeOver)) {
       Notice(paths_.etcd_database(),
-             "etcd has run here since kvorum, so the backend is out of date",
+             StrCat(imports ? "a snapshot was restored here" : "etcd has run here since kvorum",
+                    ", so the backend is out of date"),
              "None; the next start of kvorum rebuilds the backend from this file");
-    }
-    if (const Status release = server::CheckEtcdDirectory(env_, paths_); !release.ok()) {
-      report_.notices.push_back(StartupFinding(ToStd(release.message()), paths_));
     }
   }
 
@@ -305,6 +301,8 @@ class DirectoryChecker {
   Env& env_;
   const server::DataPaths& paths_;
   cli::Progress progress_;
+  const server::DirectoryFacts facts_ = server::InspectDirectory(env_, paths_);
+  const server::StartPlan plan_ = server::PlanStart(facts_);
   DirectoryReport report_;
   Finding startup_error_;  // Empty if the startup checks pass.
 };

@@ -1,7 +1,7 @@
 #pragma once
 // Verifies every file of a data directory and collects all problems. Nothing here writes.
 //
-// It runs the checks of startup (server/bootstrap/verify_directory.h), which stop at the first
+// It runs the checks of startup (server/bootstrap/start_plan.h), which stop at the first
 // problem, and then reads each WAL segment, SST file and snapshot file on its own.
 
 #include <optional>
@@ -10,7 +10,7 @@
 
 #include "cmd/cli/command.h"
 #include "server/bootstrap/data_paths.h"
-#include "server/bootstrap/verify_directory.h"
+#include "server/bootstrap/start_plan.h"
 
 namespace kvorum::utl {
 
@@ -22,8 +22,10 @@ struct Finding {
 
 struct DirectoryReport {
   std::vector<Finding> errors;
-  std::vector<Finding> notices;                 // Conditions that are not damage.
-  std::optional<server::DirectoryState> state;  // Absent if startup would refuse the directory.
+  std::vector<Finding> notices;  // Conditions that are not damage.
+  server::StartAction next_start = server::StartAction::kRefuse;
+  std::optional<server::WalFacts> wal;  // Absent if startup would refuse the directory as damaged.
+  std::optional<Index> applied;         // Absent if there is no usable RocksDB backend.
   int wal_segments = 0;
   int sst_files = 0;
   int snapshot_files = 0;

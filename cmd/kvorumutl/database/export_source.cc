@@ -8,8 +8,7 @@
 #include "mvcc/backend/store_dir.h"
 #include "mvcc/backend/version_view.h"
 #include "mvcc/boltfile/import.h"
-#include "server/bootstrap/returned_directory.h"
-#include "server/bootstrap/verify_directory.h"
+#include "server/bootstrap/start_plan.h"
 #include "server/membership/membership.h"
 
 namespace kvorum::utl {
@@ -24,19 +23,14 @@ Status SupersededByEtcd(const server::DataPaths& paths) {
 }
 
 // Fails if startup would replace the backend with member/snap/db or with a received snapshot.
-// `replayable` is true if the WAL has the entries that an older backend lacks.
-Status CheckBackendIsCurrent(Env& env, const server::DataPaths& paths,
-                             const mvcc::CommitPosition& applied, const WalContents& wal,
-                             bool replayable) {
-  const StatusOr<bool> replaced = server::DatabaseReplacesStore(
-      env, paths, wal.replay.metadata.node, {.term = applied.term, .index = applied.index},
-      wal.start, wal.replay.entries);
-  // ResourceExhausted means that the replacement is due, but that the disk is too full for it.
-  if (replaced.value_or(false) || absl::IsResourceExhausted(replaced.status())) {
-    return SupersededByEtcd(paths);
+Status CheckBackendIsCurrent(const server::DirectoryFacts& facts, const server::StartPlan& plan,
+                             const mvcc::CommitPosition& applied, const WalContents& wal) {
+  const server::DataPaths& paths = facts.paths;
+  if (facts.database && facts.database->origin == server::DatabaseFacts::Origin::kForeign &&
+      plan.action != server::StartAction::kInstall) {
+    return plan.refusal.ok() || plan.etcd_only ? SupersededByEtcd(paths) : plan.refusal;
   }
-  RETURN_IF_ERROR(replaced.status());
-  if (applied.index >= wal.start.index || replayable) return absl::OkStatus();
+  if (applied.index >= wal.start.index || plan.uses_backend()) return absl::OkStatus();
   return absl::FailedPreconditionError(StrCat(
       "the backend in ", paths.member, " is out of date: it ends at index ", applied.index.value(),
       ", but the WAL begins after index ", wal.start.index.value(),
@@ -65,8 +59,8 @@ StatusOr<DirectoryLock> LockSource(Env& env, const server::DataPaths& paths, Dur
 }
 
 // Returns the rollback after which startup would continue with the backend, or null.
-const server::BackendRollback* RollbackOf(const StatusOr<server::DirectoryState>& state) {
-  return state.ok() && state->applied && state->rollback ? &*state->rollback : nullptr;
+const server::BackendRollback* RollbackOf(const server::StartPlan& plan) {
+  return plan.action == server::StartAction::kRollBack ? &*plan.rollback : nullptr;
 }
 
 std::string DescribeIncomplete(const server::BackendRollback& rollback) {
@@ -75,9 +69,10 @@ std::string DescribeIncomplete(const server::BackendRollback& rollback) {
 
 // Opens the backend or its newest complete version as `source->store`, and checks it against the
 // WAL if that is readable.
-Status OpenSourceStore(Env& env, const server::DataPaths& paths, const StatusOr<WalContents>& wal,
-                       const StatusOr<server::DirectoryState>& state, ExportSource* source) {
-  if (const server::BackendRollback* const rollback = RollbackOf(state)) {
+Status OpenSourceStore(Env& env, const server::DirectoryFacts& facts, const server::StartPlan& plan,
+                       const StatusOr<WalContents>& wal, ExportSource* source) {
+  const server::DataPaths& paths = facts.paths;
+  if (const server::BackendRollback* const rollback = RollbackOf(plan)) {
     if (!rollback->store.newest_complete) {
       return absl::FailedPreconditionError(
           StrCat(DescribeIncomplete(*rollback),
@@ -102,9 +97,8 @@ Status OpenSourceStore(Env& env, const server::DataPaths& paths, const StatusOr<
   }
   ASSIGN_OR_RETURN(source->store, mvcc::Store::Open(std::move(backend), {}));
   const mvcc::CommitPosition& applied = source->store->opened_at();
-  const bool replayable = state.ok() && state->applied && state->missing;
-  return wal.ok() ? CheckBackendIsCurrent(env, paths, applied, *wal, replayable)
-                  : CheckNoLaterEtcdDatabase(env, paths, applied.index);
+  if (!facts.wal || !wal.ok()) RETURN_IF_ERROR(CheckNoLaterEtcdDatabase(env, paths, applied.index));
+  return wal.ok() ? CheckBackendIsCurrent(facts, plan, applied, *wal) : absl::OkStatus();
 }
 
 bool HasSingleVoter(const mvcc::CommitPosition& applied) {
@@ -143,16 +137,17 @@ StatusOr<std::string> CheckBackendIsComplete(const server::DataPaths& paths,
 StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, Duration timeout) {
   ExportSource source;
   ASSIGN_OR_RETURN(source.lock, LockSource(env, paths, timeout));
-  const StatusOr<server::DirectoryState> state = server::VerifyDataDirectory(env, paths);
-  RETURN_IF_ERROR(state.status());
+  const server::DirectoryFacts facts = server::InspectDirectory(env, paths);
+  const server::StartPlan plan = server::PlanStart(facts);
+  if (!plan.etcd_only) RETURN_IF_ERROR(plan.refusal);
   const StatusOr<WalContents> wal = ReadWalContents(env, paths.wal);
   RETURN_IF_ERROR(wal.status(), paths.wal);
-  source.missing = state->missing;
-  if (const server::BackendRollback* const rollback = RollbackOf(state)) {
+  source.missing = plan.missing;
+  if (const server::BackendRollback* const rollback = RollbackOf(plan)) {
     source.warning = DescribeIncomplete(*rollback) + ". The exported WAL has the missing entries.";
     if (!rollback->store.newest_complete) return source;
   }
-  RETURN_IF_ERROR(OpenSourceStore(env, paths, wal, state, &source));
+  RETURN_IF_ERROR(OpenSourceStore(env, facts, plan, wal, &source));
   return source;
 }
 
@@ -174,14 +169,15 @@ StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths,
                ". Check the file's permissions or, if the WAL is lost, pass an empty directory as "
                "--wal-dir"));
   }
-  const StatusOr<server::DirectoryState> state = server::VerifyDataDirectory(env, paths);
-  Status damage = state.status();
+  const server::DirectoryFacts facts = server::InspectDirectory(env, paths);
+  const server::StartPlan plan = server::PlanStart(facts);
+  Status damage = plan.refusal;
   damage.Update(wal.status());
-  RETURN_IF_ERROR(OpenSourceStore(env, paths, wal, state, &source));
+  RETURN_IF_ERROR(OpenSourceStore(env, facts, plan, wal, &source));
   const mvcc::CommitPosition& applied = source.store->opened_at();
   if (damage.ok()) {
     ASSIGN_OR_RETURN(source.warning, CheckBackendIsComplete(paths, applied, wal->replay));
-    if (const server::BackendRollback* const rollback = RollbackOf(state)) {
+    if (const server::BackendRollback* const rollback = RollbackOf(plan)) {
       source.warning = StrCat(DescribeIncomplete(*rollback), "; saved its newest complete version",
                               source.warning.empty() ? "." : ", and ", source.warning);
     }

@@ -67,7 +67,7 @@ class MemberTest : public ToolTest {
   // Leaves snap/db as etcd does after it has applied the WAL up to `index`.
   void WriteEtcdDatabase(uint64_t index) {
     Buckets buckets = SmallDatabase();
-    buckets["members"] = {{"8e9e05c52164694d", "{}"}};
+    buckets["members"] = {{"8e9e05c52164694d", R"({"id":10276657743932975437})"}};
     buckets["meta"]["consistent_index"] = BigEndian(index);
     buckets["meta"]["term"] = BigEndian(1);
     CHECK_OK(PosixEnv().WriteFile(paths_.etcd_database(), *WriteImage(buckets)));

@@ -15,7 +15,7 @@
 #include "features/join/restored_member.h"
 #include "mvcc/boltfile/writer.h"
 #include "server/bootstrap/bootstrap.h"
-#include "server/bootstrap/verify_directory.h"
+#include "server/bootstrap/start_plan.h"
 #include "tests/features/join/joiner_fixture.h"
 #include "tests/testing/captured_log.h"
 #include "tests/testing/expect_ok.h"
@@ -873,9 +873,10 @@ class BackupJoinerTest : public JoinerTest {
     ASSERT_NO_FATAL_FAILURE(ExpectOneCluster(members));
     for (const uint64_t n : members) {
       Host& host = hosts_[n];
-      ASSERT_OK_AND_ASSIGN(const auto state, server::VerifyDataDirectory(*host.env, host.paths()));
-      EXPECT_EQ(state.start.index, Index(restored ? 3 : 0)) << n;
-      EXPECT_EQ(state.applied.has_value(), restored) << n;
+      const server::DirectoryFacts facts = server::InspectDirectory(*host.env, host.paths());
+      ASSERT_OK(server::PlanStart(facts).refusal);
+      EXPECT_EQ(facts.wal->start.index, Index(restored ? 3 : 0)) << n;
+      EXPECT_EQ(facts.backend.has_value(), restored) << n;
       EXPECT_FALSE(host.joiner->outcome()->has_data) << n;
       EXPECT_FALSE(host.env->Exists(RestoreDir(host.paths()))) << n;
     }

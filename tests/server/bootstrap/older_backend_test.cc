@@ -341,13 +341,15 @@ TEST_F(OlderBackendTest, ReceivedSnapshotDoesNotReplaceABackendThatIsNewerThanTh
   const std::string store = StoreDir();
   const auto before = FilesIn(store);
 
-  EXPECT_THAT(StartError(), ::testing::HasSubstr("cannot replace that backend"));
+  EXPECT_THAT(StartError(),
+              ::testing::HasSubstr("has applied: the WAL is damaged or is an older copy"));
   EXPECT_TRUE(IsOwnDamage(cluster_->Open(self_))) << "--auto-join would not replace the member";
   files().Inject({.op = FaultEnv::Op::kOpen, .and_all_after = true, .path_part = store + "/"});
   EXPECT_THAT(StartError(), ::testing::HasSubstr("injected fault"));
   files().ClearFaults();
   ASSERT_OK(files().RemoveFile("/data/member/STORE"));
-  EXPECT_THAT(StartError(), ::testing::HasSubstr("cannot replace that backend"));
+  EXPECT_THAT(StartError(),
+              ::testing::HasSubstr("has applied: the WAL is damaged or is an older copy"));
   EXPECT_TRUE(FilesIn(store) == before);
 }
 

@@ -72,6 +72,21 @@ class RestoredDirectoryTest : public ::testing::Test {
   StatusOr<Recovered> Boot(MemberHarness& member) {
     return Bootstrap(member.config, member.env, member.clock);
   }
+  // Copies the files of a restore from another host over member/, as `cp -r` does.
+  void CopyRestoreOver(MemberHarness& member, const Buckets& buckets) {
+    MemberHarness other;
+    Restore(other, buckets);
+    for (const char* const dir : {"/data/member/wal", "/data/member/snap"}) {
+      const std::vector<std::string> names = other.env.List(dir).value();
+      for (const std::string& name : names) {
+        const std::string path = JoinPath(dir, name);
+        std::string bytes = other.env.ReadFile(path).value();
+        if (name.ends_with(".wal")) bytes.resize(4096);  // The rest is preallocated.
+        ASSERT_OK(member.env.WriteFile(path, bytes));
+      }
+    }
+    member.env.SyncEverything();
+  }
   // Writes the bbolt file as another tool would have left it.
   void PutDatabase(const Buckets& buckets) {
     ASSERT_OK(member_.env.WriteFile(kDatabase, *mvcc::boltfile::WriteImage(buckets)));
@@ -142,6 +157,8 @@ TEST_F(RestoredDirectoryTest, InterruptedFirstStartIsRedone) {
     member.OpenAndWaitReady();
     ASSERT_EQ(member.Value("a"), "1") << "after " << calls << " calls";
     EXPECT_FALSE(member.env.Exists(kDatabase));
+    EXPECT_FALSE(member.env.Exists("/data/member/replaced-store"));
+    EXPECT_FALSE(member.env.Exists("/data/member/store-1.orphaned"));
     ASSERT_LT(calls, 2000);
   }
 }
@@ -172,6 +189,51 @@ TEST_F(RestoredDirectoryTest, ADatabaseLeftBesideItsStoreIsRemoved) {
   PutDatabase({});
   ASSERT_OK(Boot(member_));
   EXPECT_FALSE(member_.env.Exists(kDatabase));
+}
+
+TEST_F(RestoredDirectoryTest, ARestoreThatIsCopiedOverAMemberIsServed) {
+  for (const std::string_view before :
+       {"killed", "stopped", "damaged", "other token", "restored"}) {
+    SCOPED_TRACE(before);
+    MemberHarness member;
+    if (before == "other token") member.config.initial_cluster_token = "other";
+    if (before == "restored") {  // Its backend then has the same index as the new restore.
+      Buckets earlier = FormerDatabase();
+      earlier["key"].clear();
+      Restore(member, earlier);
+    }
+    member.OpenAndWaitReady();
+    ASSERT_EQ(member.Put("a", "old"), Error::kOk);
+    before == "stopped" ? member.Stop() : member.Crash();
+    if (before == "damaged") {
+      ASSERT_OK(member.env.WriteFile("/data/member/store-0/CURRENT", "?"));
+    }
+    CopyRestoreOver(member, FormerDatabase());
+    member.OpenAndWaitReady();
+    EXPECT_EQ(member.Value("a"), "1");
+    EXPECT_TRUE(member.env.Exists("/data/member/replaced-store/CURRENT"));
+  }
+}
+
+TEST_F(RestoredDirectoryTest, ARestoredWalWithoutItsDatabaseIsRefused) {
+  member_.OpenAndWaitReady();
+  member_.Crash();
+  CopyRestoreOver(member_, FormerDatabase());
+  PutDatabase(FormerDatabase());
+  EXPECT_THAT(member_.Open().ToString(), HasSubstr("is not from that restore"));
+  ASSERT_OK(member_.env.RemoveFile(kDatabase));
+  EXPECT_THAT(member_.Open().ToString(), HasSubstr("is not from that restore"));
+}
+
+TEST_F(RestoredDirectoryTest, TheOldWalIsNotReplayedOnARestoredDatabase) {
+  member_.OpenAndWaitReady();
+  member_.Crash();
+  MemberHarness other;
+  Restore(other, FormerDatabase());
+  ASSERT_OK(member_.env.WriteFile(kDatabase, other.env.ReadFile(kDatabase).value()));
+  EXPECT_THAT(member_.Open().ToString(), HasSubstr("replace that WAL with the restored one"));
+  ASSERT_OK(mvcc::DisownStoreDir(member_.env, "/data/member"));
+  EXPECT_THAT(member_.Open().ToString(), HasSubstr("replace that WAL with the restored one"));
 }
 
 constexpr char kReceivedDatabase[] = "/data/member/snap/0000000000000001.snap.db";

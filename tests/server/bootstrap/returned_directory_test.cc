@@ -1,5 +1,3 @@
-#include "server/bootstrap/returned_directory.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

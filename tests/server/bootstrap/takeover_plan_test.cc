@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "mvcc/key_value_view.h"
 #include "server/auth/password.h"
-#include "server/bootstrap/etcd_directory.h"
+#include "server/bootstrap/start_plan.h"
 #include "tests/mvcc/boltfile/bolt_image.h"
 #include "tests/server/member_harness.h"
 #include "wal/snap/snap_db.h"
@@ -296,7 +296,7 @@ TEST(TakeoverPlanTest, ASnapshotThatEtcdHasNotInstalledIsRefused) {
   etcd.Write(member);
   const DataPaths paths = DataPaths::Of(member.config);
   ASSERT_OK(member.env.WriteFile(JoinPath(paths.snap, wal::snap::SnapDbName(Index(3))), ""));
-  EXPECT_OK(CheckEtcdDirectory(member.env, paths));
+  EXPECT_OK(PlanStart(InspectDirectory(member.env, paths)).refusal);
   ASSERT_OK(member.env.WriteFile(JoinPath(paths.snap, wal::snap::SnapDbName(Index(16))), ""));
   EXPECT_THAT(std::string(member.Open().message()), HasSubstr("has not installed it"));
 }

@@ -33,7 +33,8 @@ constexpr uint64_t kInboxReserveBytes = 1000;
 struct MemberDisk {
   explicit MemberDisk(const mvcc::StoreIdentity& identity) {
     CHECK_OK(env.CreateDirs(paths.snap));
-    CHECK_OK(OpenMemberStore(env, paths, identity, {}, {}).status());
+    CHECK_OK(OpenPlannedBackend(env, {.paths = paths}, {.action = StartAction::kCreate}, identity)
+                 .status());
     env.SyncEverything();
   }
   std::vector<std::string> Checkpoints() {
@@ -65,7 +66,7 @@ class CheckpointInboxTest : public ::testing::Test {
  protected:
   CheckpointInboxTest() {
     CHECK_OK(log::Configure({.level = log::Level::kError}));
-    auto backend = OpenMemberStore(sender_.env, sender_.paths, kSenderIdentity, {}, {});
+    auto backend = OpenCurrentBackend(sender_.env, sender_.paths, kSenderIdentity);
     slot_.Set(mvcc::Store::Open(*std::move(backend), {}).value());
     Put("a", "1");
     NewRecipient();
@@ -115,9 +116,26 @@ class CheckpointInboxTest : public ::testing::Test {
     const std::vector<uint64_t> offsets = inbox_->Begin(files.offer)->offsets;
     return std::accumulate(offsets.begin(), offsets.end(), uint64_t{0});
   }
+  void CreateWal(Index start) {
+    const auto wal =
+        wal::Wal::Create(disk_->env, disk_->paths.wal,
+                         {.node = kInboxIdentity.member, .cluster = kInboxIdentity.cluster},
+                         {.segment_bytes = 4096})
+            .value();
+    if (start > Index(0)) {
+      CHECK_OK(
+          wal->SaveSnapshot({.index = start, .term = Term(2), .conf_state = raftpb::ConfState()}));
+    }
+    CHECK_OK(wal->Append({.term = Term(2), .commit = start}, {}));
+    CHECK_OK(wal->Sync());
+  }
   // Returns the keys that the recipient has after a start whose WAL begins at `index`.
   std::string KeysAfterStart(Index index) {
-    auto backend = OpenMemberStore(disk_->env, disk_->paths, kInboxIdentity, {.index = index}, {});
+    if (!wal::Exists(disk_->env, disk_->paths.wal)) CreateWal(index);
+    const DirectoryFacts facts = InspectDirectory(disk_->env, disk_->paths);
+    const StartPlan plan = PlanStart(facts);
+    if (!plan.refusal.ok()) return plan.refusal.ToString();
+    auto backend = OpenPlannedBackend(disk_->env, facts, plan, kInboxIdentity);
     if (!backend.ok()) return backend.status().ToString();
     const auto store = mvcc::Store::Open(*std::move(backend), {}).value();
     const mvcc::RangeResult result = store->Range({"a", "z"}).value();

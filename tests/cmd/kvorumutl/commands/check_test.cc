@@ -6,7 +6,7 @@
 #include "cmd/kvorumutl/database/file_lock.h"
 #include "mvcc/backend/store_dir.h"
 #include "server/bootstrap/data_lock.h"
-#include "server/bootstrap/verify_directory.h"
+#include "server/bootstrap/start_plan.h"
 #include "tests/cmd/kvorumutl/member_fixture.h"
 #include "tests/testing/tree_state.h"
 #include "wal/inspect.h"
@@ -90,7 +90,7 @@ TEST_F(CheckTest, FindsAnSstBlockThatStartupDoesNotRead) {
   Write(200);
   const std::string sst = Files(BackendDir(), ".sst").back();
   FlipBit(sst, PosixEnv().Stat(sst)->size / 4);
-  ASSERT_OK(server::VerifyDataDirectory(PosixEnv(), paths_));
+  ASSERT_OK(server::PlanStart(server::InspectDirectory(PosixEnv(), paths_)).refusal);
   EXPECT_THAT(DamagedFiles(), ElementsAre(sst));
 }
 

@@ -1,6 +1,6 @@
 // A refused start names the file and the next step, and changes nothing.
 
-#include "server/bootstrap/verify_directory.h"
+#include "server/bootstrap/directory_facts.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -108,7 +108,7 @@ TEST_F(VerifyDirectoryTest, FlippedNameSelectsAStaleBackend) {
     return wal::ValidSnapshotEntries(member_.env, "/data/member/wal").value().size() > 1;
   }));
   member_.Stop();
-  const auto state = VerifyDataDirectory(member_.env, DataPaths::Of(member_.config));
+  const auto state = InspectWal(member_.env, DataPaths::Of(member_.config));
   ASSERT_OK(state);
   ASSERT_GT(state->start.index, Index(0));
   ASSERT_OK(mvcc::CreateStoreDir(
@@ -118,6 +118,14 @@ TEST_F(VerifyDirectoryTest, FlippedNameSelectsAStaleBackend) {
       1));
   Edit("/data/member/STORE", [](std::string& bytes) { bytes[6] ^= 1; });
   ExpectRefused("/data/member/STORE", "begins only after entry");
+}
+
+TEST_F(VerifyDirectoryTest, BackendWithoutItsNameFileIsAheadOfTheWal) {
+  PutKeys();
+  member_.Stop();
+  Edit(kSegment, [](std::string& bytes) { bytes.resize(4099); });
+  ASSERT_OK(member_.env.RemoveFile("/data/member/STORE"));
+  ExpectRefused("/data/member/store-0", "has applied");
 }
 
 TEST_F(VerifyDirectoryTest, DamagedManifest) {
@@ -159,7 +167,7 @@ TEST_F(VerifyDirectoryTest, TornTailIsReportedAndThenRepaired) {
   PutKeys();
   Kill();
   Edit(kSegment, [](std::string& bytes) { bytes.replace(128 << 10, 512, 512, 'x'); });
-  const auto state = VerifyDataDirectory(member_.env, DataPaths::Of(member_.config));
+  const auto state = InspectWal(member_.env, DataPaths::Of(member_.config));
   ASSERT_OK(state);
   ASSERT_TRUE(state->torn_tail.has_value());
   EXPECT_EQ(state->torn_tail->path, kSegment);
