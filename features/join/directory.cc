@@ -61,7 +61,7 @@ std::string EncodeList(const Record& record) {
   std::string text = record.list_digest;
   if (record.cluster != ClusterId(0))
     StrAppend(&text, " ", kClusterAttribute, HexId(record.cluster));
-  if (record.lost_entries) StrAppend(&text, " ", kLostEntriesAttribute);
+  if (record.old_files == OldFiles::kLostEntries) StrAppend(&text, " ", kLostEntriesAttribute);
   if (record.removed_self != MemberId(0)) {
     StrAppend(&text, " ", kRemovedSelfAttribute, HexId(record.removed_self));
   }
@@ -74,7 +74,9 @@ void ParseList(const std::string& text, Record* record) {
   record->list_digest = std::string(words.front());
   for (absl::string_view word : words) {
     uint64_t id = 0;
-    if (word == kLostEntriesAttribute) record->lost_entries = true;
+    if (word == kLostEntriesAttribute && record->old_files == OldFiles::kDamaged) {
+      record->old_files = OldFiles::kLostEntries;
+    }
     if (absl::ConsumePrefix(&word, kClusterAttribute) && absl::SimpleHexAtoi(word, &id)) {
       record->cluster = ClusterId(id);
     } else if (absl::ConsumePrefix(&word, kRemovedSelfAttribute) &&
@@ -84,15 +86,22 @@ void ParseList(const std::string& text, Record* record) {
   }
 }
 
-std::string EncodeRecord(const Record& record) {
-  const std::string text = StrCat(
-      "id=", HexId(record.id), "\nlist=", EncodeList(record), "\nformer=", HexId(record.former),
-      "\ndamaged=", record.damaged ? 1 : 0, "\nremoved=", record.removed ? 1 : 0,
-      "\npeers=", absl::StrJoin(record.peer_urls, ","), "\n");
+std::string WithChecksumLine(const std::string& text) {
   return StrCat(text, "crc=", HexId(Crc32c(0, text)), "\n");
 }
 
+std::string EncodeRecord(const Record& record) {
+  const bool removed = record.old_files == OldFiles::kObsolete;
+  const bool damaged =
+      removed ? record.removed_self == MemberId(0) : record.old_files != OldFiles::kUsable;
+  return WithChecksumLine(StrCat("id=", HexId(record.id), "\nlist=", EncodeList(record),
+                                 "\nformer=", HexId(record.former), "\ndamaged=", damaged ? 1 : 0,
+                                 "\nremoved=", removed ? 1 : 0,
+                                 "\npeers=", absl::StrJoin(record.peer_urls, ","), "\n"));
+}
+
 std::optional<Record> ParseRecord(const std::string& text) {
+  if (text != WithChecksumLine(text.substr(0, text.rfind("crc=")))) return std::nullopt;
   std::map<std::string, std::string> fields;
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
     fields.insert(
@@ -104,12 +113,10 @@ std::optional<Record> ParseRecord(const std::string& text) {
     return std::nullopt;
   }
   Record record{.id = MemberId(id),
-                .list_digest = fields["list"],
                 .former = MemberId(former),
-                .damaged = fields["damaged"] == "1",
-                .removed = fields["removed"] == "1",
                 .peer_urls = absl::StrSplit(fields["peers"], ',', absl::SkipEmpty())};
-  if (EncodeRecord(record) != text) return std::nullopt;
+  if (fields["damaged"] == "1") record.old_files = OldFiles::kDamaged;
+  if (fields["removed"] == "1") record.old_files = OldFiles::kObsolete;
   ParseList(fields["list"], &record);
   return record;
 }

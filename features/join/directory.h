@@ -23,19 +23,25 @@
 
 namespace kvorum::join {
 
+// The state of the files from the member's earlier run.
+enum class OldFiles {
+  kUsable,       // There are none, or no defect is known.
+  kDamaged,      // The member may still start on them, if it finds no leader to replace it.
+  kLostEntries,  // They lack acknowledged entries, so the member must not start Raft on them.
+  kObsolete,     // The leader has replaced or removed their member, and they are being moved aside.
+};
+
 // The progress of a member that is joining.
 struct Record {
   MemberId id;              // The ID that the member will have; see id_check.h.
   std::string list_digest;  // The only list that `id` may confirm; empty if it has confirmed none.
   MemberId former;          // The member that this one replaces, once the leader has named it.
-  bool damaged = false;     // True until the damaged files have been moved.
-  bool removed = false;     // True once the removal of the damaged `former` has committed.
+  OldFiles old_files = OldFiles::kUsable;
   // The peer URLs of the cluster of `former`. Its members stop dialing once `former` is removed.
   std::vector<std::string> peer_urls;
-  ClusterId cluster;          // The cluster of `former`, or 0.
-  bool lost_entries = false;  // With `damaged`: the member must not start Raft on its files again.
-  // The ID under which this member has run until its removal, or 0. With `removed`, it is known
-  // that the leader has replaced it, and otherwise an operator may have removed it.
+  ClusterId cluster;  // The cluster of `former`, or 0.
+  // The ID under which this member has run until its removal, or 0. Until its files are obsolete,
+  // it is unknown whether the leader has replaced it or an operator has removed it.
   MemberId removed_self;
 
   friend bool operator==(const Record&, const Record&) = default;

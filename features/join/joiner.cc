@@ -174,7 +174,7 @@ Status Joiner::LoadDirectory() {
     view_.known_cluster = record->cluster;
     view_.id_is_inherited = true;
   }
-  if (record && record->removed) {
+  if (record && record->old_files == OldFiles::kObsolete) {
     record_ = *record;
     return FinishReplacement();
   }
@@ -195,9 +195,11 @@ Status Joiner::LoadDirectory() {
     }
   }
   if (!damage_.ok()) {
-    return BecomeDamaged({.id = NewMemberId(*deps_.random, true), .damaged = true});
+    return BecomeDamaged({.id = NewMemberId(*deps_.random, true), .old_files = OldFiles::kDamaged});
   }
-  if (record && record->damaged && !config_.force_new_cluster) return BecomeDamaged(*record);
+  if (record && record->old_files != OldFiles::kUsable && !config_.force_new_cluster) {
+    return BecomeDamaged(*record);
+  }
   return LoadLog(record);
 }
 
@@ -205,7 +207,7 @@ Status Joiner::LoadLog(const std::optional<Record>& record) {
   const std::optional<BlankLog> log = directory_.ReadBlankLog();
   // The record is removed before Raft starts, which needs a backend. Without either, the creation
   // of this WAL was interrupted, and nobody has seen it.
-  if (log && !log->has_backend && record && !record->damaged) {
+  if (log && !log->has_backend && record && record->old_files == OldFiles::kUsable) {
     RETURN_IF_ERROR(log->restored ? directory_.DiscardRestoredLog() : directory_.DiscardBlankLog());
     return BecomeEmpty(*record);
   }
@@ -231,9 +233,7 @@ State Joiner::NewState(Phase phase) const {
 
 // The record is written even if it exists, because a killed process may not have synced it.
 Status Joiner::BecomeEmpty(Record record) {
-  record.damaged = false;
-  record.removed = false;
-  record.lost_entries = false;
+  record.old_files = OldFiles::kUsable;
   view_.self = NewState(Phase::kEmpty);
   view_.was_removed = record.removed_self != MemberId(0);
   return Save(record);
@@ -244,12 +244,12 @@ Status Joiner::BecomeEmpty(Record record) {
 Status Joiner::BecomeDamaged(const Record& record) {
   RETURN_IF_ERROR(directory_.CheckNoDamagedCopy());
   const Status cause =
-      damage_.ok()
-          ? absl::DataLossError(StrCat(
-                record.lost_entries ? "the WAL lacks entries that this member has acknowledged, as "
+      damage_.ok() ? absl::DataLossError(
+                         StrCat(record.old_files == OldFiles::kLostEntries
+                                    ? "the WAL lacks entries that this member has acknowledged, as "
                                     : "",
-                "recorded by an earlier run in ", directory_.record_path()))
-          : damage_;
+                                "recorded by an earlier run in ", directory_.record_path()))
+                   : damage_;
   LOG_WARN("auto-join found damaged files; requesting the removal of this member",
            {"error", cause});
   ReportUnusableFiles(record, directory_.ReadIdentity());
@@ -308,8 +308,7 @@ Status Joiner::AbandonId(const std::string& evidence) {
   view_.known_cluster = record.cluster;
   view_.id_is_inherited = false;
   if (has_restored_log_) {  // The backend has data, which is kept.
-    record.damaged = true;
-    record.lost_entries = true;
+    record.old_files = OldFiles::kLostEntries;
     RETURN_IF_ERROR(directory_.WriteRecord(record));
     return BecomeDamaged(record);
   }
@@ -335,7 +334,7 @@ Status Joiner::HandleRemoval(const State& leader) {
 
 Status Joiner::FinishReplacement() {
   Record record = record_;
-  record.removed = true;
+  record.old_files = OldFiles::kObsolete;
   RETURN_IF_ERROR(directory_.WriteRecord(record));
   const std::string copy = CopyNameOf(record);
   const bool was_replaced = record.removed_self != MemberId(0);
@@ -700,7 +699,7 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
 StatusOr<Duration> Joiner::Wait(Reason reason, const std::string& detail) {
   const TimePoint now = deps_.clock->Now();
   if (view_.self.phase == Phase::kDamaged && record_.former == MemberId(0) &&
-      !record_.lost_entries && !view_.was_removed &&
+      record_.old_files != OldFiles::kLostEntries && !view_.was_removed &&
       now - began_ >= kGiveUpTimeouts * election_timeout_) {
     if (damage_.ok()) {
       RETURN_IF_ERROR(GiveUpReplacement());
@@ -740,8 +739,8 @@ Status RecordDamage(const server::Config& config, Env& env, Random& random,
                     server::DamageKind kind) {
   return Directory(&env, server::DataPaths::Of(config))
       .WriteRecord({.id = NewMemberId(random, true),
-                    .damaged = true,
-                    .lost_entries = kind == server::DamageKind::kLostEntries});
+                    .old_files = kind == server::DamageKind::kLostEntries ? OldFiles::kLostEntries
+                                                                          : OldFiles::kDamaged});
 }
 
 }  // namespace kvorum::join

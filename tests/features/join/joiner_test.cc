@@ -514,14 +514,22 @@ TEST_F(JoinerTest, TheRecordKeepsTheLinesOfEarlierReleases) {
         StrCat("id=a\nlist=", list, "\nformer=b\ndamaged=1\nremoved=0\npeers=\n");
     return StrCat(text, "crc=", HexId(Crc32c(0, text)), "\n");
   };
-  Record record{.id = MemberId(0xa), .list_digest = "d1", .former = MemberId(0xb), .damaged = true};
+  Record record{.id = MemberId(0xa),
+                .list_digest = "d1",
+                .former = MemberId(0xb),
+                .old_files = OldFiles::kDamaged};
   for (const char* const list : {"d1", "d1 cluster:c1 lost-entries"}) {
     ASSERT_OK(directory.WriteRecord(record));
     EXPECT_EQ(env.ReadFile(directory.record_path()).value(), file_with(list));
     EXPECT_EQ(directory.ReadRecord().value(), record);
     record.cluster = kCluster;
-    record.lost_entries = true;
+    record.old_files = OldFiles::kLostEntries;
   }
+  // Version 0.3.0 keeps the cause in the record while it moves the files.
+  const std::string moving = "id=a\nlist= lost-entries\nformer=b\ndamaged=1\nremoved=1\npeers=\n";
+  ASSERT_OK(env.WriteFile(directory.record_path(),
+                          StrCat(moving, "crc=", HexId(Crc32c(0, moving)), "\n")));
+  EXPECT_EQ(directory.ReadRecord().value().value().old_files, OldFiles::kObsolete);
 }
 
 // ---- Old copies and clones ----
