@@ -94,7 +94,7 @@ kvorum_library(kvorum_api
     wire/wire.cc
   DEPS
     kvorum_server kvorum_http kvorum_tls kvorum_proto kvorum_base
-    kvorum_dial kvorum_protojson
+    kvorum_protojson
     kvorum_build_info gRPC::grpc++ absl::synchronization absl::strings absl::cord
     Boost::headers nlohmann_json::nlohmann_json ZLIB::ZLIB
     PkgConfig::PC_NGHTTP2

@@ -88,8 +88,9 @@ bool CopyKnownFields(std::string_view data, const google::protobuf::Descriptor& 
       known.AddLengthDelimited(field.number, std::string(field.bytes));
     } else {
       std::string nested;
-      if (!CopyKnownFields(field.bytes, *declared->message_type(), depth + 1, &nested))
+      if (!CopyKnownFields(field.bytes, *declared->message_type(), depth + 1, &nested)) {
         return false;
+      }
       known.AddLengthDelimited(field.number, nested);
     }
   }

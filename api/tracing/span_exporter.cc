@@ -18,7 +18,6 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/serialize.h"
-#include "net/dial/grpc_log.h"
 #include "net/dial/rpc_timeout.h"
 
 namespace kvorum::api {
@@ -35,7 +34,6 @@ metrics::Counter& spans_dropped_total = metrics::Default().AddCounter(
     "Total number of trace spans that were dropped before they reached the collector.");
 
 std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address) {
-  dial::SetGrpcLog(dial::GrpcLog::kErrorsToServerLog);
   // gRPC stays initialized. If a thread limit has kept one of its threads from starting, its
   // shutdown would wait for that thread forever.
   static std::once_flag initialized;

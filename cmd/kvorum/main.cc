@@ -41,7 +41,7 @@
 #include "cmd/kvorum/signals.h"
 #include "cmd/kvorum/thread_limit.h"
 #include "mvcc/backend/corruption.h"
-#include "net/dial/grpc_log.h"
+#include "net/dial/library_log.h"
 #include "net/http/proxy_selector.h"
 #include "net/tls/expiry_monitor.h"
 #include "net/tls/flag_errors.h"
@@ -346,7 +346,7 @@ int Main(int argc, char** argv) {
   if (outcome.check_config) return ReportCheck(outcome);
   if (!outcome.config) return outcome.exit_code;
   const server::Config& config = *outcome.config;
-  dial::SetGrpcLog(dial::GrpcLog::kErrorsToServerLog);
+  dial::SetLibraryLog(dial::LibraryLog::kErrorsToServerLog);
   if (!EnoughDescriptors()) {
     log::Write(log::Level::kFatal, kTooFewDescriptors, {});
     return EXIT_FAILURE;

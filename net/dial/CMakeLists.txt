@@ -1,7 +1,7 @@
 # gRPC channels to a cluster, and the SRV lookup of its members. srv_lookup.cc uses c-ares, which
 # comes with gRPC.
 kvorum_library(kvorum_dial COLD
-  SOURCES channels.cc grpc_log.cc srv_lookup.cc
+  SOURCES channels.cc library_log.cc srv_lookup.cc
   DEPS kvorum_base kvorum_tls gRPC::grpc++ protobuf::libprotobuf PkgConfig::PC_CARES absl::strings)
 if(TARGET absl::log_initialize)
   target_link_libraries(kvorum_dial PRIVATE

@@ -7,7 +7,6 @@
 
 #include "base/strings.h"
 #include "net/dial/channels.h"
-#include "net/dial/grpc_log.h"
 #include "net/dial/rpc_timeout.h"
 #include "proto/rpc.grpc.pb.h"
 
@@ -184,7 +183,6 @@ class GrpcRegistry final : public Registry {
 }  // namespace
 
 StatusOr<std::unique_ptr<Registry>> OpenRegistry(const dial::Options& options) {
-  dial::SetGrpcLog(dial::GrpcLog::kSilent);  // The RPCs report the same errors.
   ASSIGN_OR_RETURN(auto channels, dial::OpenChannels(options));
   return std::make_unique<GrpcRegistry>(options, std::move(channels));
 }

@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "cmd/kvorumctl/client/balancer.h"
 #include "net/dial/channels.h"
-#include "net/dial/grpc_log.h"
+#include "net/dial/library_log.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl {
@@ -36,7 +36,8 @@ void AwaitDialing(const Connections& connections, TimePoint deadline, bool retry
 
 Client::Client(ClientOptions options)
     : options_(std::move(options)), token_(options_.service.auth_token) {
-  dial::SetGrpcLog(options_.debug ? dial::GrpcLog::kDebugToStderr : dial::GrpcLog::kSilent);
+  dial::SetLibraryLog(options_.debug ? dial::LibraryLog::kDebugToStderr
+                                     : dial::LibraryLog::kSilent);
 }
 
 Connections Client::Connect() const {

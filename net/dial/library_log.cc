@@ -1,4 +1,4 @@
-#include "net/dial/grpc_log.h"
+#include "net/dial/library_log.h"
 
 #include <google/protobuf/stubs/common.h>
 #include <grpc/grpc.h>
@@ -29,10 +29,11 @@ namespace {
 
 std::atomic<bool> forwards_library_errors = false;
 
-void ForwardGrpcError(std::string_view message, std::string_view file, int line) {
+void ForwardLibraryError(std::string_view message, std::string_view file, int line) {
   if (!forwards_library_errors) return;
   constexpr size_t kMaxBytes = 1 << 10;
-  LOG_WARN("gRPC", {"error", message.substr(0, kMaxBytes)}, {"file", file}, {"line", line});
+  LOG_WARN("gRPC or Protobuf reported an error", {"error", message.substr(0, kMaxBytes)},
+           {"file", file}, {"line", line});
 }
 
 #if KVORUM_GRPC_USES_ABSL_LOG
@@ -44,26 +45,26 @@ class ErrorSink final : public absl::LogSink {
   }
   void Send(const absl::LogEntry& entry) override {
     if (entry.log_severity() < absl::LogSeverity::kError) return;
-    ForwardGrpcError(entry.text_message(), entry.source_filename(), entry.source_line());
+    ForwardLibraryError(entry.text_message(), entry.source_filename(), entry.source_line());
   }
 };
 #endif
 
 }  // namespace
 
-void SetGrpcLog(GrpcLog mode) {
-  forwards_library_errors = mode == GrpcLog::kErrorsToServerLog;
+void SetLibraryLog(LibraryLog mode) {
+  forwards_library_errors = mode == LibraryLog::kErrorsToServerLog;
 #if GOOGLE_PROTOBUF_VERSION < 4022000  // Later versions log through Abseil.
   using google::protobuf::LogLevel;
   static google::protobuf::LogHandler* const to_stderr = google::protobuf::SetLogHandler(
       [](LogLevel level, const char* file, int line, const std::string& message) {
         if (level == LogLevel::LOGLEVEL_FATAL) to_stderr(level, file, line, message);
-        if (level == LogLevel::LOGLEVEL_ERROR) ForwardGrpcError(message, file, line);
+        if (level == LogLevel::LOGLEVEL_ERROR) ForwardLibraryError(message, file, line);
       });
 #endif
 #if KVORUM_GRPC_USES_ABSL_LOG
   [[maybe_unused]] static auto* const sink = new ErrorSink;  // Threads may log during the exit.
-  const bool debug = mode == GrpcLog::kDebugToStderr;
+  const bool debug = mode == LibraryLog::kDebugToStderr;
   absl::SetStderrThreshold(debug ? absl::LogSeverityAtLeast::kInfo
                                  : absl::LogSeverityAtLeast::kFatal);
   if (debug) {
@@ -71,10 +72,10 @@ void SetGrpcLog(GrpcLog mode) {
     grpc_tracer_set_enabled("subchannel", 1);  // Logs each connection attempt and its failure.
   }
 #else
-  if (mode == GrpcLog::kDebugToStderr) return gpr_set_log_verbosity(GPR_LOG_SEVERITY_DEBUG);
+  if (mode == LibraryLog::kDebugToStderr) return gpr_set_log_verbosity(GPR_LOG_SEVERITY_DEBUG);
   gpr_set_log_function([](gpr_log_func_args* entry) {
     if (entry->severity != GPR_LOG_SEVERITY_ERROR) return;
-    ForwardGrpcError(entry->message, entry->file, entry->line);
+    ForwardLibraryError(entry->message, entry->file, entry->line);
   });
 #endif
 }

@@ -3,13 +3,13 @@
 
 namespace kvorum::dial {
 
-enum class GrpcLog {
+enum class LibraryLog {
   kSilent,
   kErrorsToServerLog,
   kDebugToStderr,
 };
 
 // Applies to the whole process.
-void SetGrpcLog(GrpcLog mode);
+void SetLibraryLog(LibraryLog mode);
 
 }  // namespace kvorum::dial
