@@ -290,8 +290,8 @@ groups:
         for: 0m
         labels: {severity: critical}
         annotations:
-          summary: "A member of {{ $labels.job }} has bootstrapped again on an empty directory"
-          description: "Run `kvorumctl status` for details. Check the mounts of all members, because either side may be the empty one. Stop the members that run without their volumes, mount these, and start them again. Replace no member before that. See docs/lost-directory.md#a-volume-was-mounted-too-late."
+          summary: "A member of {{ $labels.job }} has bootstrapped again, or has missed a restore"
+          description: "Run `kvorumctl status` for details. After a restore, the member that rejects them has missed it: stop that member, and restore it from the same snapshot. Otherwise check the mounts of all members, because either side may be the empty one. Stop the members that run without their volumes, mount these, and start them again. Replace no member before that. See docs/lost-directory.md#a-volume-was-mounted-too-late."
       - alert: kvorumDiskStalled
         expr: kvorum_health_condition{condition="disk_stalled"} == 1
         for: 1m
@@ -354,7 +354,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} was replaced while it was unreachable, and keeps its old data"
-          description: "Run `kvorumctl status` for details. Delete the copy once you no longer need it, because it takes disk space. See docs/disposable-hosts.md#a-replaced-member-returns."
+          description: "Run `kvorumctl status` for details. Delete the copy once you no longer need it, because it takes disk space. See docs/files.md#set-aside-directories."
       - alert: kvorumBackupBehind
         expr: max by (job) (kvorum_backup_age_seconds) > 60
         for: 5m

@@ -114,13 +114,15 @@ constexpr Fault kFaults[] = {
              "A directory of {{ $labels.instance }} was deleted or replaced"}},
   {.code = "directory-changed", .severity = kCritical,
    .page = "docs/lost-directory.md#a-volume-was-mounted-too-late",
-   .meaning = "The data directory of {} has changed, so the member has bootstrapped twice.",
-   .remedy = "Check the mounts of all members, because either side may be the empty one. Stop the "
-             "members that run without their volumes, mount these, and start them again. Replace "
-             "no member before that.",
+   .meaning = "The data directory of {} has changed, by a second bootstrap or a restore.",
+   .remedy = "After a restore, the member that rejects them has missed it: stop that member, "
+             "and restore it from the same snapshot. "
+             "Otherwise check the mounts of all members, because either side may be the "
+             "empty one. Stop the members that run without their volumes, mount these, and start "
+             "them again. Replace no member before that.",
    .condition = "directory_changed",
    .alert = {"kvorumDirectoryChanged", kPerCluster, "== 1", "0m",
-             "A member of {{ $labels.job }} has bootstrapped again on an empty directory"}},
+             "A member of {{ $labels.job }} has bootstrapped again, or has missed a restore"}},
   {.code = "disk-stalled", .severity = kCritical, .page = "docs/health.md#stalled-disks",
    .meaning = "A disk of {} has stalled.",
    .remedy = "Thaw the file system if it is frozen, or repair the volume. The member recovers by "
@@ -238,8 +240,8 @@ constexpr Fault kFaults[] = {
    .remedy = "A spare needs no action, and joins when a voter is dead or removed. If it waits for "
              "another reason than the size, follow the `next-step` in its server log."},
   {.code = "replaced-copy", .severity = kNotice,
-   .page = "docs/disposable-hosts.md#a-replaced-member-returns",
-   .meaning = "A member keeps the data that it had before its replacement.",
+   .page = "docs/files.md#set-aside-directories",
+   .meaning = "A member keeps a set-aside directory with old data.",
    .remedy = "Delete the copy once you no longer need it, because it takes disk space.",
    .metric = "kvorum_auto_join_replaced_copies",
    .alert = {"kvorumReplacedCopy", kPerMember, "> 0", "1h",

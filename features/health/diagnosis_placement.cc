@@ -89,10 +89,10 @@ void DiagnoseReplacementSettings(const ClusterView& view, Findings* findings) {
 void DiagnoseReplacedCopies(const ClusterView& view, Findings* findings) {
   for (const Member& member : view.members) {
     if (!member.state || member.state->replaced_copies.empty()) continue;
-    findings->push_back(NewFinding(
-        "replaced-copy", {member.id},
-        StrCat("Member ", NameOf(member), " keeps the data that it had before it was replaced, in ",
-               QuotedText(ListText(member.state->replaced_copies)), ".")));
+    findings->push_back(
+        NewFinding("replaced-copy", {member.id},
+                   StrCat("Member ", NameOf(member), " keeps old data in ",
+                          QuotedText(ListText(member.state->replaced_copies)), ".")));
   }
 }
 

@@ -43,6 +43,15 @@ class CopiesTest : public ::testing::Test {
     const size_t begin = status.find(", ") + 2;
     return status.substr(begin, status.find(',', begin) - begin);
   }
+  void AwaitRecordedPeers(size_t i) {
+    const auto records_peers = [&] {
+      std::ifstream file(cluster_.data_dir(i) + "/member/DIRECTORY-IDS");
+      // The file also has a title and a checksum.
+      return std::count(std::istreambuf_iterator<char>(file), {}, '\n') == 5;
+    };
+    constexpr int kAttempts = 2000;
+    for (int attempts = 0; !records_peers(); Get(i)) ASSERT_LT(++attempts, kAttempts);
+  }
 
   ScratchDir dir_;
   Cluster cluster_{{.dir = dir_.path()}};
@@ -81,13 +90,7 @@ TEST_F(CopiesTest, ABootedCloneDoesNotDisplaceTheOriginal) {
 
 TEST_F(CopiesTest, AMajorityOnEmptyMountPointsLeavesTheThirdMembersDataAlone) {
   Put(2, "real");
-  const auto records_peers = [this] {
-    std::ifstream file(cluster_.data_dir(2) + "/member/DIRECTORY-IDS");
-    // The file also has a title and a checksum.
-    return std::count(std::istreambuf_iterator<char>(file), {}, '\n') == 5;
-  };
-  constexpr int kAttempts = 2000;
-  for (int attempts = 0; !records_peers(); Get(2)) ASSERT_LT(++attempts, kAttempts);
+  ASSERT_NO_FATAL_FAILURE(AwaitRecordedPeers(2));
   cluster_.Stop();
   for (size_t i = 0; i < 2; ++i) {
     std::filesystem::rename(cluster_.data_dir(i), CopyOf(i));
@@ -110,6 +113,38 @@ TEST_F(CopiesTest, AMajorityOnEmptyMountPointsLeavesTheThirdMembersDataAlone) {
     ASSERT_TRUE(member(i).WaitForOutput(kReady, kWaitTimeout)) << member(i).output();
     EXPECT_EQ(Get(i), "real\n");
   }
+}
+
+TEST_F(CopiesTest, AMemberThatMissedARestoreDoesNotUndoIt) {
+  const std::string snapshot = dir_.path() + "/snapshot.db";
+  const auto restore_and_start = [&](size_t i) {
+    std::filesystem::remove_all(cluster_.data_dir(i));
+    const CommandResult restored = cluster_.Etcdctl(
+        i, {"snapshot", "restore", snapshot, "--name=" + Cluster::name(i),
+            "--data-dir=" + cluster_.data_dir(i), "--initial-cluster=" + cluster_.initial_cluster(),
+            "--initial-advertise-peer-urls=" + cluster_.peer_url(i)});
+    EXPECT_EQ(restored.exit_code, 0) << restored.err;
+    cluster_.StartMember(i, "new");
+  };
+  Put(2, "saved");
+  ASSERT_NO_FATAL_FAILURE(AwaitRecordedPeers(2));
+  ASSERT_EQ(cluster_.Etcdctl(2, {"snapshot", "save", snapshot}).exit_code, 0);
+  ASSERT_EQ(cluster_.Etcdctl(2, {"del", "a"}).exit_code, 0);
+  cluster_.Stop();
+
+  // The old member and one restored member are a quorum, in which the old log would win.
+  restore_and_start(0);
+  cluster_.StartMember(2, "new");
+  ASSERT_TRUE(member(0).WaitForOutput("no member has missed a restore", kWaitTimeout));
+  restore_and_start(1);
+  ASSERT_TRUE(member(0).WaitForOutput(kReady, kWaitTimeout)) << member(0).output();
+  EXPECT_EQ(Get(0), "saved\n");
+  Put(0, "newer");
+
+  Kill(2);
+  restore_and_start(2);
+  ASSERT_TRUE(member(2).WaitForOutput(kReady, kWaitTimeout)) << member(2).output();
+  EXPECT_EQ(Get(2), "newer\n");
 }
 
 TEST_F(CopiesTest, ReportsTheMemberThatWasNotRevertedWithTheMajority) {

@@ -12,8 +12,10 @@
 #include "mvcc/key_value_view.h"
 #include "proto/lease.pb.h"
 #include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/directory_ids.h"
 #include "tests/mvcc/boltfile/bolt_image.h"
 #include "tests/server/member_harness.h"
+#include "tests/server/test_network.h"
 #include "wal/wal.h"
 
 namespace kvorum::server {
@@ -119,6 +121,54 @@ TEST_F(RestoredDirectoryTest, MemberServesTheRestoredData) {
   member_.OpenAndWaitReady();
   EXPECT_EQ(member_.Value("a"), "1");
   EXPECT_EQ(member_.Value("b"), "2");
+}
+
+class RestoredDirectoryIdTest : public RestoredDirectoryTest {
+ protected:
+  static constexpr char kIdsFile[] = "/data/member/DIRECTORY-IDS";
+  static constexpr MemberId kSelf{0x8e9e05c52164694d};
+
+  RestoredDirectoryIdTest() { Restore(member_, FormerDatabase()); }
+
+  // Opens the member with a transport, cuts the power before any election, and returns the IDs.
+  DirectoryIds StartAndCrash() {
+    const std::unique_ptr<Peers> peers = network_.NewPeers({"http://localhost:2380"});
+    EXPECT_OK(EtcdServer::OpenStepped(member_.config,
+                                      {.env = &member_.env,
+                                       .clock = &member_.clock,
+                                       .new_random = [this] { return NewSeededRandom(++seed_); },
+                                       .peers = peers.get()}));
+    member_.env.Crash({});
+    return ParseDirectoryIds(member_.env.ReadFile(kIdsFile).value_or("")).value_or(DirectoryIds());
+  }
+
+  TestNetwork network_{member_.clock};
+  uint64_t seed_ = 0;
+};
+
+TEST_F(RestoredDirectoryIdTest, IsDrawnOnce) {
+  const DirectoryIds first = StartAndCrash();
+  EXPECT_TRUE(first.contains(kSelf));
+  EXPECT_EQ(StartAndCrash(), first);
+}
+
+// A crash after the import leaves this state, and so does a first start from a backup.
+TEST_F(RestoredDirectoryIdTest, IsDrawnIfTheBackendExistsAlready) {
+  ASSERT_OK(Boot(member_));
+  member_.config.external_bootstrap = true;
+  EXPECT_TRUE(StartAndCrash().contains(kSelf));
+}
+
+TEST_F(RestoredDirectoryIdTest, IsNotDrawnAfterARunWithoutOne) {
+  member_.OpenAndWaitReady();  // Without a transport, it draws no ID, like etcd and 0.3.0.
+  member_.Crash();
+  EXPECT_TRUE(StartAndCrash().empty());
+}
+
+TEST_F(RestoredDirectoryIdTest, ReplacesTheIdOfTheFormerMember) {
+  const DirectoryIds former = {{kSelf, peer::DirectoryId(7)}};
+  ASSERT_OK(member_.env.WriteFile(kIdsFile, EncodeDirectoryIds(former)));
+  EXPECT_NE(StartAndCrash().at(kSelf), former.at(kSelf));
 }
 
 TEST_F(RestoredDirectoryTest, MembershipComesFromTheWal) {
