@@ -31,6 +31,7 @@ kvorum_library(kvorum_sim_cluster
     peer_endpoint.cc
     peer_joins.cc
     peer_requests.cc
+    procedures.cc
     settings.cc
     simulated_cluster.cc
     simulation.cc
@@ -38,7 +39,7 @@ kvorum_library(kvorum_sim_cluster
     unsynced_records.cc
     volume_faults.cc
   DEPS kvorum_sim_backend kvorum_sim_check kvorum_sim_clients kvorum_sim_scheduler kvorum_server
-    kvorum_backup_restore kvorum_features kvorum_testing)
+    kvorum_backup_restore kvorum_features kvorum_startup kvorum_testing kvorum_utl)
 kvorum_sources(kvorum_sim_cluster
   backup/backup_accident.cc backup/faulty_target.cc backup/restore_checker.cc
   backup/simulated_backup.cc)

@@ -17,6 +17,7 @@
 
 #include "features/join/join_port.h"
 #include "features/leadership/priority_port.h"
+#include "server/peer/directory_id.h"
 #include "tests/sim/draw.h"
 #include "tests/sim/seeded_scheduler.h"
 
@@ -72,6 +73,8 @@ class Network {
   void Degrade(size_t node, const PacketLoss& loss, Duration time);
   // Duplicates the last message of each type that `node` has sent, at random moments within `time`.
   void RepeatLastMessages(size_t node, Duration time);
+  // From now on, the members send and check directory IDs.
+  void ExchangeDirectoryIds() { exchanges_directory_ids_ = true; }
 
  private:
   class PeerEndpoint;
@@ -80,6 +83,7 @@ class Network {
     std::vector<Duration> cut_until;   // By destination.
     PacketLoss loss;
     Duration degraded_until{0};
+    server::peer::DirectoryId directory = {};  // That of the last process that listened.
   };
 
   bool IsCut(size_t from, size_t to) const;
@@ -93,6 +97,7 @@ class Network {
   const Duration latency_;
   Draw draw_;
   PacketLoss background_loss_;
+  bool exchanges_directory_ids_ = false;
   std::vector<Host> hosts_;
   std::vector<std::unique_ptr<PeerEndpoint>> endpoints_;  // Including those of dead processes.
 };

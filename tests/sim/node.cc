@@ -9,6 +9,8 @@
 #include "base/check.h"
 #include "base/files/durable_dirs.h"
 #include "base/strings.h"
+#include "base/threads/notification.h"
+#include "cmd/kvorum/upgrade_guard.h"
 #include "features/backup/upload/attach.h"
 #include "features/join/open_member.h"
 #include "features/join/service.h"
@@ -35,6 +37,19 @@ CoveragePoint clean_shutdown("clean shutdown");
 CoveragePoint crash_in_recovery("crash during recovery");
 CoveragePoint removed_member_exited("removed member exited");
 CoveragePoint member_joined("new member served clients");
+CoveragePoint crash_in_procedure("procedure: crash during a start");
+
+class NullObserver final : public Observer {
+  void OnStarted(const raft::BasicStatus&) override {}
+  void OnOpened(MemberId, uint64_t) override {}
+  void OnServing(MemberId, ClusterId) override {}
+  void OnStopped(MemberId) override {}
+  void OnWalSurvived(MemberId, Index, std::span<const LogEntry>) override {}
+  void OnRaftStatus(const raft::BasicStatus&) override {}
+  void OnMessageSent(const raft::Message&) override {}
+  void OnRowChange(const RowChange&) override {}
+  void OnStoreCommit(const StoreCommit&) override {}
+};
 
 // A backend shares its table files with the checkpoint from which it was built, as hard links.
 bool NamesDamagedFile(const std::string& reason, const std::string& path) {
@@ -51,7 +66,7 @@ Node::Node(size_t number, Deps deps)
       draw_(scheduler_.NewRandom()),
       config_(deps_.settings->config),
       disk_(&scheduler_, deps_.settings->disk,
-            {.on_change = std::bind_front(&Observer::OnRowChange, deps_.observer),
+            {.on_change = [this](const RowChange& change) { deps_.observer->OnRowChange(change); },
              .on_commit =
                  [this](const StoreCommit& commit) {
                    // The founders' own entries differ if they have to repeat their bootstrap.
@@ -85,7 +100,8 @@ void Node::Enable() {
 }
 
 void Node::Start() {
-  if (retired_) return;
+  start_is_due_ = held_;
+  if (retired_ || held_) return;
   if (std::exchange(blocked_by_copy_, false)) RemoveDurably(JoinPath(config_.data_dir, "damaged"));
   if (std::exchange(damage_reported_, false) || (damage_ && corrupt_at_start_)) {
     disk_.WithoutFaults([this](Env& env) { RestoreFile(env, *damage_); });
@@ -102,6 +118,7 @@ void Node::Start() {
                               " bytes at offset ", damage_->offset, " of ", damage_->path));
     }
   }
+  if (overrides_.crashing_starts > 0) ArmCrashDuringStart();
   process_ = &scheduler_.NewProcess(name(), drift_ppm_);
   probe_.emplace(&scheduler_, [this](Milestone reached) { deps_.on_milestone(*this, reached); });
   server::Peers* const peers = deps_.network->Attach(
@@ -125,6 +142,12 @@ void Node::RunMember(server::Peers* peers) {
                     ? join::OpenMember(config, deps, join_options_, Network::JoinPortOf(peers), {})
                     : server::EtcdServer::OpenStepped(config, deps);
   if (!opened.ok()) return OnRefusedToStart(opened.status());
+  if (!overrides_.required_refusal.empty()) {
+    scheduler_.Fail(StrCat("refusal: ", name(), " started, but it ", overrides_.required_refusal));
+  }
+  if (const std::optional<bool> flag = overrides_.expect_rollback) {
+    upgrade_guard_ = &UpgradeGuard::Attach(**opened, {.expect_rollback = *flag});
+  }
   backup_service_ = backup::Attach((*opened)->host(), target);
   maintenance::Attach((*opened)->host());
   if (const std::optional<uint32_t> priority = deps_.settings->priorities[number_]) {
@@ -165,6 +188,41 @@ void Node::OnRemoved() {
     Retire();
   }
   Terminate();
+}
+
+// ---- Procedures ----
+
+void Node::Release() {
+  held_ = false;
+  if (std::exchange(start_is_due_, false)) Start();
+}
+
+void Node::ArmCrashDuringStart() {
+  --overrides_.crashing_starts;
+  const std::string path =
+      draw_.OneOf<const char*>({"", "", "/wal", "DIRECTORY-IDS", "GENERATION", "upgrade-"});
+  disk_.CrashAt(draw_.Between(1, path.empty() ? 60 : 5), path, [this] {
+    crash_in_procedure.Hit();
+    Crash(draw_.OneOf({Ending::kExit, Ending::kPowerLoss}));
+  });
+}
+
+void Node::DetachObserver() {
+  static NullObserver nobody;
+  deps_.observer = &nobody;
+}
+
+std::string Node::SaveSnapshot() {
+  std::string bytes;
+  Notification saved;
+  process_->Post("snapshot", [&] {
+    const std::unique_ptr<server::DatabaseExport> file = server_->NewDatabaseExport();
+    for (bool done = false; !done;) CHECK(file->Plan(&done) == server::Error::kOk);
+    CHECK(file->Read(file->bytes(), &bytes) == server::Error::kOk);
+    saved.Notify();
+  });
+  saved.Wait();
+  return bytes;
 }
 
 // ---- The volume ----
@@ -212,7 +270,11 @@ void Node::OnRefusedToStart(const Status& error) {
   const bool joining = config_.initial_cluster_state == "existing" && !HasWal();
   const std::string reason = StrCat("refused to start: ", error.message());
   const bool lacks_space = disk_.was_full() && absl::IsResourceExhausted(error);
-  if (damage_ && reason.find("already holds a damaged copy") != std::string::npos) {
+  std::string& required = overrides_.required_refusal;
+  if (!required.empty() && reason.find(required) != std::string::npos) {
+    required.clear();
+    Hold();
+  } else if (damage_ && reason.find("already holds a damaged copy") != std::string::npos) {
     blocked_by_copy_ = true;
   } else if (damage_ && NamesDamagedFile(reason, damage_->path)) {
     corruption_refused.Hit();
@@ -249,6 +311,7 @@ void Node::Terminate() {
   if (std::exchange(stopping_, true)) return;
   process_->Post("main", [this] {
     server_->Stop();
+    if (upgrade_guard_ != nullptr && !retired_) upgrade_guard_->RecordStop();
     clean_shutdown.Hit();
     if (was_removed_) {  // After a failure, the next start learns of the removal again.
       (void)join::RecordRemoval(config_, disk_, *scheduler_.NewRandom(), member_id(), Members());
@@ -278,6 +341,7 @@ void Node::End(Ending ending, std::string_view reason) {
   ending == Ending::kPowerLoss ? disk_.LosePower() : disk_.EndProcess();
   ReportSurvivingWal();
   server_ = nullptr;
+  upgrade_guard_ = nullptr;
   stopping_ = was_removed_ = false;
   paused_until_ = Duration(0);
   scheduler_.world().Post(
@@ -309,7 +373,7 @@ void Node::OnLogLine(std::string_view msg) {
   if (msg.starts_with("auto-join found damaged files") && !damage_) {
     scheduler_.Fail(StrCat("availability: ", name(), " replaces itself, but its files are intact"));
   }
-  if (msg == "the members' states have diverged") {
+  if (msg == "the members' states have diverged" && !overrides_.may_diverge) {
     scheduler_.Fail(StrCat("digests: ", name(), " reports that the members have diverged"));
   }
   if (msg.starts_with("auto-join moved the ")) ++volumes_lost_;

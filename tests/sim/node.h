@@ -27,6 +27,9 @@
 #include "tests/sim/network.h"
 #include "tests/sim/settings.h"
 
+namespace kvorum {
+class UpgradeGuard;
+}  // namespace kvorum
 namespace kvorum::backup {
 struct BackupStatus;
 struct Target;
@@ -93,6 +96,28 @@ class Node {
   // While its volume is detached, the node has a new, empty data directory.
   void SetVolumeAttached(bool attached);
 
+  // ---- For Procedures ----
+
+  struct Overrides {
+    // If set, the member runs its UpgradeGuard with this value of --expect-rollback.
+    std::optional<bool> expect_rollback;
+    // If not empty, the next start must be refused with this text. The node is then held.
+    std::string required_refusal;
+    int64_t crashing_starts = 0;  // This many starts get a crash point on the disk.
+    bool may_diverge = false;     // True if a peer has another history.
+  };
+  Overrides& overrides() { return overrides_; }
+  // Changes apply to the next start.
+  server::Config& config() { return config_; }
+  // A held node is not restarted until its release.
+  void Hold() { held_ = true; }
+  void Release();
+  bool held() const { return held_; }
+  // Reports no further event to the observer.
+  void DetachObserver();
+  // Returns the member's state as a bbolt file. Blocks. REQUIRES: the member keeps serving.
+  std::string SaveSnapshot();
+
   // ---- Events in the member's tasks ----
 
   // Reports the member's state to the observer and the probe.
@@ -134,6 +159,7 @@ class Node {
  private:
   void Start();
   void RunMember(server::Peers* peers);
+  void ArmCrashDuringStart();
   void OnOpened();
   void OnRemoved();
   void RemoveDurably(const std::string& dir);
@@ -144,7 +170,7 @@ class Node {
   void OnSent(const raft::Message& message);
 
   const size_t number_;
-  const Deps deps_;
+  Deps deps_;
   SeededScheduler& scheduler_;
   Draw draw_;
   server::Config config_;
@@ -153,6 +179,9 @@ class Node {
   Backup* backup_ = nullptr;
   bool enabled_ = false;
   bool retired_ = false;
+  bool held_ = false;
+  bool start_is_due_ = false;  // True if only `held_` prevents a start.
+  Overrides overrides_;
   bool corrupt_at_start_ = false;
   std::optional<FileDamage> damage_;
   bool damage_reported_ = false;  // True if the member has ended because of `damage_`.
@@ -166,6 +195,7 @@ class Node {
   Process* process_ = nullptr;
   server::EtcdServer* server_ = nullptr;
   const backup::Service* backup_service_ = nullptr;  // Owned by `server_`. May be null.
+  UpgradeGuard* upgrade_guard_ = nullptr;            // The same.
   join::Options join_options_;
   std::optional<MemberProbe> probe_;
   Duration paused_until_{0};

@@ -15,6 +15,7 @@ constexpr Duration kRemovalCheckInterval = std::chrono::seconds(1);
 CoveragePoint message_dropped("fault: message dropped");
 CoveragePoint message_duplicated("fault: message duplicated");
 CoveragePoint message_reordered("fault: message delayed and reordered");
+CoveragePoint directory_rejected("procedure: member that missed a restore rejected its peer");
 
 }  // namespace
 
@@ -28,6 +29,7 @@ Status Network::PeerEndpoint::Open(MemberId self, ClusterId cluster) {
 
 void Network::PeerEndpoint::Start(server::peer::Handler* handler) {
   handler_ = handler;
+  network_.hosts_[node_].directory = handler->OwnDirectory();
   started_at_ = network_.scheduler_.Now();
   process_.After(kRemovalCheckInterval, "peer-dial", [this] { CheckForRemoval(); });
 }
@@ -89,11 +91,29 @@ void Network::PeerEndpoint::CheckForRemoval() {
   if (!listening()) return;
   process_.After(kRemovalCheckInterval, "peer-dial", [this] { CheckForRemoval(); });
   DialWaitingPeers();
+  if (network_.exchanges_directory_ids_) PresentDirectory();
   for (const auto& [id, node] : peers_) {
     if (ActiveSince(id) && network_.Listening(node)->handler_->IsRemoved(self_)) {
       return handler_->OnRemovedFromCluster();
     }
   }
+}
+
+void Network::PeerEndpoint::PresentDirectory() {
+  for (const auto& [id, node] : peers_) {
+    if (!ActiveSince(id)) continue;
+    if (MemberAt(node)->AdmitsDirectoryOf(self_, node_)) {
+      handler_->OnDirectoryAccepted(id);
+    } else {
+      directory_rejected.Hit();
+      handler_->OnDirectoryRejected(id);
+    }
+  }
+}
+
+bool Network::PeerEndpoint::AdmitsDirectoryOf(MemberId id, size_t node) {
+  return !network_.exchanges_directory_ids_ ||
+         handler_->AdmitsDirectory(id, network_.hosts_[node].directory);
 }
 
 // ---- Raft messages ----
@@ -161,6 +181,7 @@ bool Network::PeerEndpoint::Deliver(const std::string& bytes, size_t from) {
   StatusOr<raft::Message> message = server::peer::DecodeMessage(bytes);
   if (!message.ok()) network_.scheduler_.Fail(message.status().ToString());
   if (!listening() || message->to != self_ || handler_->IsRemoved(message->from)) return false;
+  if (!AdmitsDirectoryOf(message->from, from)) return false;
   remotes_[message->from] = from;
   network_.scheduler_.trace().Mix(bytes);
   TraceMessage("from", *message, from);

@@ -100,6 +100,9 @@ class Network::PeerEndpoint final : public server::Peers,
   void TraceMessage(std::string_view verb, const raft::Message& message, size_t other);
   // Notifies the member if a peer has removed it, as a refused stream does.
   void CheckForRemoval();
+  // Presents the directory ID to each peer and reports the result, as the dial of a stream does.
+  void PresentDirectory();
+  bool AdmitsDirectoryOf(MemberId id, size_t node);
 
   // Sends a request. It fails with kNoLeader if nothing listens, and with kTimeout if it is lost.
   template <typename T>

@@ -70,6 +70,7 @@ void SimulatedCluster::Start() {
 }
 
 void SimulatedCluster::FollowMembership() {
+  if (!follows_) return;
   scheduler_.world().After(kMembershipPollInterval, "operator", [this] { FollowMembership(); });
   for (const auto& node : nodes_) {
     if (node->applied() <= members_index_) continue;

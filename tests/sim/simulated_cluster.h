@@ -35,6 +35,8 @@ class SimulatedCluster final : public Cluster {
   static std::string InitialClusterOf(const std::vector<Node*>& nodes);
 
   void Start();
+  // Freezes members(), and no longer starts or retires nodes.
+  void StopFollowingMembership() { follows_ = false; }
   // `listener` is called in the task of the member that has reached the milestone.
   void SetMilestoneListener(std::function<void(Node&, Milestone)> listener) {
     on_milestone_ = std::move(listener);
@@ -69,6 +71,7 @@ class SimulatedCluster final : public Cluster {
   std::vector<server::MemberInfo> members_;
   const Node* members_source_ = nullptr;
   Index members_index_;
+  bool follows_ = true;
   std::map<size_t, MemberId> ids_;  // The ID of every node that has been in `members_`.
 };
 

@@ -15,6 +15,7 @@
 #include "tests/sim/fault_injector.h"
 #include "tests/sim/host_faults.h"
 #include "tests/sim/membership_changer.h"
+#include "tests/sim/procedures.h"
 #include "tests/sim/settings.h"
 #include "tests/sim/simulated_cluster.h"
 #include "tests/sim/volume_faults.h"
@@ -83,6 +84,7 @@ class Simulation {
       FailOnViolation();
     }
     CheckLeadershipSettles();
+    if (Procedures::Supports(settings_)) Procedures(&cluster_, &workload_).Run();
   }
 
   void InjectFaults() {

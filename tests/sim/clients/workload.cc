@@ -139,4 +139,6 @@ Status Workload::CallAsRoot(size_t node, const google::protobuf::Message& reques
   return client.Call(request, response, kRootCallTimeout);
 }
 
+void Workload::ForgetRootToken() { state_->root_token.clear(); }
+
 }  // namespace kvorum::sim

@@ -54,6 +54,8 @@ class Workload {
   // `request` selects the method. Blocks until the RPC ends or times out.
   Status CallAsRoot(size_t node, const google::protobuf::Message& request,
                     google::protobuf::Message* response);
+  // Makes CallAsRoot log in again. A token names a Raft index, which a restore resets.
+  void ForgetRootToken();
 
  private:
   struct State;
