@@ -7,7 +7,7 @@ kvorum_test(auto_tls_test PROGRAM server_tests
     memory_lock_test.cc
   DEPS kvorum_startup kvorum_testing)
 kvorum_test(guard_directories_test
-  SOURCES guard_directories_test.cc upgrade_guard_test.cc
+  SOURCES data_files_test.cc guard_directories_test.cc upgrade_guard_test.cc
   DEPS kvorum_startup kvorum_testing)
 target_compile_definitions(guard_directories_test PRIVATE KVORUM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 kvorum_test(thread_limit_test SOURCES thread_limit_test.cc DEPS kvorum_thread_limit)

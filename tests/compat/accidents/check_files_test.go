@@ -157,6 +157,7 @@ func (tr *trial) expectIntactDirectories() {
 	tr.Helper()
 	for _, m := range tr.members {
 		tr.must(tr.kvorumutl(append([]string{"check", m.data.dir()}, m.walFlag()...)...))
+		tr.expectOnlyDeclaredFiles(m)
 	}
 }
 

@@ -1,0 +1,97 @@
+// Tests the lists of files of the member and of all features together.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <sstream>
+
+#include "base/files/durable_dirs.h"
+#include "base/metrics/metrics.h"
+#include "base/strings.h"
+#include "features/backup/upload/files.h"
+#include "features/join/files.h"
+#include "server/datadir/core_files.h"
+#include "server/datadir/state_file.h"
+#include "server/jobs/set_aside.h"
+#include "tests/testing/expect_ok.h"
+#include "tests/testing/fault_env.h"
+
+namespace kvorum::server {
+namespace {
+
+std::vector<DataFile> AllDataFiles() {
+  std::vector<DataFile> all;
+  for (const DataFiles list :
+       {DataFiles(kCoreFiles), DataFiles(join::kJoinFiles), DataFiles(backup::kBackupFiles)}) {
+    all.insert(all.end(), list.begin(), list.end());
+  }
+  return all;
+}
+
+std::string TableOfFiles() {
+  std::string table =
+      "| path | owner | contents | if it is damaged | restore | replacement "
+      "|\n|---|---|---|---|---|---|\n";
+  for (const DataFile& file : AllDataFiles()) {
+    StrAppend(&table, "| `", file.path, "` | ", file.owner, " | ",
+              file.set_aside ? "**Set aside.** " : "", file.contents, " | ",
+              file.if_damaged.empty() ? "No effect." : file.if_damaged, " | ",
+              file.survives_restore ? "" : "removed", " | ",
+              file.survives_replacement ? "stays" : "moved", " |\n");
+  }
+  return table;
+}
+
+TEST(DataFilesTest, TheManualEndsWithTheTable) {
+  constexpr char kPage[] = KVORUM_SOURCE_DIR "/docs/files.md";
+  std::ostringstream page;
+  page << std::ifstream(kPage).rdbuf();
+  const std::string expected = page.str().substr(0, page.str().find("| path |")) + TableOfFiles();
+  if (std::getenv("KVORUM_REWRITE_GENERATED") != nullptr) {
+    ASSERT_TRUE(std::ofstream(kPage) << expected);
+    return;
+  }
+  EXPECT_EQ(page.str(), expected)
+      << "Run: KVORUM_REWRITE_GENERATED=1 ./dev test -R guard_directories";
+}
+
+TEST(DataFilesTest, ARestoreRemovesExactlyTheFilesThatDeclareIt) {
+  FaultEnv env;
+  ASSERT_OK(CreateDurableDirs(env, "/member"));
+  const std::vector<DataFile> all = AllDataFiles();
+  for (const DataFile& kind : all) ASSERT_OK(StateFile(env, "/member", kind).Write("old"));
+  ASSERT_OK(RemoveStateBeforeRestore(env, "/member"));
+  env.Crash({});
+  for (const DataFile& kind : all) {
+    EXPECT_EQ(StateFile(env, "/member", kind).Exists(), kind.survives_restore) << kind.path;
+  }
+}
+
+TEST(DataFilesTest, TheInventoryFindsEachKindOnEachVolume) {
+  FaultEnv env;
+  const DataPaths paths{.data = "/d", .member = "/d/member", .wal = "/w", .snap = "/d/member/snap"};
+  const std::vector<std::string> set_aside = {"/d/damaged",
+                                              "/w/damaged",
+                                              "/d/replaced-a1",
+                                              "/d/member/replaced-store",
+                                              "/d/member/etcd-original-2",
+                                              "/d/member/store-0.orphaned",
+                                              "/d/member/store-7.incomplete",
+                                              "/d/member/store-7.incomplete-2"};
+  for (const std::string& dir : set_aside) ASSERT_OK(CreateDurableDirs(env, dir));
+  for (const char* dir : {"/d/member/store-7", "/d/member/store-7.bak", "/d/etcd-original"}) {
+    ASSERT_OK(env.CreateDir(dir));
+  }
+  const std::vector<DataFile> all = AllDataFiles();
+  EXPECT_THAT(SurveySetAside(env, paths, all).value(),
+              ::testing::UnorderedElementsAreArray(set_aside));
+  const std::string metrics = metrics::Default().Text();
+  EXPECT_THAT(metrics, ::testing::HasSubstr("\nkvorum_auto_join_damaged_copy 1\n"));
+  EXPECT_THAT(metrics, ::testing::HasSubstr("\nkvorum_auto_join_replaced_copies 1\n"));
+  EXPECT_THAT(metrics, ::testing::HasSubstr("\nkvorum_incomplete_backends 2\n"));
+}
+
+}  // namespace
+}  // namespace kvorum::server
