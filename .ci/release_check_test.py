@@ -229,6 +229,7 @@ class StepsTest(unittest.TestCase):
         names = [step.name for step in steps]
         self.assertCountEqual(names, set(names))
         self.assertLessEqual({"compat", "compat-accidents-volumes", "upgrade-9382ec65"}, {*names})
+        self.assertIn("compat-accidents", names)  # It also runs the procedure suite.
         self.assertIn(release_steps.OLDER_RELEASE, release_steps.released_commits(root))
         self.assertIn(" wal;", steps[names.index("fuzz")].command)
         for step in steps:

@@ -13,6 +13,7 @@
 # "control-plane" and its flags: a Kubernetes control plane under faults, for instance control-plane -nodes 50.
 # "accidents" and its flags: the full form of the accident suite, or for instance accidents -first 17 -trials 1.
 # "backup-accidents" and the same flags: the full form of the accidents of the continuous backup.
+# "procedures": the runbooks of etcd's operators on etcd and on kvorum, or for instance procedures -run Procedures/restore.
 # "helm": all tests of the Helm chart, with the image $KVORUM_IMAGE on a one-node Kubernetes.
 # "kubeadm": the procedures of docs/kubeadm.md on real nodes, with the image $KVORUM_KUBEADM_IMAGE.
 # Tests of etcd's that set failpoints run if $KVORUM_FAILPOINT_BIN names a server that has them.
@@ -209,6 +210,9 @@ elif [[ ${1:-} == accidents ]]; then
 elif [[ ${1:-} == backup-accidents ]]; then
   ((EUID == 0)) || fail "the accident suite requires root"
   go_tests -timeout 0 -run TestBackupAccidents ./accidents -trials 120 "${@:2}"
+elif [[ ${1:-} == procedures ]]; then
+  ((EUID == 0)) || fail "the procedure suite requires root"
+  go_tests -run TestProcedures ./accidents "${@:2}"
 elif [[ ${1:-} == helm ]]; then
   helm_tests
 elif [[ ${1:-} == kubeadm ]]; then

@@ -1,6 +1,7 @@
 package accidents
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"os"
@@ -19,16 +20,19 @@ import (
 type disk struct {
 	mountPoint string
 	volume     *volumes.Volume
+	dirName    string // If it is set, the member uses it instead of subdirectory.
 }
 
 // subdirectory is the name of the directory that a member uses on each of its volumes.
 const subdirectory = "kvorum"
 
 // dir returns the path that the member's flags name.
-func (d *disk) dir() string { return filepath.Join(d.mountPoint, subdirectory) }
+func (d *disk) dir() string { return filepath.Join(d.mountPoint, cmp.Or(d.dirName, subdirectory)) }
 
 // dirOnVolume returns a path to the same directory that no mount at the mount point affects.
-func (d *disk) dirOnVolume() string { return filepath.Join(d.volume.Root, subdirectory) }
+func (d *disk) dirOnVolume() string {
+	return filepath.Join(d.volume.Root, cmp.Or(d.dirName, subdirectory))
+}
 
 // member is a host with its disks and its server process.
 type member struct {
@@ -44,6 +48,8 @@ type member struct {
 
 	program    string   // The server binary, or "" for the one under test.
 	extraFlags []string // They override the flags that all members share.
+	extraEnv   []string
+	launcher   []string // A command that executes the server, for example as another user.
 
 	mayFound bool // The flags allow the member to found a cluster.
 	process  *os.Process

@@ -119,14 +119,20 @@ func scrapeAlerts(m *member) []string {
 	return firingSeries(body)
 }
 
-func (tr *trial) runStatus() (statusReport, error) {
+// kvorumctl returns a command that has the members as its endpoints.
+func (tr *trial) kvorumctl(members []*member, args ...string) *exec.Cmd {
 	var endpoints []string
-	for _, m := range tr.members {
+	for _, m := range members {
 		endpoints = append(endpoints, m.clientURL())
 	}
-	cmd := exec.Command(filepath.Join(filepath.Dir(peers.Kvorum(tr)), "kvorumctl"), "status", "--write-out=json",
-		"--endpoints="+strings.Join(endpoints, ","), "--dial-timeout=1s", "--command-timeout="+requestTimeout.String())
+	cmd := exec.Command(filepath.Join(filepath.Dir(peers.Kvorum(tr)), "kvorumctl"), append(args,
+		"--endpoints="+strings.Join(endpoints, ","), "--dial-timeout=1s", "--command-timeout="+requestTimeout.String())...)
 	cmd.Env = []string{} // ETCDCTL_* variables would conflict with the flags.
+	return cmd
+}
+
+func (tr *trial) runStatus() (statusReport, error) {
+	cmd := tr.kvorumctl(tr.members, "status", "--write-out=json")
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

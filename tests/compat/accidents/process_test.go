@@ -54,7 +54,7 @@ func (tr *trial) serverEnv(m *member) []string {
 	if m.clockFile != "" {
 		env = append(env, "LD_PRELOAD="+peers.Helper(tr, "../e2e/libstepped_clock.so"), "STEPPED_CLOCK_FILE="+m.clockFile)
 	}
-	return env
+	return append(env, m.extraEnv...)
 }
 
 // start starts the members' processes, and does not wait for them.
@@ -65,7 +65,7 @@ func (tr *trial) start(members ...*member) {
 		if m.running() {
 			tr.Fatalf("%s is already running", m)
 		}
-		args := slices.Concat(m.host.Enter, []string{cmp.Or(m.program, peers.Kvorum(tr))}, tr.serverFlags(m))
+		args := slices.Concat(m.host.Enter, m.launcher, []string{cmp.Or(m.program, peers.Kvorum(tr))}, tr.serverFlags(m))
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Env = tr.serverEnv(m)
 		cmd.Stdout, cmd.Stderr = &m.log, &m.log
