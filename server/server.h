@@ -218,7 +218,8 @@ class Server {
   // Returns true if a linearizable read can run immediately, which holds on a single-member cluster
   // and on a single voter that has applied all its committed entries. May return false spuriously.
   virtual bool ReadIndexNow() = 0;
-  // Completes `waiter` once everything committed before this call is applied here.
+  // Completes `waiter` once everything committed before this call is applied here. The server's
+  // request timeout also applies, and fails it with kTimeout.
   virtual void ReadIndex(TimePoint deadline, Waiter* waiter) = 0;
   virtual bool Abandon(Waiter* read_waiter) = 0;
   // Reads the local store on the calling thread. The read is linearizable only after ReadIndex. The

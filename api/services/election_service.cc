@@ -235,6 +235,10 @@ Task<grpc::Status> ElectionService::Observe(StreamCall& call) {
   if (!status.ok()) co_return status;
   WaiterQueue waiters(&call, &state_, request.name());
   Error error = co_await waiters.BeginLinearizableRead();
+  // Like a watch, an observer waits for a member that lags.
+  while (error == Error::kTimeout && server().has_leader() && !call.over()) {
+    error = co_await waiters.BeginLinearizableRead();
+  }
   if (error != Error::kOk) co_return WaiterQueueStatus(error);
   waiters.BeginWaiting(/*own_key=*/"");
   ElectionObserver observer(&waiters);

@@ -148,6 +148,10 @@ class WatchSession {
     const std::string_view first_key("\0", 1);
     const std::string_view key = create->key.empty() ? first_key : create->key;
     Error error = co_await authenticator_.Identify(call_, &user_);
+    // Clients do not retry a refused watch, so it waits until this member can resolve the token.
+    while ((error == Error::kTimeout || error == Error::kLeaderChanged) && !call_.over()) {
+      error = co_await authenticator_.Identify(call_, &user_);
+    }
     if (error == Error::kOk) error = auth_.MayRead(user_, key, create->range_end);
     call_.observed.Notify(&RpcObserver::OnWatch, key, create->range_end, error);
     if (error != Error::kOk) create->refusal = GoErrorText(ToStatus(error));

@@ -1,5 +1,6 @@
 #include "server/calls/lease_calls.h"
 
+#include <memory>
 #include <utility>
 
 #include "base/failpoint/failpoint.h"
@@ -177,20 +178,14 @@ void LeaseCalls::Finish(const Renewal& renewal, Error error, int64_t ttl_seconds
 void LeaseCalls::Continue(Renewal renewal) {
   using Outcome = LeaseRenewResult::Outcome;
   if (!deps_.fast_keep_alive && !renewal.applied && ApplyIsBehind()) return WaitApplied(renewal);
-  // A revocation is final, so the retry does not need to wait for pending entries.
-  auto when_settled = [this, settled = renewal]() mutable {
-    settled.applied = true;
-    Continue(settled);
-  };
-  const LeaseRenewResult result = renewal.checkpointed
-                                      ? deps_.lessor->RenewAsIs(renewal.id, std::move(when_settled))
-                                      : deps_.lessor->Renew(renewal.id, std::move(when_settled));
+  const LeaseRenewResult result = renewal.checkpointed ? deps_.lessor->RenewAsIs(renewal.id, [] {})
+                                                       : deps_.lessor->Renew(renewal.id, [] {});
   switch (result.outcome) {
     case Outcome::kRenewed:
       leases_renewed_total.Add();
       return Finish(renewal, Error::kOk, result.ttl_seconds);
     case Outcome::kExpired:
-      return;
+      return WaitRevoked(renewal);
     case Outcome::kCheckpointed:
       return ClearCheckpoint(renewal);
     case Outcome::kNotPrimary:
@@ -198,6 +193,23 @@ void LeaseCalls::Continue(Renewal renewal) {
     case Outcome::kNotFound:
       return renewal.applied ? Finish(renewal, Error::kOk) : WaitApplied(renewal);
   }
+}
+
+// The revocation needs the disk, so it races with the deadline. Calling the lessor a second time
+// saves ordinary renewals the shared state.
+void LeaseCalls::WaitRevoked(Renewal renewal) {
+  renewal.applied = true;  // A revocation is final, so pending entries do not matter.
+  const auto waiting = std::make_shared<std::atomic<bool>>(true);
+  const auto resume = [this, renewal, waiting] {
+    if (waiting->exchange(false)) Continue(renewal);
+  };
+  if (deps_.lessor->Renew(renewal.id, resume).outcome != LeaseRenewResult::Outcome::kExpired) {
+    return resume();
+  }
+  deps_.delayed->After(renewal.deadline - deps_.clock->Now(), [this, renewal, waiting] {
+    if (!waiting->exchange(false)) return;
+    Finish(renewal, deps_.delayed->closed() ? Error::kStopped : Error::kTimeout);
+  });
 }
 
 // An unknown lease may have been granted by an entry that this member has not yet applied.

@@ -133,6 +133,7 @@ class LeaseCalls {
   void StartRenewal(const Renewal& renewal);
   void Continue(Renewal renewal);
   void WaitApplied(Renewal renewal);
+  void WaitRevoked(Renewal renewal);
   void ClearCheckpoint(Renewal renewal);
   void Finish(const Renewal& renewal, Error error, int64_t ttl_seconds = 0);
 

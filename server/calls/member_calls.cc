@@ -209,8 +209,12 @@ void MemberCalls::PassOnPromotion(const MemberChange& change, ProposalWaiter* wa
   if (ProposalGate* const gate = deps_.extensions->gate()) {
     gate->OnForward(ToConfChange(change), waiter->caller.get());
   }
-  deps_.peers->PromoteMember(leader->peer_urls, change.id, change.token,
-                             [waiter](const auto& response) { ResumeOne(waiter, response.error); });
+  const auto finish = [waiter](const auto& response) {
+    // A leader that stopped or lost the connection may already have proposed the change.
+    const bool unknown = response.error == Error::kNoLeader || response.error == Error::kStopped;
+    ResumeOne(waiter, unknown ? Error::kTimeout : response.error);
+  };
+  deps_.peers->PromoteMember(leader->peer_urls, change.id, change.token, finish);
 }
 
 void MemberCalls::Change(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter) {

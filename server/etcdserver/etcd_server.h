@@ -141,9 +141,7 @@ class EtcdServer final : public Server {
   void Defragment(Waiter* waiter) override { defragmenter_.Wait(waiter); }
   bool AbandonDefragment(Waiter* waiter) override { return defragmenter_.Abandon(waiter); }
 
-  void MoveLeader(MemberId target, TimePoint deadline, Waiter* waiter) override {
-    transfers_.Begin(target, deadline, waiter);
-  }
+  void MoveLeader(MemberId target, TimePoint deadline, Waiter* waiter) override;
   bool AbandonMoveLeader(Waiter* waiter) override { return transfers_.Abandon(waiter); }
 
   mvcc::WatchableStore& watchable_store() override { return state_->watches(); }

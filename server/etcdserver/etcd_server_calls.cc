@@ -166,6 +166,12 @@ std::unique_ptr<DatabaseExport> EtcdServer::NewDatabaseExport() {
                                    state_->membership().storage_version());
 }
 
+// Raft aborts a transfer after an election timeout, so a longer wait could not succeed.
+void EtcdServer::MoveLeader(MemberId target, TimePoint deadline, Waiter* waiter) {
+  deadline = std::min(deadline, deps_.clock->Now() + config_.request_timeout());
+  transfers_.Begin(target, deadline, waiter);
+}
+
 void EtcdServer::LeaseRenew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter) {
   deadline = std::min(deadline, deps_.clock->Now() + config_.request_timeout());
   leases_.Renew(id, deadline, waiter);

@@ -163,7 +163,7 @@ void ApplyStage::HoldUp(const Status& status) {
   }
   disk_full_ = true;
   if (output_.reclaim_space) output_.reclaim_space();
-  RespondNoSpace();
+  TimeOutRequests();
 }
 
 void ApplyStage::GoOn() {
@@ -172,11 +172,11 @@ void ApplyStage::GoOn() {
   held_up_ = false;
 }
 
-// Fails the requests of this batch and all later ones. They cannot wait for the NOSPACE alarm,
-// because it cannot be applied until there is space.
-void ApplyStage::RespondNoSpace() {
+// Fails the requests of this batch and all later ones. Their entries may be applied elsewhere, and
+// here once there is space, so the error must leave the outcome open.
+void ApplyStage::TimeOutRequests() {
   options_.wait_list->RecordReceipts(batch_.results);
-  options_.wait_list->FailAll(Error::kNoSpace);
+  options_.wait_list->FailAll(Error::kTimeout);
   batch_.results.clear();
   batch_.raise_no_space.clear();
 }

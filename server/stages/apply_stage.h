@@ -5,7 +5,7 @@
 // complete requests, release linearizable reads and notify the raft loop.
 //
 // A full disk pauses the stage instead of exiting the process. The stage retries the same batch
-// until there is space, so nothing is skipped, and meanwhile fails waiting requests with kNoSpace.
+// until there is space, so nothing is skipped, and meanwhile fails waiting requests with kTimeout.
 // Installing a snapshot from the leader is retried in the same way. A snapshot queued after a
 // blocked batch replaces that batch, because it contains the batch and may free space. Any other
 // store failure is fatal.
@@ -111,7 +111,7 @@ class ApplyStage : public Stage {
   void SkipToSnapshot();
   void Commit();
   void Finish();
-  void RespondNoSpace();
+  void TimeOutRequests();
   void HoldUp(const Status& status);
   void GoOn();
   TimePoint WakeAt() const { return held_up_ ? retry_at_ : TimePoint::max(); }

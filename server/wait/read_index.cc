@@ -20,7 +20,7 @@ template <typename F>
 void ReadIndexQueue::ForEachBatch(F f) {
   f(next_);
   f(requesting_);
-  for (auto& [index, batch] : confirmed_) f(batch);
+  for (auto& [round, batch] : confirmed_) f(batch);
 }
 
 ReadIndexQueue::Added ReadIndexQueue::Add(TimePoint deadline, Waiter* waiter, Until until) {
@@ -85,7 +85,7 @@ void ReadIndexQueue::OnResponse(uint64_t id, Index index) {
     absl::MutexLock lock(&mutex_);
     if (std::find(requested_ids_.begin(), requested_ids_.end(), id) == requested_ids_.end()) return;
     EndRound();
-    Batch& waiting = confirmed_[index];
+    Batch& waiting = confirmed_[{index, round_deadline_}];
     for (const Read& read : requesting_)
       (read.until == Until::kApplied ? waiting : done).push_back(read);
     requesting_.clear();
@@ -107,12 +107,12 @@ void ReadIndexQueue::OnLeaderChange() {
 
 void ReadIndexQueue::Expire(TimePoint now) {
   Batch late;
-  Batch unanswered;
+  Batch timed_out;
   {
     absl::MutexLock lock(&mutex_);
     if (!requested_ids_.empty() && now >= round_deadline_) {
       EndRound();
-      unanswered.swap(requesting_);
+      timed_out.swap(requesting_);
     }
     CollectArrivals();
     if (now >= earliest_deadline_) {
@@ -127,17 +127,21 @@ void ReadIndexQueue::Expire(TimePoint now) {
         }
       });
     }
+    while (!confirmed_.empty() && now >= confirmed_.begin()->first.second) {
+      const auto round = confirmed_.extract(confirmed_.begin());
+      timed_out.insert(timed_out.end(), round.mapped().begin(), round.mapped().end());
+    }
   }
-  if (!unanswered.empty()) {
+  if (!timed_out.empty()) {
     slow_read_indexes_total.Add();
     read_indexes_failed_total.Add();
   }
   Finish(late, Error::kDeadlineExceeded);
-  Finish(unanswered, Error::kTimeout);
+  Finish(timed_out, Error::kTimeout);
 }
 
 void ReadIndexQueue::TakeApplied(Index applied, Batch* done) {
-  const auto last = confirmed_.upper_bound(applied);
+  const auto last = confirmed_.upper_bound({applied, TimePoint::max()});
   for (auto it = confirmed_.begin(); it != last; ++it) {
     done->insert(done->end(), it->second.begin(), it->second.end());
   }

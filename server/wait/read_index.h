@@ -26,6 +26,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -41,7 +42,8 @@ class ReadIndexQueue {
   // A round without a response is retried after this interval.
   static constexpr Duration kRetryInterval = std::chrono::milliseconds(500);
 
-  // The reads of a round fail with kTimeout if it takes longer than `round_timeout`.
+  // The reads of a round fail with kTimeout unless its index is confirmed and applied within
+  // `round_timeout`. etcd limits only the confirmation, but there a stalled WAL blocks that too.
   explicit ReadIndexQueue(Duration round_timeout) : round_timeout_(round_timeout) {}
   ReadIndexQueue(const ReadIndexQueue&) = delete;
   ReadIndexQueue& operator=(const ReadIndexQueue&) = delete;
@@ -68,7 +70,7 @@ class ReadIndexQueue {
   void OnResponse(uint64_t id, Index index);
   // Fails the running round.
   void OnLeaderChange();
-  // Fails the reads and the round whose deadlines have passed.
+  // Fails the reads and the rounds whose deadlines have passed.
   void Expire(TimePoint now);
   // Reports that all entries up to `applied` are visible in the store.
   void OnApplied(Index applied);
@@ -109,7 +111,8 @@ class ReadIndexQueue {
   std::vector<uint64_t> requested_ids_ ABSL_GUARDED_BY(mutex_);  // Empty if no round is running.
   TimePoint retry_at_ ABSL_GUARDED_BY(mutex_);
   TimePoint round_deadline_ ABSL_GUARDED_BY(mutex_);
-  std::map<Index, Batch> confirmed_ ABSL_GUARDED_BY(mutex_);
+  // The key is the read index and the deadline of a round. Neither decreases in a later round.
+  std::map<std::pair<Index, TimePoint>, Batch> confirmed_ ABSL_GUARDED_BY(mutex_);
   // The last index passed to OnApplied. A read confirmed at or below it completes immediately.
   Index applied_ ABSL_GUARDED_BY(mutex_);
   // A lower bound on the deadlines of all reads.

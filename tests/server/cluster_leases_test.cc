@@ -243,6 +243,15 @@ TEST_F(ClusterLeasesTest, FollowerFindsALeaseThatHasExpiredButIsNotRevoked) {
   EXPECT_EQ(lookup.result.granted_ttl_seconds, kTtl);
 }
 
+TEST_F(ClusterLeasesTest, RenewalTimesOutIfTheRevocationOfItsLeaseIsNotApplied) {
+  StepExcept(std::chrono::seconds(kTtl + 5), ApplyStageOf(old_));
+  Renew(old_);
+  StepExcept(std::chrono::seconds(6), ApplyStageOf(old_));
+  EXPECT_FALSE(renewals_.back().done());
+  StepExcept(std::chrono::seconds(2), ApplyStageOf(old_));
+  EXPECT_EQ(renewals_.back().error, Error::kTimeout);
+}
+
 TEST_F(ClusterLeasesTest, RetriesStopAtTheRequestTimeoutAndAtShutdown) {
   cluster_.network.Cut(cluster_.IdOf(next_));
   Renew(next_);

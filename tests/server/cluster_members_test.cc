@@ -52,6 +52,15 @@ TEST(MemberChangeTest, ChangeTimesOutWithoutALeader) {
   EXPECT_EQ(cluster.Change(0, change), Error::kDeadlineExceeded);
 }
 
+TEST(MemberChangeTest, AForwardedPromotionWithoutAResponseTimesOut) {
+  ClusterHarness cluster(3);
+  cluster.OpenAndWaitReady();
+  const size_t leader = cluster.leader();
+  cluster.network.Cut(cluster.IdOf(leader));
+  EXPECT_EQ(cluster.Change((leader + 1) % 3, {.kind = Kind::kPromote, .id = MemberId(5)}),
+            Error::kTimeout);
+}
+
 // Two members are a quorum of the remaining three, but not of the former four.
 TEST(MemberChangeTest, AnAppliedChangeSurvivesAPowerLoss) {
   ClusterHarness cluster(4);

@@ -103,7 +103,7 @@ TEST_F(PeerClientTest, PromotionAndItsRefusals) {
   EXPECT_EQ(member_.handler.promote_token, "secret");
   for (const Error error :
        {Error::kMemberNotFound, Error::kMemberNotLearner, Error::kLearnerNotReady,
-        Error::kInvalidAuthToken, Error::kPermissionDenied, Error::kTimeout}) {
+        Error::kInvalidAuthToken, Error::kPermissionDenied, Error::kTimeout, Error::kStopped}) {
     member_.handler.promoted.error = error;
     EXPECT_EQ(Promote("").error, error);
   }

@@ -44,12 +44,12 @@ class DiskFullTest : public ::testing::Test {
 
   void FillDisk() { Fill(member_.env); }
   void ReclaimSpace() { Empty(member_.env); }
-  // Puts and flushes until a put is rejected. The store notices a full disk only when it flushes.
-  int PutUntilRefused() {
+  // Puts and flushes until a put fails. The store notices a full disk only when it flushes.
+  int PutUntilFailure() {
     int puts = 0;
     EXPECT_TRUE(member_.StepUntil([&] {
       (void)member_.server->state().store()->backend().RequestFlush();
-      return member_.Put(StrCat("k", puts++), "1") == Error::kNoSpace;
+      return member_.Put(StrCat("k", puts++), "1") != Error::kOk;
     }));
     return puts;
   }
@@ -59,7 +59,7 @@ class DiskFullTest : public ::testing::Test {
 
 TEST_F(DiskFullTest, WritesReportAFullDiskAndAllApplyOnceThereIsSpace) {
   FillDisk();
-  const int puts = PutUntilRefused();
+  const int puts = PutUntilFailure();
   const Index applied = member_.server->status().raft_applied_index;
 
   // The write fails immediately, not at its deadline.
@@ -78,7 +78,7 @@ TEST_F(DiskFullTest, WritesReportAFullDiskAndAllApplyOnceThereIsSpace) {
   EXPECT_EQ(member_.Value("after"), "1");
 }
 
-TEST_F(DiskFullTest, InFlightWritesReportAFullDisk) {
+TEST_F(DiskFullTest, ProposedWritesTimeOutBecauseTheyMayBeApplied) {
   FillDisk();
   std::vector<std::unique_ptr<TestCall>> calls;
   ASSERT_TRUE(member_.StepUntil([&] {
@@ -86,11 +86,11 @@ TEST_F(DiskFullTest, InFlightWritesReportAFullDisk) {
     calls.push_back(member_.Start(MemberHarness::PutRequest("x", StrCat(calls.size()))));
     calls.push_back(member_.Start(MemberHarness::PutRequest("y", StrCat(calls.size()))));
     member_.StepUntilIdle();
-    return calls.back()->done() && calls.back()->error == Error::kNoSpace;
+    return calls.back()->done() && calls.back()->error != Error::kOk;
   }));
   for (const auto& call : calls) {
     EXPECT_TRUE(call->done());
-    EXPECT_TRUE(call->error == Error::kOk || call->error == Error::kNoSpace);
+    EXPECT_TRUE(call->error == Error::kOk || call->error == Error::kTimeout);
   }
 }
 

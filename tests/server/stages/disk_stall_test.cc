@@ -1,3 +1,4 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <map>
@@ -329,6 +330,23 @@ TEST_F(DiskStallTest, StalledFollowerDoesNotDisruptTheCluster) {
   cluster_->RepairDisk(slow);
   EXPECT_EQ(cluster_->Get(slow, "during"), "4");
   ExpectSameEverywhere();
+}
+
+TEST_F(DiskStallTest, RequestsThatNeedAStalledFollowerEndAtTheRequestTimeout) {
+  Open(3);
+  const size_t slow = Other(1);
+  cluster_->StallDisk(slow);
+  const auto put = cluster_->StartPut(slow, "during", "1");
+  cluster_->StepFor(ElectionTimeout());
+  TestWait read;
+  cluster_->at(slow).ReadIndex(TimePoint::max(), &read);
+  TestWait transfer;
+  cluster_->at(first_).MoveLeader(cluster_->IdOf(slow), TimePoint::max(), &transfer);
+  cluster_->StepFor(cluster_->nodes[slow]->config.request_timeout() + ElectionTimeout());
+  EXPECT_THAT(put->error, ::testing::AnyOf(Error::kTimeout, Error::kTimeoutDueToConnectionLost));
+  EXPECT_EQ(read.error, Error::kTimeout);
+  EXPECT_EQ(transfer.error, Error::kTimeoutLeaderTransfer);
+  cluster_.reset();  // The waiters must outlive it.
 }
 
 // The election needs the stalled follower's vote, which waits for its disk. It must not campaign.

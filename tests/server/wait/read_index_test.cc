@@ -111,6 +111,25 @@ TEST_F(ReadIndexTest, RoundWithoutAResponseTimesOut) {
   EXPECT_EQ(a_.resumed, 1);
 }
 
+TEST_F(ReadIndexTest, EachRoundWhoseIndexIsNotAppliedTimesOutSeparately) {
+  (void)reads_.Add(Never(), &a_);
+  Start(1);
+  reads_.OnResponse(1, Index(5));
+  clock_.Advance(std::chrono::seconds(6));
+  (void)reads_.Add(Never(), &b_);
+  Start(2);
+  reads_.OnResponse(2, Index(5));
+  reads_.Expire(clock_.Now());
+  EXPECT_EQ(a_.resumed, 0);
+  clock_.Advance(std::chrono::seconds(1));
+  reads_.Expire(clock_.Now());
+  EXPECT_EQ(a_.error, Error::kTimeout);
+  reads_.OnApplied(Index(5));
+  EXPECT_EQ(a_.resumed, 1);
+  EXPECT_EQ(b_.resumed, 1);
+  EXPECT_EQ(b_.error, Error::kOk);
+}
+
 TEST_F(ReadIndexTest, ClientDeadlineFailsAReadAtAnyStage) {
   Read waits_for_store;
   (void)reads_.Add(clock_.Now() + std::chrono::seconds(1), &waits_for_store);

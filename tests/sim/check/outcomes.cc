@@ -8,8 +8,7 @@
 
 namespace kvorum::sim {
 
-// "Database space exceeded" is indeterminate: a member with a full disk also returns it for entries
-// that are committed.
+// "Database space exceeded" is indeterminate: as in etcd, the write over the quota is applied.
 bool WasRejected(const Operation& operation) {
   switch (operation.status.code()) {
     case absl::StatusCode::kInvalidArgument:

@@ -50,10 +50,8 @@ void TransferLeadership(Client& client) {
   etcdserverpb::MoveLeaderRequest request;
   const int64_t target = client.draw().Between(0, members.members_size() - 1);
   request.set_targetid(members.members(static_cast<int>(target)).id());
-  // As in etcd, a transfer that Raft has aborted ends only at the client's deadline.
-  const Duration timeout = client.draw().Between(100ms, 3s);
   etcdserverpb::MoveLeaderResponse response;
-  const Status moved = client.Call(request, &response, timeout);
+  const Status moved = client.Call(request, &response);
   if (moved.ok() && request.targetid() != status.leader()) leader_moved.Hit();
   client.Pin(std::nullopt);
 }
