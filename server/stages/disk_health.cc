@@ -1,5 +1,7 @@
 #include "server/stages/disk_health.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/log/log.h"
 
@@ -10,6 +12,7 @@ void DiskStall::Begun(size_t writes) { unfinished_ += writes; }
 void DiskStall::Finished(size_t writes) {
   CHECK_LE(writes, unfinished_);
   unfinished_ -= writes;
+  awaited_ -= std::min(awaited_, writes);
   if (writes > 0) silent_ticks_ = 0;
 }
 
@@ -52,7 +55,7 @@ bool DiskStall::HoldsUpCluster(const raft::RawNode& node) const {
   if (node.committed() > node.stable_index()) return true;
   // The followers have applied the change, so a quorum of the former voters may no longer exist.
   if (syncing_commit_) return !node.config().IsSingleton();
-  if (!confirmed_) return false;
+  if (!BlocksRaft()) return false;
   size_t others = 0;
   for (const auto& [id, progress] : node.GetStatus().progress) {
     const bool active = progress.recent_active() || progress.was_active();
@@ -95,7 +98,8 @@ void DiskFullStepDown::Tick(raft::RawNode& node, bool full) {
 }
 
 void BackendStallStepDown::Tick(raft::RawNode& node, bool stalled) {
-  if (!stalled || node.role() != raft::Role::kLeader) {
+  if (!stalled) applied_before_stall_ = node.applied();
+  if (!stalled || node.committed() == applied_before_stall_ || node.role() != raft::Role::kLeader) {
     ticks_to_wait_ = 0;
     return tried_.clear();
   }

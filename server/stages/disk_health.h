@@ -28,8 +28,9 @@ namespace kvorum::server {
 //
 // The leader yields only if that can help: when entries are committed but not durable locally, when
 // a membership change waits for the sync of its commit index, or when the health monitor has
-// confirmed the stall and the other voters are a quorum. Otherwise, as with two voters or with the
-// other voters down, no other leader would make more progress. A single voter just waits.
+// confirmed the stall of an awaited write and the other voters are a quorum. Otherwise, as with two
+// voters or with the other voters down, no other leader would make more progress. A single voter
+// just waits.
 //
 // In etcd the raft loop writes the WAL itself, so a stall stops its heartbeats and the followers
 // must detect that.
@@ -44,7 +45,9 @@ class DiskStall {
   // These record that `writes` writes were submitted to, or completed by, the WAL stage.
   void Begun(size_t writes);
   void Finished(size_t writes);
-  // The same for the sync that makes the commit index of a membership change durable.
+  // Records that Raft waits for the writes submitted so far. It does not wait for a commit index.
+  void MarkAwaited() { awaited_ = unfinished_; }
+  // These record the sync that makes the commit index of a membership change durable.
   void CommitSyncBegun() { syncing_commit_ = true; }
   void CommitSyncFinished();
   // Returns true if any write other than that sync is outstanding.
@@ -54,6 +57,8 @@ class DiskStall {
   // end of a stall in the server log. `confirmed` is true while the health monitor reports a stall
   // of the WAL's disk, which it detects even without outstanding writes.
   void Tick(raft::RawNode& node, bool confirmed);
+  // Returns true if the stall is confirmed, and Raft waits for an overdue write.
+  bool BlocksRaft() const { return confirmed_ && overdue() && (awaited_ > 0 || syncing_commit_); }
 
   // ---- Internals, public for tests ----
 
@@ -70,6 +75,7 @@ class DiskStall {
 
   const Options options_;
   size_t unfinished_ = 0;  // Outstanding writes.
+  size_t awaited_ = 0;     // The number of those that Raft waits for.
   bool syncing_commit_ = false;
   bool confirmed_ = false;
   // Ticks since a write last completed, or since the first outstanding write was submitted.
@@ -111,12 +117,13 @@ class BackendStallStepDown {
   explicit BackendStallStepDown(int election_timeout_ticks)
       : pause_ticks_(kPauseTimeouts * election_timeout_ticks) {}
 
-  // Handles one tick.
+  // Handles one tick. It makes no offer until the stalled backend has an entry to write.
   void Tick(raft::RawNode& node, bool stalled);
 
  private:
   const int pause_ticks_;
   int ticks_to_wait_ = 0;
+  Index applied_before_stall_;
   std::vector<MemberId> tried_;
 };
 

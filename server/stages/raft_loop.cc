@@ -416,7 +416,9 @@ void RaftLoop::WriteReady(raft::Ready& ready) {
     return;
   }
   deferred_.messages = std::move(ready.messages_after_append);
-  if (!ready.commit_only) FlushDeferred();
+  if (ready.commit_only) return;
+  FlushDeferred();
+  disk_stall_.MarkAwaited();
 }
 
 // The leader sends an empty append for each new commit index, and learns nothing from the response.
@@ -502,7 +504,7 @@ void RaftLoop::TrimLog(Index applied) {
 void RaftLoop::Send(std::vector<raft::Message> messages) {
   // A follower that cannot acknowledge entries must not count towards the leader's quorum check, or
   // a leader that can commit nothing would appear healthy. etcd's followers fall silent too.
-  if (wal_stalled_ || (backend_stalled_ && LogIsOverLimit())) {
+  if (disk_stall_.BlocksRaft() || (backend_stalled_ && LogIsOverLimit())) {
     std::erase_if(messages, [](const raft::Message& message) {
       return message.type == raft::MessageType::kHeartbeatResp;
     });

@@ -141,10 +141,24 @@ TEST_F(HealthTest, FrozenFollowersMakeTheLeaderUnreadyToo) {
   AwaitStatus("critical: disk-stalled quorum-at-risk");
   EXPECT_TRUE(Eventually([&] { return Passes(leader, "/readyz") && Put(leader); }));
   Freeze(Cluster::name((leader + 2) % 3));
+  EXPECT_FALSE(Put(leader));
   for (size_t i = 0; i < 3; ++i) ASSERT_NO_FATAL_FAILURE(ExpectUnreadyButAlive(i));
   AwaitStatus("critical: disk-stalled disk-stalled no-quorum");
   Freeze(Cluster::name(leader));
   AwaitStatus("critical: disk-stalled disk-stalled disk-stalled no-quorum");
+  ThawAndExpectRecovery();
+}
+
+TEST_F(HealthTest, AFrozenFollowerTimesOutReads) {
+  if (!MountData(3)) GTEST_SKIP() << kCannotMount;
+  Start({});
+  const size_t leader = cluster_->WaitForLeader();
+  const size_t follower = (leader + 1) % 3;
+  ASSERT_TRUE(Eventually([&] { return Put(follower); }));
+  Freeze(Cluster::name(follower));
+  ASSERT_TRUE(Eventually([&] { return Put(leader); }));
+  EXPECT_THAT(Get(follower, "/readyz/linearizable_read"),
+              HasSubstr("etcdserver: request timed out\n"));
   ThawAndExpectRecovery();
 }
 
@@ -160,6 +174,7 @@ TEST_F(HealthTest, LeaderWithOneFrozenVolumeTransfersLeadership) {
     Freeze((part == "data" ? "m" : "wal") + std::to_string(leader));
     ASSERT_NO_FATAL_FAILURE(ExpectUnreadyButAlive(leader));
     EXPECT_THAT(Get(leader, "/readyz"), HasSubstr("disk_stalled failed: affects " + part + "\n"));
+    EXPECT_TRUE(Eventually([&] { return Put((leader + 1) % 3); }));  // An idle leader stays.
     const size_t next = cluster_->WaitForLeader(leader);
     EXPECT_TRUE(Eventually([&] { return Put(next); }));
     ThawAndExpectRecovery();

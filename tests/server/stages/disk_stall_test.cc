@@ -235,8 +235,12 @@ TEST_F(DiskStallTest, StallOnTheCommitIndexOfAMembershipChangeMovesTheLeadership
 
 TEST_F(DiskStallTest, LeaderWithAStalledBackendTransfersToAVoterWithoutOne) {
   Open(3);
+  cluster_->StepFor(ElectionTimeout());
   ReportStall(first_, "data");
   ReportStall(Other(1), "data");
+  cluster_->StepFor(10 * ElectionTimeout());
+  ASSERT_TRUE(campaigns_.empty()) << "the backend has nothing to write";
+  ASSERT_EQ(cluster_->Put(first_, "during", "1"), Error::kOk);
   ExpectTakeoverWithin(3 * ElectionTimeout());
   EXPECT_EQ(cluster_->LeaderBut(first_), Other(2));
 }
@@ -244,6 +248,7 @@ TEST_F(DiskStallTest, LeaderWithAStalledBackendTransfersToAVoterWithoutOne) {
 TEST_F(DiskStallTest, WritesContinueBetweenOffersIfEveryBackendHasStalled) {
   Open(3);
   for (size_t i = 0; i < 3; ++i) ReportStall(i, "data");
+  ASSERT_EQ(cluster_->Put(first_, "during", "0"), Error::kOk);
   cluster_->StepFor(4 * ElectionTimeout());
   ASSERT_EQ(cluster_->leader(), first_);
   const auto put = cluster_->StartPut(first_, "during", "1");
@@ -253,11 +258,27 @@ TEST_F(DiskStallTest, WritesContinueBetweenOffersIfEveryBackendHasStalled) {
   ExpectTakeoverWithin((BackendStallStepDown::kPauseTimeouts + 3) * ElectionTimeout());
 }
 
-TEST_F(DiskStallTest, IdleLeaderTransfersLeadershipAfterAConfirmedStall) {
+TEST_F(DiskStallTest, IdleLeaderKeepsItsLeadershipUntilAWriteStalls) {
   Open(3);
   cluster_->StallDisk(first_);
   ReportStall(first_, "wal");
-  ExpectTakeoverWithin(ElectionTimeout());
+  cluster_->StepFor(10 * ElectionTimeout());
+  EXPECT_TRUE(campaigns_.empty());
+  EXPECT_EQ(cluster_->Put(Other(1), "during", "1"), Error::kOk);
+  ExpectTakeoverWithin(2 * ElectionTimeout());
+}
+
+// The disks stall before the commit index of the last put is written, for which nothing waits.
+TEST_F(DiskStallTest, QuietClusterServesReadsWhileAllDisksAreStalled) {
+  Open(3);
+  for (size_t i = 0; i < 3; ++i) {
+    cluster_->StallDisk(i);
+    ReportStall(i, "wal");
+  }
+  cluster_->StepFor(12 * ElectionTimeout());
+  ASSERT_EQ(cluster_->leader(), first_);
+  ExpectSameEverywhere();
+  EXPECT_TRUE(campaigns_.empty());
 }
 
 TEST_F(DiskStallTest, LeaderOfTwoStalledFollowersLosesItsQuorum) {
@@ -268,7 +289,7 @@ TEST_F(DiskStallTest, LeaderOfTwoStalledFollowersLosesItsQuorum) {
   ReportStall(Other(2), "wal");
   cluster_->StallDisk(Other(1));
   cluster_->StallDisk(Other(2));
-  cluster_->StepFor(3 * ElectionTimeout());
+  EXPECT_EQ(cluster_->Put(first_, "during", "1"), Error::kTimeout);
   EXPECT_EQ(cluster_->leader(), kNobody);
   ReportStall(Other(2), "wal", /*stalled=*/false);
   cluster_->RepairDisk(Other(2));
