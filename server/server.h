@@ -62,6 +62,7 @@ class Membership;
 class Peers;
 class TxnReceipt;
 struct Caller;
+struct Condition;
 
 // The injected dependencies of a server. All must outlive it.
 struct Dependencies {
@@ -305,6 +306,9 @@ class Server {
   virtual ServerStatus status() = 0;
   // Returns the faults that the member has detected; see server/conditions.h.
   virtual const Conditions& conditions() const = 0;
+  // Starts a test write on each disk that has not been observed within `max_age`. For each write
+  // whose result is not yet in conditions(), returns the condition that its stall would raise.
+  virtual std::vector<Condition> ProbeDisks(Duration max_age) = 0;
   virtual MemberId member_id() const = 0;
   virtual ClusterId cluster_id() const = 0;
   virtual Term term() const = 0;          // Term of the last applied entry, for response headers.

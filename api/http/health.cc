@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/http/read_check.h"
+#include "api/rpc/await_server.h"
 #include "api/wire/errors.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
@@ -78,10 +79,10 @@ std::string ConditionReason(const server::Conditions& conditions,
 }
 
 // Performs the read check, after the alarm and leader checks have passed.
-Detached RespondAfterRead(server::Server* server, Executor* executor, ReadKind kind,
+Detached RespondAfterRead(server::Server* server, EventLoop* loop, ReadKind kind,
                           HttpRouter::Respond respond) {
   const TimePoint deadline = std::chrono::steady_clock::now() + server->config().request_timeout();
-  const Error error = co_await CheckRead(*server, *executor, kind, deadline);
+  const Error error = co_await CheckRead(*server, *loop, kind, deadline);
   if (error == Error::kOk) {
     LOG_DEBUG("serving /health true");
     respond(Healthy());
@@ -92,12 +93,16 @@ Detached RespondAfterRead(server::Server* server, Executor* executor, ReadKind k
   }
 }
 
-void Handle(server::Server* server, Executor* executor, const http::Request& request,
-            HttpRouter::Respond respond) {
-  const std::vector<std::string> excluded = QueryValues(request.query, "exclude");
+Detached Handle(server::Server* server, EventLoop* loop, std::string query,
+                HttpRouter::Respond respond) {
+  const std::vector<std::string> excluded = QueryValues(query, "exclude");
   std::string reason = AlarmReason(server->Alarms(), excluded);
-  const std::vector<std::string> values = QueryValues(request.query, "serializable");
+  const std::vector<std::string> values = QueryValues(query, "serializable");
   const bool serializable = !values.empty() && values.front() == "true";
+  const std::string stalled = server::ConditionName(server::ConditionType::kDiskStalled);
+  if (reason.empty() && !serializable && std::ranges::count(excluded, stalled) == 0) {
+    co_await RefreshDiskConditions(*server, *loop);
+  }
   if (reason.empty() && !serializable) reason = ConditionReason(server->conditions(), excluded);
   if (!reason.empty()) {
     respond(Unhealthy(reason));
@@ -105,24 +110,22 @@ void Handle(server::Server* server, Executor* executor, const http::Request& req
     LOG_WARN("serving /health false; no leader");
     respond(Unhealthy("RAFT NO LEADER"));
   } else {
-    RespondAfterRead(server, executor,
-                     serializable ? ReadKind::kSerializable : ReadKind::kLinearizable,
+    RespondAfterRead(server, loop, serializable ? ReadKind::kSerializable : ReadKind::kLinearizable,
                      std::move(respond));
   }
 }
 
 }  // namespace
 
-void AddHealth(HttpRouter* router, server::Server* server, Executor* executor) {
-  router->Any("/health",
-              [server, executor](const http::Request& request, HttpRouter::Respond respond) {
-                if (request.method == "GET") {
-                  Handle(server, executor, request, std::move(respond));
-                  return;
-                }
-                LOG_WARN("/health error", {"status-code", 405});
-                respond(MethodNotAllowed());
-              });
+void AddHealth(HttpRouter* router, server::Server* server, EventLoop* loop) {
+  router->Any("/health", [server, loop](const http::Request& request, HttpRouter::Respond respond) {
+    if (request.method == "GET") {
+      Handle(server, loop, request.query, std::move(respond));
+      return;
+    }
+    LOG_WARN("/health error", {"status-code", 405});
+    respond(MethodNotAllowed());
+  });
 }
 
 }  // namespace kvorum::api

@@ -8,13 +8,13 @@
 //
 // Follows etcd server/etcdserver/api/etcdhttp/health.go.
 
-#include "api/async/waiting.h"
+#include "api/async/event_loop.h"
 #include "api/http/router.h"
 #include "server/server.h"
 
 namespace kvorum::api {
 
-// `executor` resumes checks that have waited. It and `server` must outlive the router.
-void AddHealth(HttpRouter* router, server::Server* server, Executor* executor);
+// `loop` resumes checks that have waited. It and `server` must outlive the router.
+void AddHealth(HttpRouter* router, server::Server* server, EventLoop* loop);
 
 }  // namespace kvorum::api

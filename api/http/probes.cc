@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/http/read_check.h"
+#include "api/rpc/await_server.h"
 #include "api/wire/errors.h"
 #include "base/go/go_quote.h"
 #include "base/log/log.h"
@@ -69,22 +70,23 @@ std::string AffectedParts(const server::Server& server, server::ConditionType ty
 }
 
 // Runs one check. Returns the reason for its failure, or "" if it passes.
-Task<std::string> Run(Check check, server::Server& server, Executor& executor) {
+Task<std::string> Run(Check check, server::Server& server, EventLoop& loop) {
   Error error = Error::kOk;
   switch (check) {
     case Check::kDirectoryLost:
       co_return AffectedParts(server, server::ConditionType::kDirectoryLost);
     case Check::kDiskStalled:
+      co_await RefreshDiskConditions(server, loop);
       co_return AffectedParts(server, server::ConditionType::kDiskStalled);
     case Check::kDataCorruption:
       co_return IsCorrupt(server) ? std::string("alarm activated: CORRUPT") : std::string();
     case Check::kNonLearner:
       co_return server.is_learner() ? std::string("not supported for learner") : std::string();
     case Check::kSerializableRead:
-      error = co_await CheckRead(server, executor, ReadKind::kSerializable, TimePoint::max());
+      error = co_await CheckRead(server, loop, ReadKind::kSerializable, TimePoint::max());
       break;
     case Check::kLinearizableRead:
-      error = co_await CheckRead(server, executor, ReadKind::kLinearizable, TimePoint::max());
+      error = co_await CheckRead(server, loop, ReadKind::kLinearizable, TimePoint::max());
       break;
   }
   co_return std::string(DescribeError(error).text);
@@ -118,14 +120,14 @@ http::Reply Passed(const std::string& details, bool verbose) {
   return reply;
 }
 
-Detached RunAll(Probe probe, bool verbose, server::Server* server, Executor* executor,
+Detached RunAll(Probe probe, bool verbose, server::Server* server, EventLoop* loop,
                 HttpRouter::Respond respond) {
   std::string details;
   bool passed = true;
   bool disk_failed = false;
   for (const Check check : probe.checks) {
     if (disk_failed && check == Check::kLinearizableRead) continue;
-    const std::string problem = co_await Run(check, *server, *executor);
+    const std::string problem = co_await Run(check, *server, *loop);
     if (IsEtcdCheck(check)) {
       CountResult(probe.type, check, problem.empty());
     } else if (!problem.empty()) {
@@ -170,7 +172,7 @@ void Exclude(const std::string& query, std::vector<Check>* checks) {
 
 // Registers `probe`. `may_exclude` is set for the root paths, which honor the "exclude" query.
 void Add(HttpRouter* router, const Probe& probe, bool may_exclude, server::Server* server,
-         Executor* executor) {
+         EventLoop* loop) {
   router->Any(probe.path, [=](const http::Request& request, HttpRouter::Respond respond) {
     if (request.method != "GET") {
       LOG_WARN("Health request error", {"path", probe.path}, {"status-code", 405});
@@ -180,26 +182,26 @@ void Add(HttpRouter* router, const Probe& probe, bool may_exclude, server::Serve
     Probe wanted = probe;
     if (may_exclude) Exclude(request.query, &wanted.checks);
     const bool verbose = !QueryValues(request.query, "verbose").empty();
-    RunAll(std::move(wanted), verbose, server, executor, std::move(respond));
+    RunAll(std::move(wanted), verbose, server, loop, std::move(respond));
   });
 }
 
 void AddType(HttpRouter* router, const std::string& type, std::span<const Check> all,
-             server::Server* server, Executor* executor) {
+             server::Server* server, EventLoop* loop) {
   const std::string path = "/" + type;
   Add(router, {.type = type, .path = path, .checks = {all.begin(), all.end()}},
-      /*may_exclude=*/true, server, executor);
+      /*may_exclude=*/true, server, loop);
   for (const Check check : all) {
     Add(router, {.type = type, .path = path + "/" + NameOf(check), .checks = {check}},
-        /*may_exclude=*/false, server, executor);
+        /*may_exclude=*/false, server, loop);
   }
 }
 
 }  // namespace
 
-void AddProbes(HttpRouter* router, server::Server* server, Executor* executor) {
-  AddType(router, "livez", kLivez, server, executor);
-  AddType(router, "readyz", kReadyz, server, executor);
+void AddProbes(HttpRouter* router, server::Server* server, EventLoop* loop) {
+  AddType(router, "livez", kLivez, server, loop);
+  AddType(router, "readyz", kReadyz, server, loop);
 }
 
 }  // namespace kvorum::api

@@ -13,13 +13,13 @@
 //
 // Follows etcd server/etcdserver/api/etcdhttp/health.go.
 
-#include "api/async/waiting.h"
+#include "api/async/event_loop.h"
 #include "api/http/router.h"
 #include "server/server.h"
 
 namespace kvorum::api {
 
-// `server` and `executor` must outlive the router.
-void AddProbes(HttpRouter* router, server::Server* server, Executor* executor);
+// `server` and `loop` must outlive the router.
+void AddProbes(HttpRouter* router, server::Server* server, EventLoop* loop);
 
 }  // namespace kvorum::api

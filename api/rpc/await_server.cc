@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "api/tracing/operation_spans.h"
+#include "server/conditions.h"
 
 namespace kvorum::api {
 
@@ -132,6 +133,16 @@ Task<Error> WaitWithClient(UnaryCall& call, std::function<void(server::Waiter*)>
 Task<bool> Sleep(EventLoop& loop, Duration duration) {
   Timer timer;
   co_return co_await TimerAwaiter(&timer, &loop, SystemClock().Now() + duration);
+}
+
+Task<bool> RefreshDiskConditions(server::Server& server, EventLoop& loop) {
+  // The kubelet probes as often as every second, and needs no login.
+  constexpr Duration kMaxAge = std::chrono::seconds(10);
+  while (!server.ProbeDisks(kMaxAge).empty()) {
+    const bool slept = co_await Sleep(loop, kDiskPollInterval);
+    if (!slept) co_return false;
+  }
+  co_return true;
 }
 
 Task<Error> EnterReadPool(server::Server& server) {

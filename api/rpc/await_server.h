@@ -34,6 +34,13 @@ Task<server::Error> WaitWithClient(UnaryCall& call, std::function<void(server::W
 // Sleeps and resumes on the event loop's thread. Returns false if the sleep was cut short.
 Task<bool> Sleep(EventLoop& loop, Duration duration);
 
+// The interval at which a request checks whether a test write has completed.
+inline constexpr Duration kDiskPollInterval = std::chrono::milliseconds(10);
+
+// Waits until the member's disk conditions are recent enough for a readiness probe. A blocked test
+// write delays it until the stall is confirmed. Returns false if the wait was cut short.
+Task<bool> RefreshDiskConditions(server::Server& server, EventLoop& loop);
+
 // Resumes on a read pool thread. If the pool is full, returns kTooManyRequests on the same thread.
 Task<server::Error> EnterReadPool(server::Server& server);
 // The same for the short-read pool; see Server::RunOnShortReadPool.

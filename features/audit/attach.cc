@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "api/rpc/registry.h"
 #include "base/files/durable_dirs.h"
@@ -35,7 +36,7 @@ class AuditExtension final : public server::Extension {
   bool Step() override { return log_->writer().Step(server::Wait::kNo); }
   void Stop() override {
     thread_.reset();
-    disk_.reset();
+    if (disk_) disk_->Stop();
     log_->Close(host_.raft.committed());
   }
   void CollectMetrics(metrics::Samples* samples) const override {
@@ -46,6 +47,13 @@ class AuditExtension final : public server::Extension {
   void Describe(kvorumpb::DescribeResponse* response) const override {
     response->set_audit_strict(log_->options().strict);
   }
+  void ProbeDisks(Duration max_age, std::vector<server::Condition>* suspected) override {
+    constexpr auto kType = server::ConditionType::kAuditFailing;
+    if (!disk_ || host_.conditions.HasAny(kType) || !disk_->RequestProbe(max_age)) return;
+    suspected->push_back({.type = kType,
+                          .members = {host_.server.member_id()},
+                          .detail = "A test write beside the audit log has not completed."});
+  }
 
  private:
   // The probe's errors are ignored, because the file may be writable in a directory that is not.
@@ -53,7 +61,7 @@ class AuditExtension final : public server::Extension {
     Env& env = *host_.deps.env;
     const std::string directory = ParentDir(log_->options().path);
     disk_.emplace(host_.server.config(), env, *host_.deps.clock, directory,
-                  &log_->writer().activity());
+                  log_->writer().activity(), server::DiskProbe::Writer::kOnThisDisk);
     disk_->Repeat([this, &env, directory] {
       // The file may be a mount of its own. It is missing during a rotation.
       StatusOr<uint64_t> free_bytes = env.FreeBytes(log_->options().path);

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "api/rpc/await_server.h"
 #include "base/build_info.h"
 #include "base/strings.h"
 #include "base/utf8.h"
@@ -78,11 +79,33 @@ DiagnosticsService::DiagnosticsService(const api::ServiceContext& context,
                        .required_role = api::RequiredRole::kUsers});
 }
 
+// The monitor needs longer to confirm a stall than a status request lasts by default, and the
+// client needs a part of that time for its other requests.
+api::Task<std::vector<server::Condition>> DiagnosticsService::TestDisks(api::UnaryCall& call) {
+  constexpr Duration kMaxAge = std::chrono::seconds(2);
+  constexpr Duration kMinWait = std::chrono::seconds(1);
+  constexpr Duration kMaxWait = std::chrono::seconds(3);
+  const TimePoint began = SystemClock().Now();
+  const Duration wait = std::clamp<Duration>((call.deadline() - began) / 3 * 2, kMinWait, kMaxWait);
+  for (;;) {
+    const Duration waited = SystemClock().Now() - began;
+    std::vector<server::Condition> suspected = server().ProbeDisks(kMaxAge + waited);
+    extensions_.ProbeDisks(kMaxAge + waited, &suspected);
+    if (suspected.empty() || waited >= wait) co_return suspected;
+    const bool slept = co_await api::Sleep(call.loop(), api::kDiskPollInterval);
+    if (!slept) co_return std::vector<server::Condition>();
+  }
+}
+
 api::Task<api::Reply> DiagnosticsService::Describe(api::UnaryCall& call) {
   kvorumpb::DescribeRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
+  const std::vector<server::Condition> suspected = co_await TestDisks(call);
   kvorumpb::DescribeResponse response;
+  for (const server::Condition& condition : suspected) {
+    DescribeCondition(condition, response.add_conditions());
+  }
   interceptors().FillHeader(response.mutable_header());
   response.set_version(kKvorumVersion);
   response.set_commit(kKvorumCommit);

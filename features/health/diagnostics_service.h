@@ -7,6 +7,7 @@
 
 #include "api/rpc/service.h"
 #include "net/tls/expiry.h"
+#include "server/conditions.h"
 #include "server/extension/extensions.h"
 
 namespace kvorum::health {
@@ -22,6 +23,8 @@ class DiagnosticsService final : public api::Service {
 
  private:
   api::Task<api::Reply> Describe(api::UnaryCall& call);
+  // Tests the disks of an idle member. Returns the conditions of the writes that remain blocked.
+  api::Task<std::vector<server::Condition>> TestDisks(api::UnaryCall& call);
 
   const server::Extensions& extensions_;
   const CertificateSource certificates_;

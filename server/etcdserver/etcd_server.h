@@ -162,6 +162,9 @@ class EtcdServer final : public Server {
 
   ServerStatus status() override;
   const Conditions& conditions() const override { return conditions_; }
+  std::vector<Condition> ProbeDisks(Duration max_age) override {
+    return health_.ProbeDisks(max_age);
+  }
   MemberId member_id() const override { return identity_.member; }
   ClusterId cluster_id() const override { return identity_.cluster; }
   Term term() const override { return apply_.term(); }

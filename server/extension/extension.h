@@ -5,6 +5,9 @@
 // An extension has no replicated state of its own: snapshots and etcd members would drop it, and an
 // entry of an unknown kind stops a member.
 
+#include <vector>
+
+#include "base/clock.h"
 #include "base/metrics/metrics.h"
 #include "base/types.h"
 
@@ -13,6 +16,8 @@ class DescribeResponse;
 }
 
 namespace kvorum::server {
+
+struct Condition;
 
 class Extension {
  public:
@@ -30,6 +35,8 @@ class Extension {
   virtual void CollectMetrics(metrics::Samples*) const {}
   // Adds the settings and faults that the health rules examine.
   virtual void Describe(kvorumpb::DescribeResponse*) const {}
+  // Like Server::ProbeDisks, for the extension's own disks. It appends to `suspected`.
+  virtual void ProbeDisks(Duration /*max_age*/, std::vector<Condition>* /*suspected*/) {}
   // A client or the shutdown is about to transfer this member's leadership of `term` to `target`.
   virtual void OnTransferRequested(MemberId /*target*/, Term /*term*/) {}
   // A stopping leader transfers its leadership to a connected voter with the highest rank.

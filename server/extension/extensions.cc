@@ -31,6 +31,10 @@ void Extensions::Describe(kvorumpb::DescribeResponse* response) const {
   for (const auto& extension : owned_) extension->Describe(response);
 }
 
+void Extensions::ProbeDisks(Duration max_age, std::vector<Condition>* suspected) const {
+  for (const auto& extension : owned_) extension->ProbeDisks(max_age, suspected);
+}
+
 void Extensions::OnTransferRequested(MemberId target, Term term) const {
   for (const auto& extension : owned_) extension->OnTransferRequested(target, term);
 }

@@ -11,9 +11,38 @@ constexpr char kProbeFileName[] = "kvorum-probe.tmp";
 
 }  // namespace
 
+void DiskProbe::ObserveWriter() {
+  const uint64_t writes = writer_.Read().writes;
+  if (std::exchange(observed_writes_, writes) == writes) return;
+  observed_at_ = clock_.Now();
+  requested_ = false;
+}
+
+DiskProbe::Result DiskProbe::Request(Duration max_age) {
+  absl::MutexLock lock(&mutex_);
+  ObserveWriter();
+  if (clock_.Now() < observed_at_ + max_age) return Result::kRecent;
+  return std::exchange(requested_, true) ? Result::kPending : Result::kRequested;
+}
+
+bool DiskProbe::IsDue() {
+  const IoActivity::State writer = writer_.Read();
+  const bool progressed = std::exchange(writes_before_, writer.writes) != writer.writes;
+  absl::MutexLock lock(&mutex_);
+  ObserveWriter();
+  if (errors_ > 0 || requested_ || clock_.Now() >= observed_at_ + kIdleInterval) return true;
+  // Beside a blocked writer, the probe distinguishes a slow operation from a stalled disk.
+  return place_ == Writer::kOnThisDisk ? writer.busy() && !progressed : progressed;
+}
+
+void DiskProbe::Watch(const std::function<void()>& work) {
+  activity_.Begin();
+  work();
+  activity_.End();
+}
+
 void DiskProbe::Step() {
-  const uint64_t writes = writer_activity().writes;
-  if (std::exchange(writes_before_, writes) != writes && errors_ == 0) return;
+  if (!IsDue()) return;
   const Status written = Write();
   if (!written.ok()) file_.reset();  // A failed sync cannot be retried on the same file.
   if (written.ok()) activity_.OnWritten();
@@ -23,6 +52,9 @@ void DiskProbe::Step() {
   errors_ = failed ? std::min(errors_ + 1, kErrorsToFail) : 0;
   absl::MutexLock lock(&mutex_);
   failure_ = errors_ == kErrorsToFail ? written : absl::OkStatus();
+  if (failed && failure_.ok()) return;  // The next steps decide.
+  observed_at_ = clock_.Now();
+  requested_ = false;
 }
 
 Status DiskProbe::Write() {

@@ -22,9 +22,11 @@ HealthMonitor::HealthMonitor(Deps deps) : deps_(std::move(deps)), link_check_(*d
 HealthMonitor::~HealthMonitor() = default;
 
 std::unique_ptr<HealthMonitor::Disk> HealthMonitor::NewDisk(std::vector<std::string> parts,
-                                                            const std::string& directory,
-                                                            const IoActivity* writer) const {
-  auto disk = std::make_unique<Disk>(*deps_.config, *deps_.env, *deps_.clock, directory, writer);
+                                                            const std::string& directory) const {
+  const auto place =
+      parts.back() == "wal" ? DiskProbe::Writer::kOnThisDisk : DiskProbe::Writer::kElsewhere;
+  auto disk =
+      std::make_unique<Disk>(*deps_.config, *deps_.env, *deps_.clock, directory, *deps_.wal, place);
   disk->parts = std::move(parts);
   return disk;
 }
@@ -34,13 +36,13 @@ std::unique_ptr<HealthMonitor::Disk> HealthMonitor::NewDisk(std::vector<std::str
 void HealthMonitor::AddDataDisks() {
   const DataPaths paths = DataPaths::Of(*deps_.config);
   if (deps_.config->wal_dir.empty() && OnSameFileSystem(*deps_.env, paths.wal, paths.member)) {
-    disks_.push_back(NewDisk({"data", "wal"}, paths.wal, deps_.wal));
+    disks_.push_back(NewDisk({"data", "wal"}, paths.wal));
   } else {
-    disks_.push_back(NewDisk({"data"}, paths.member, nullptr));
-    disks_.push_back(NewDisk({"wal"}, paths.wal, deps_.wal));
+    disks_.push_back(NewDisk({"data"}, paths.member));
+    disks_.push_back(NewDisk({"wal"}, paths.wal));
   }
   if (!OnSameFileSystem(*deps_.env, paths.snap, paths.member)) {
-    disks_.push_back(NewDisk({"snap"}, paths.snap, nullptr));
+    disks_.push_back(NewDisk({"snap"}, paths.snap));
   }
   disks_.front()->Repeat(deps_.measure_space);
 }
@@ -52,7 +54,30 @@ void HealthMonitor::Start(JobStage& timers) {
   started_ = true;
 }
 
-void HealthMonitor::Stop() { disks_.clear(); }
+void HealthMonitor::Stop() {
+  stopped_ = true;
+  for (const std::unique_ptr<Disk>& disk : disks_) disk->Stop();
+}
+
+std::vector<Condition> HealthMonitor::ProbeDisks(Duration max_age) {
+  std::vector<Condition> suspected;
+  if (!started() || stopped_.load()) return suspected;
+  for (const std::unique_ptr<Disk>& disk : disks_) {
+    const std::string& part = disk->parts.back();
+    if (deps_.conditions->Has(ConditionType::kDiskStalled, part) ||
+        deps_.conditions->Has(ConditionType::kDiskFailing, part)) {
+      continue;
+    }
+    // A failure is still pending until the next Step has raised its condition.
+    if (!disk->RequestProbe(max_age) && disk->probe().failure().ok()) continue;
+    suspected.push_back(
+        {.type = ConditionType::kDiskStalled,
+         .subject = part,
+         .members = {deps_.self},
+         .detail = StrCat("A test write to ", disk->probe().directory(), " has not completed.")});
+  }
+  return suspected;
+}
 
 TimePoint HealthMonitor::Step(TimePoint now) {
   for (const std::unique_ptr<Disk>& disk : disks_) {

@@ -44,14 +44,15 @@ class HealthMonitor final : public Job {
   void Stop();
   // Returns true once Start has been called. Thread-safe.
   bool started() const { return started_.load(); }
+  // See Server::ProbeDisks. Thread-safe.
+  std::vector<Condition> ProbeDisks(Duration max_age);
 
   TimePoint Step(TimePoint now) override;
 
  private:
   struct Disk;
 
-  std::unique_ptr<Disk> NewDisk(std::vector<std::string> parts, const std::string& directory,
-                                const IoActivity* writer) const;
+  std::unique_ptr<Disk> NewDisk(std::vector<std::string> parts, const std::string& directory) const;
   void AddDataDisks();
   void CheckStall(Disk& disk);
   void CheckFailure(Disk& disk);
@@ -60,6 +61,7 @@ class HealthMonitor final : public Job {
 
   const Deps deps_;
   std::atomic<bool> started_ = false;
+  std::atomic<bool> stopped_ = false;
   std::vector<std::unique_ptr<Disk>> disks_;
   LinkCheck link_check_;
 };

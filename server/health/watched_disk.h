@@ -25,26 +25,32 @@ class WatchedDisk {
   static constexpr Duration kMinStall = std::chrono::seconds(4);
   static Duration StallTime(const Config& config);
 
-  // `writer` is the disk's main writer, or null if its progress is not visible. It must outlive
-  // this object, as must `env` and `clock`.
+  // `env`, `clock` and `writer` must outlive this object.
   WatchedDisk(const Config& config, Env& env, const Clock& clock, const std::string& directory,
-              const IoActivity* writer);
-  // Waits for the thread.
-  ~WatchedDisk() { stopping_ = true; }
+              const IoActivity& writer, DiskProbe::Writer place);
+  ~WatchedDisk() { Stop(); }
 
   // Runs `work` on the probe's thread, with a pause after each run. It must precede Start.
   void Repeat(std::function<void()> work);
   void Start() { thread_ = std::make_unique<StageThread>(stage_, "disk-probe"); }
+  // Waits for the thread.
+  void Stop();
+  // Starts a test write unless the disk was observed within `max_age`. Returns true until that
+  // write has a result. Thread-safe.
+  bool RequestProbe(Duration max_age);
   // Returns true while the disk is stalled. One thread must call it at every kSampleInterval.
   bool SampleStall() { return detector_.Sample(probe_.writer_activity(), probe_.activity()); }
   const DiskProbe& probe() const { return probe_; }
 
  private:
+  Job& AddJob(std::function<void()> work);
+
   const Clock& clock_;
   std::atomic<bool> stopping_ = false;
   DiskProbe probe_;
   StallDetector detector_;
   JobStage stage_;
+  Job& probe_job_;
   std::unique_ptr<StageThread> thread_;
 };
 

@@ -91,6 +91,13 @@ void FakeServer::MoveLeader(MemberId target, TimePoint, server::Waiter* waiter) 
   HoldOrResume(waiter);
 }
 
+std::vector<server::Condition> FakeServer::ProbeDisks(Duration) {
+  if (polls_until_stall == 0) return {};
+  const server::Condition stall{.type = server::ConditionType::kDiskStalled, .subject = "wal"};
+  if (--polls_until_stall == 0) faults.Raise(stall);
+  return {stall};
+}
+
 void FakeServer::ReadIndex(TimePoint, server::Waiter* waiter) {
   waiter->error = read_error;
   HoldOrResume(waiter);

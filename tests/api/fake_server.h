@@ -34,6 +34,8 @@ class FakeServer final : public server::Server {
   std::atomic<server::Error> change_error{server::Error::kOk};
   std::atomic<server::Error> renew_error{server::Error::kOk};
   server::Conditions faults;
+  // A test write stays pending for this many calls of ProbeDisks, and then counts as stalled.
+  std::atomic<int> polls_until_stall{0};
   std::atomic<bool> leader{true};
   std::atomic<bool> learner{false};
   std::atomic<bool> version_known{true};
@@ -136,6 +138,7 @@ class FakeServer final : public server::Server {
   const server::Lessor& lessor() const override { return leases; }
   server::ServerStatus status() override;
   const server::Conditions& conditions() const override { return faults; }
+  std::vector<server::Condition> ProbeDisks(Duration max_age) override;
   MemberId member_id() const override { return MemberId(7); }
   ClusterId cluster_id() const override { return ClusterId(9); }
   Term term() const override { return Term(3); }

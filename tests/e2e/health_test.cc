@@ -133,6 +133,19 @@ TEST_F(HealthTest, FrozenSingleMemberIsUnreadyBeforeAnyWrite) {
   ThawAndExpectRecovery();
 }
 
+TEST_F(HealthTest, TheFirstStatusShowsAFreezeThatAnIdleMemberHasNotNoticed) {
+  if (!MountData(1)) GTEST_SKIP() << kCannotMount;
+  Start({.members = 1});
+  const auto reports_stall = [this](int seconds) {
+    return cluster_->member(0).WaitForOutput("the disk has stalled", std::chrono::seconds(seconds));
+  };
+  ASSERT_FALSE(reports_stall(5));  // The last writes complete meanwhile.
+  Freeze("m0");
+  EXPECT_FALSE(reports_stall(8));
+  EXPECT_EQ(Status(), "critical: disk-stalled no-quorum");
+  ThawAndExpectRecovery();
+}
+
 TEST_F(HealthTest, FrozenFollowersMakeTheLeaderUnreadyToo) {
   if (!MountData(3)) GTEST_SKIP() << kCannotMount;
   Start({});
@@ -254,7 +267,7 @@ TEST_F(HealthTest, AStalledOrFullAuditDiskIsReportedButFailsNoProbe) {
     Freeze("audit");
     AwaitStatus(failing);
     if (HasFailure()) return;
-    EXPECT_TRUE(Exports(0, "audit_failing"));
+    EXPECT_TRUE(Eventually([this] { return Exports(0, "audit_failing"); }));
     EXPECT_TRUE(cluster_->member(0).WaitForOutput("the audit log cannot be written"));
     EXPECT_EQ(Put(0), !strict);
     EXPECT_TRUE(Passes(0, "/readyz") && Passes(0, "/health"));

@@ -186,6 +186,19 @@ TEST_F(FrontEndSocketTest, OnlyDiskConditionsFailReadinessAndNoneFailsLiveness) 
   EXPECT_EQ(Body(Http("GET /health")), "{\"health\":\"false\",\"reason\":\"DISK STALLED\"}\n");
 }
 
+TEST_F(FrontEndSocketTest, OnlyReadinessWaitsForATestWrite) {
+  for (const std::string path : {"/readyz", "/health"}) {
+    server_.polls_until_stall = 3;
+    for (const std::string other : {"/livez", "/health?serializable=true", "/metrics"}) {
+      Http("GET " + other);
+    }
+    Http(StrCat("GET ", path, "?exclude=disk_stalled"));
+    EXPECT_EQ(server_.polls_until_stall, 3);
+    EXPECT_EQ(Http("GET " + path).substr(9, 3), "503");
+    server_.faults.Clear(server::ConditionType::kDiskStalled, "wal");
+  }
+}
+
 TEST_F(FrontEndSocketTest, UnknownPathsAndMethods) {
   EXPECT_EQ(Http("GET /nothing").substr(0, 12), "HTTP/1.1 404");
   EXPECT_EQ(Body(Http("GET /nothing")), "404 page not found\n");

@@ -75,30 +75,69 @@ class DiskProbeTest : public ::testing::Test {
  protected:
   void SetUp() override { ASSERT_OK(env_.CreateDir("/d")); }
   void Step(int times) {
-    for (int i = 0; i < times; ++i) probe_.Step();
+    for (int i = 0; i < times; ++i) {
+      probe_.Step();
+      clock_.Advance(DiskProbe::kInterval);
+    }
   }
+  auto Syncs() { return env_.Calls(FaultEnv::Op::kSync); }
 
+  static constexpr Duration kMaxAge = std::chrono::seconds(10);
+  ManualClock clock_;
   FaultEnv env_;
   IoActivity writer_;
-  DiskProbe probe_{env_, "/d", &writer_};
+  DiskProbe probe_{env_, clock_, "/d", writer_, DiskProbe::Writer::kOnThisDisk};
 };
 
-TEST_F(DiskProbeTest, SyncsOnlyWhileTheWriterIsIdleAndLeavesNoFile) {
-  Step(2);
-  EXPECT_EQ(env_.Calls(FaultEnv::Op::kSync), 2);
+TEST_F(DiskProbeTest, SyncsOnceAMinuteWhileIdleAndLeavesNoFile) {
+  Step(180);
+  EXPECT_EQ(Syncs(), 3);
   EXPECT_THAT(*env_.List("/d"), ::testing::IsEmpty());
   EXPECT_FALSE(probe_.activity().busy());
-  writer_.OnWritten();
-  Step(1);
-  EXPECT_EQ(env_.Calls(FaultEnv::Op::kSync), 2);
-  Step(1);
-  EXPECT_EQ(env_.Calls(FaultEnv::Op::kSync), 3);
+}
+
+TEST_F(DiskProbeTest, RequestsShareOneWritePerMaximumAge) {
+  EXPECT_EQ(probe_.Request(kMaxAge), DiskProbe::Result::kRequested);
+  EXPECT_EQ(probe_.Request(kMaxAge), DiskProbe::Result::kPending);
+  for (int i = 0; i < 60; ++i) {
+    probe_.Request(kMaxAge);
+    Step(1);
+  }
+  EXPECT_EQ(Syncs(), 6);
+}
+
+TEST_F(DiskProbeTest, SyncsBesideAWriterOnlyIfThatIsBlocked) {
+  writer_.Begin();
+  for (int i = 0; i < 100; ++i) {
+    writer_.OnWritten();
+    EXPECT_EQ(probe_.Request(kMaxAge), DiskProbe::Result::kRecent);
+    Step(1);
+  }
+  EXPECT_EQ(Syncs(), 0);
+  Step(2);
+  EXPECT_EQ(Syncs(), 2);
+}
+
+TEST_F(DiskProbeTest, AccompaniesAWriterOnAnotherDisk) {
+  DiskProbe probe(env_, clock_, "/d", writer_, DiskProbe::Writer::kElsewhere);
+  for (int i = 1; i <= 3; ++i) {
+    writer_.OnWritten();
+    probe.Step();
+    probe.Step();
+    EXPECT_EQ(Syncs(), i);
+  }
+}
+
+TEST_F(DiskProbeTest, OtherWorkThatBlocksItsThreadIsVisible) {
+  probe_.Watch([this] { EXPECT_TRUE(probe_.activity().busy()); });
+  EXPECT_FALSE(probe_.activity().busy());
 }
 
 TEST_F(DiskProbeTest, ReportsRepeatedErrorsButNotAFullDisk) {
   env_.FailFromNthCall(FaultEnv::Op::kSync, 1, absl::InternalError("I/O error"));
   Step(DiskProbe::kErrorsToFail - 1);
   EXPECT_OK(probe_.failure());
+  EXPECT_NE(probe_.Request(kMaxAge), DiskProbe::Result::kRecent);
   Step(1);
   EXPECT_EQ(probe_.failure().message(), "I/O error");
   env_.ClearFaults();
