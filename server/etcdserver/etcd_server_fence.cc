@@ -13,7 +13,7 @@ namespace kvorum::server {
 void EtcdServer::Fence(Condition loss) {
   loss.members = {identity_.member};
   raft_.SetFenced(true);
-  wait_list_.Close(Error::kStopped);
+  wait_list_.Close(Error::kTimeout);  // The pending writes may still take effect.
   // These jobs rewrite files of the backend, which must now stay as they are.
   compactions_.Close(Error::kStopped);
   defragmenter_.Close(Error::kStopped);

@@ -64,7 +64,7 @@ TEST(FenceTest, TheOnlyMemberFailsPendingWritesAndServesReads) {
   const auto pending = cluster.StartPut(0, "b", "1");
   FenceMember(cluster, 0);
   ASSERT_TRUE(cluster.StepUntil([&] { return pending->done(); }));
-  EXPECT_EQ(pending->error, Error::kStopped);
+  EXPECT_EQ(pending->error, Error::kTimeout);
   cluster.StepFor(kManyElections);
   EXPECT_EQ(cluster.Get(0, "a"), "1");
   EXPECT_FALSE(cluster.at(0).OthersServe(cluster.clock.Now()));
