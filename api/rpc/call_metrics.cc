@@ -3,8 +3,10 @@
 #include <absl/strings/str_replace.h>
 #include <google/protobuf/descriptor.h>
 
+#include <algorithm>
 #include <map>
 
+#include "api/wire/errors.h"
 #include "base/check.h"
 #include "base/log/log.h"
 #include "base/strings.h"
@@ -52,8 +54,22 @@ metrics::Counter& AddTotal(const char* name, const char* help, const metrics::La
   return metrics::Default().AddCounter(name, help, labels);
 }
 
-metrics::Counter& AddHandled(size_t code, metrics::Labels labels) {
-  labels["grpc_code"] = NameOf(static_cast<grpc::StatusCode>(code));
+// etcd's alert rules treat these codes, and a unary RPC that lasts 150 ms, as faults of the member.
+constexpr grpc::StatusCode kAlertingCodes[] = {
+    grpc::UNKNOWN,  grpc::DEADLINE_EXCEEDED, grpc::RESOURCE_EXHAUSTED, grpc::FAILED_PRECONDITION,
+    grpc::INTERNAL, grpc::UNAVAILABLE,       grpc::DATA_LOSS};
+
+// kvorum's own RPCs fail when another member is down, and last as long as their caller requests.
+// etcd's rules cover every service, so this changes the label by which they select a series.
+void ExemptOwnRpcFromAlerts(const char* label, metrics::Labels* labels) {
+  if (!labels->at("grpc_service").starts_with("kvorumpb.")) return;
+  labels->at(label) = StrCat("kvorum:", labels->at(label));
+}
+
+metrics::Counter& AddHandled(size_t number, metrics::Labels labels) {
+  const auto code = static_cast<grpc::StatusCode>(number);
+  labels["grpc_code"] = NameOf(code);
+  if (std::ranges::count(kAlertingCodes, code) > 0) ExemptOwnRpcFromAlerts("grpc_code", &labels);
   return AddTotal("grpc_server_handled_total",
                   "Total number of RPCs completed on the server, regardless of success or failure.",
                   labels);
@@ -71,9 +87,10 @@ MethodMetrics::MethodMetrics(std::string_view service, std::string_view method)
                      "Total number of gRPC stream messages sent by the server.",
                      LabelsOf(service, method))),
       seconds_(nullptr) {
-  const metrics::Labels labels = LabelsOf(service, method);
+  metrics::Labels labels = LabelsOf(service, method);
   for (size_t code = 0; code < kCodes; ++code) handled_[code] = &AddHandled(code, labels);
   if (!with_durations) return;
+  ExemptOwnRpcFromAlerts("grpc_type", &labels);
   seconds_ = &metrics::Default().AddHistogram(
       "grpc_server_handling_seconds",
       "Histogram of response latency (seconds) of gRPC that had been application-level handled by "

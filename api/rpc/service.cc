@@ -102,7 +102,7 @@ Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<S
   co_await call.client->End();
 }
 
-// As in etcd, the method's metrics do not count RPCs that the interceptors reject, or whose message
+// The method's metrics do not count RPCs that the interceptors reject, or whose message
 // was rejected earlier with the status `received`.
 Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& received) {
   if (!received.ok()) co_return received;

@@ -38,9 +38,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has {{ $value }} failed Raft proposals per second"
-      - alert: etcdHighNumberOfFailedGRPCRequests
+      - alert: etcdHighNumberOfFailedGRPCRequests # Up to 0.3.0, kvorumpb has the same labels as etcd.
         expr: |
           sum by (job, instance, grpc_service, grpc_method) (rate(grpc_server_handled_total{job=~".*(etcd|kvorum).*",
+            grpc_service!~"kvorumpb.*",
             grpc_code=~"Unknown|FailedPrecondition|ResourceExhausted|Internal|Unavailable|DataLoss|DeadlineExceeded"}[5m]))
             / sum by (job, instance, grpc_service, grpc_method) (rate(grpc_server_handled_total{job=~".*(etcd|kvorum).*"}[5m]))
             > 0.05
@@ -51,7 +52,7 @@ groups:
       - alert: etcdGRPCRequestsSlow # Requires --metrics=extensive
         expr: |
           histogram_quantile(0.99, sum by (job, instance, grpc_method, le) (rate(
-            grpc_server_handling_seconds_bucket{job=~".*(etcd|kvorum).*", grpc_type="unary", grpc_method!~"Defragment|Measure|Sample|Search"}[5m])))
+            grpc_server_handling_seconds_bucket{job=~".*(etcd|kvorum).*", grpc_type="unary", grpc_method!="Defragment", grpc_service!~"kvorumpb.*"}[5m])))
             > 0.15
         for: 10m
         labels: {severity: warning}

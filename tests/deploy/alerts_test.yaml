@@ -107,6 +107,21 @@ tests:
           - {labels: '{alertname="kvorumPeerLinkDown", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumTwoVoters"}', value: 1}
           - {labels: '{alertname="kvorumMemberLagging", instance="b"}', value: 1}
+  - name: failed and slow RPCs of etcd, and those of kvorum on a 0.3.0 member
+    interval: 1m
+    input_series:
+      - {series: 'grpc_server_handled_total{job="etcd", grpc_service="kvorumpb.Relay", grpc_method="Ask", grpc_code="Unavailable"}', values: 0+2x15}
+      - {series: 'grpc_server_handling_seconds_bucket{job="etcd", grpc_service="kvorumpb.Relay", grpc_method="Ask", grpc_type="unary", le="1"}', values: 0+2x15}
+      - {series: 'grpc_server_handling_seconds_bucket{job="etcd", grpc_service="kvorumpb.Relay", grpc_method="Ask", grpc_type="unary", le="+Inf"}', values: 0+2x15}
+      - {series: 'grpc_server_handled_total{job="etcd", grpc_service="etcdserverpb.KV", grpc_method="Put", grpc_code="Unavailable"}', values: 0+2x15}
+      - {series: 'grpc_server_handling_seconds_bucket{job="etcd", grpc_service="etcdserverpb.KV", grpc_method="Put", grpc_type="unary", le="1"}', values: 0+2x15}
+      - {series: 'grpc_server_handling_seconds_bucket{job="etcd", grpc_service="etcdserverpb.KV", grpc_method="Put", grpc_type="unary", le="+Inf"}', values: 0+2x15}
+    promql_expr_test:
+      - expr: count by (alertname, grpc_method) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="etcdHighNumberOfFailedGRPCRequests", grpc_method="Put"}', value: 1}
+          - {labels: '{alertname="etcdGRPCRequestsSlow", grpc_method="Put"}', value: 1}
   - name: quota and leader
     interval: 1m
     input_series:

@@ -163,10 +163,14 @@ void Survey::Identify(Connections connections, Contact::Origin origin) {
     MemberRoute route(contact.connection);
     contact.state = ReadMemberState(route, call);
     if (!contact.state.ok()) return;
-    contact.members = ReadMemberList(route, call);
     const MemberState& state = *contact.state;
-    if (origin == Contact::Origin::kGiven && state.is_learner && !contact.members.ok()) {
-      // A learner does not serve the list, but it can relay the request to its leader.
+    if (!state.is_learner) {
+      contact.members = ReadMemberList(route, call);
+      return;
+    }
+    // A learner would reject the request, which fires an alert if it runs etcd.
+    contact.members = absl::FailedPreconditionError("etcdserver: rpc not supported for learner");
+    if (origin == Contact::Origin::kGiven) {
       MemberRoute to_leader(state.cluster, state.leader, nullptr, {contact.connection});
       if (auto list = ReadMemberList(to_leader, call); list.ok()) contact.members = std::move(list);
     }

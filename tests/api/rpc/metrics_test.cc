@@ -11,6 +11,7 @@
 #include <string>
 
 #include "api/rpc/call_metrics.h"
+#include "proto/relay.pb.h"
 #include "proto/rpc.grpc.pb.h"
 #include "tests/api/front_end_fixture.h"
 #include "tests/api/http_get.h"
@@ -73,6 +74,22 @@ TEST_F(MetricsTest, CallsAreCountedByMethodAndCode) {
   EXPECT_EQ(Change(PutSeries("grpc_server_handled_total", "InvalidArgument")), 1);
   EXPECT_EQ(Change("etcd_network_client_grpc_received_bytes_total"), 3);  // key "a": tag, size, a
   EXPECT_EQ(Change("etcd_network_client_grpc_sent_bytes_total"), sent_bytes);
+}
+
+TEST_F(MetricsTest, OnlyEtcdsRpcsFailWithTheCodesOfEtcdsAlert) {
+  const MethodMetrics own(kvorumpb::RelayRequest::descriptor()->file()->service(0)->full_name(),
+                          "Ask");
+  own.OnHandled(grpc::UNAVAILABLE, own.Begin());
+  own.OnHandled(grpc::OK, own.Begin());
+  const std::string labels =
+      R"(,grpc_method="Ask",grpc_service="kvorumpb.Relay",grpc_type="unary"})";
+  EXPECT_EQ(Change(R"(grpc_server_handled_total{grpc_code="kvorum:Unavailable")" + labels), 1);
+  EXPECT_EQ(Change(R"(grpc_server_handled_total{grpc_code="Unavailable")" + labels), 0);
+  EXPECT_EQ(Change(R"(grpc_server_handled_total{grpc_code="OK")" + labels), 1);
+
+  const MethodMetrics put("etcdserverpb.KV", "Put");
+  put.OnHandled(grpc::UNAVAILABLE, put.Begin());
+  EXPECT_EQ(Change(PutSeries("grpc_server_handled_total", "Unavailable")), 1);
 }
 
 TEST_F(MetricsTest, ExportsSeriesForUnusedMethods) {
