@@ -241,7 +241,11 @@ class DirectoryChecker {
                           path.ends_with(wal::snap::SnapDbName(facts_.received->index));
       CheckBoltFile(path, report_.wal && !needed);
     }
-    if (env_.Exists(paths_.etcd_database())) {
+    if (plan_.deletes_database &&
+        facts_.database->origin == server::DatabaseFacts::Origin::kEmpty) {
+      Notice(paths_.etcd_database(), "the file has no data, as after etcd was started here",
+             "None; the next start removes it");
+    } else if (env_.Exists(paths_.etcd_database())) {
       CheckBoltFile(paths_.etcd_database(), plan_.uses_backend());
     }
   }
