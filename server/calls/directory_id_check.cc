@@ -40,6 +40,9 @@ bool DirectoryIdCheck::Admits(MemberId member, peer::DirectoryId directory) {
   absl::MutexLock lock(&mutex_);
   const auto recorded = recorded_.find(member);
   if (recorded == recorded_.end()) {
+    // This peer may have missed a restore. Its ID must not be recorded when it publishes from its
+    // restored directory.
+    if (IsRejectedBy(member)) return true;
     // A member that joins has connected to its peers before it applies the entries that add them,
     // and they do not send their IDs again while the streams stay open.
     const bool keep = unpublished_.size() < kMaxUnpublishedIds || unpublished_.contains(member) ||
@@ -74,6 +77,7 @@ void DirectoryIdCheck::OnRejectedBy(MemberId member) {
       "volumes of all members are mounted, and that no member has missed a restore",
       {"remote-peer-id", HexId(member)}, {"path", file_.path()});
   was_rejected_.store(true);
+  unpublished_.erase(member);
   conditions_.Raise({.type = ConditionType::kDirectoryChanged,
                      .subject = subject,
                      .members = {membership_.self()},

@@ -144,6 +144,15 @@ TEST_F(DirectoryIdCheckTest, ARejectionEndsWhenThatPeerAcceptsTheMember) {
   EXPECT_FALSE(Reported());
 }
 
+TEST_F(DirectoryIdCheckTest, DoesNotRecordTheOldIdOfAPeerThatMissedARestore) {
+  EXPECT_TRUE(check_->Admits(kPeer, kReal));
+  check_->OnRejectedBy(kPeer);
+  Record(kReal);  // The peer is restored, and publishes before it reaches this member again.
+  check_->OnAcceptedBy(kPeer);
+  Record(kEmpty);
+  EXPECT_FALSE(check_->Admits(kPeer, kReal));
+}
+
 TEST_F(DirectoryIdCheckTest, ReadsFormat1AndIgnoresItIfAnyByteIsDamaged) {
   const std::string fixture = "kvorum directory IDs 1\n1 c1\n2 a1\n2faee70b\n";
   ASSERT_OK(env_.WriteFile(kPath, fixture));
