@@ -38,7 +38,7 @@ class WatchCursor {
       return response.events().empty() ? absl::OkStatus() : WatchError("the watch is not active");
     }
     if (response.canceled()) return Cancel(response.compact_revision(), at);
-    if (response.events().empty()) return Progress(header);
+    if (response.events().empty()) return Progress(header, at);
     received_.insert(received_.end(), response.events().begin(), response.events().end());
     return response.fragment() ? absl::OkStatus() : Deliver(std::exchange(received_, {}), at);
   }
@@ -52,13 +52,27 @@ class WatchCursor {
            std::count(request_.filters().begin(), request_.filters().end(), filter) == 0;
   }
 
+  // Nested transactions can change a key twice in one revision. As in etcd, a compaction at that
+  // revision keeps only the last change. `event` is an element of the ledger.
+  bool MayBeCompacted(const mvccpb::Event& event, Moment at) const {
+    const int64_t revision = event.kv().mod_revision();
+    const auto supersedes = [&](const mvccpb::Event& other) {
+      return &other > &event && other.kv().key() == event.kv().key();
+    };
+    return revision <= ledger_.CompactedAt(at) &&
+           std::ranges::any_of(ledger_.events(revision), supersedes);
+  }
+
   // Returns the events that are due up to revision `last`, and advances past them.
-  std::vector<mvccpb::Event> TakeDue(int64_t last) {
+  std::vector<mvccpb::Event> TakeDue(int64_t last, const std::vector<mvccpb::Event>& received,
+                                     Moment at) {
     std::vector<mvccpb::Event> due;
     for (; next_ <= std::min(last, ledger_.last_revision()); ++next_) {
       if (next_ <= Ledger::kFirstRevision) continue;
       for (const mvccpb::Event& event : ledger_.events(next_)) {
-        if (Wants(event)) due.push_back(event);
+        if (!Wants(event)) continue;
+        const bool arrived = due.size() < received.size() && Equal(received[due.size()], event);
+        if (arrived || !MayBeCompacted(event, at)) due.push_back(event);
       }
     }
     return due;
@@ -66,7 +80,7 @@ class WatchCursor {
 
   Status Deliver(const std::vector<mvccpb::Event>& events, Moment at) {
     const int64_t first = next_;
-    const std::vector<mvccpb::Event> due = TakeDue(events.back().kv().mod_revision());
+    const std::vector<mvccpb::Event> due = TakeDue(events.back().kv().mod_revision(), events, at);
     const auto [got, wanted] =
         std::mismatch(events.begin(), events.end(), due.begin(), due.end(),
                       [](const mvccpb::Event& a, const mvccpb::Event& b) { return Equal(a, b); });
@@ -90,8 +104,8 @@ class WatchCursor {
     return correct ? absl::OkStatus() : WatchError("prev_kv is wrong in ", Describe(event));
   }
 
-  Status Progress(int64_t revision) {
-    const std::vector<mvccpb::Event> due = TakeDue(revision);
+  Status Progress(int64_t revision, Moment at) {
+    const std::vector<mvccpb::Event> due = TakeDue(revision, {}, at);
     if (due.empty()) return absl::OkStatus();
     return WatchError("the progress notification is ahead of ", Describe(due.front()));
   }

@@ -100,6 +100,22 @@ TEST_F(WatchCheckTest, RequiresThePreviousValueUnlessItIsCompacted) {
   EXPECT_EQ(Check().size(), 1u);
 }
 
+TEST_F(WatchCheckTest, RequiresBothChangesOfAKeyInOneRevisionUnlessItIsCompacted) {
+  Apply({Write{"b", "5"}, Write{"b"}});
+  const std::string put = "events {kv " + Kv("b", "5", 4, 6, 2) + "} ";
+  const std::string deletion = "events {type: DELETE kv {key: 'b' mod_revision: 6}} ";
+  const auto violations_after = [this](const std::string& response) {
+    Watch("start_revision: 6");
+    Respond(response, 6);
+    return Check().size();
+  };
+  EXPECT_EQ(violations_after(deletion), 1u);
+  ApplyCompaction(6);
+  EXPECT_EQ(violations_after(deletion), 1u);
+  EXPECT_EQ(violations_after(put + deletion), 1u);
+  EXPECT_EQ(violations_after(put), 2u);
+}
+
 TEST_F(WatchCheckTest, RejectsEventsAfterTheCancellation) {
   Watch("start_revision: 2");
   Respond("canceled: true");
