@@ -142,7 +142,7 @@ class StartPlanner {
       return Advise(
           Mismatch("cannot import ", paths_.etcd_database(),
                    ": it is from a snapshot restore, but the WAL in ", paths_.wal, " is not"),
-          "Check --wal-dir, or replace that WAL with the restored one");
+          "Check --wal-dir, or move all of its old segments away and copy the restored WAL");
     }
     const std::optional<TakeoverPlan>& takeover = database_->takeover;
     if (!takeover || takeover->obstacles.empty()) return StartAction::kTakeOver;
@@ -219,10 +219,13 @@ class StartPlanner {
   }
 
   // The same holds for an entry in a part of the directory that the start does not use.
-  Status CheckWalReaches(Index index, const std::string& holder) const {
+  Status CheckWalReaches(Index index, const std::string& path) const {
     if (index <= wal_->last.index) return absl::OkStatus();
-    return MarkOlderCopy(Mismatch(wal_->end_text, " and lacks entry ", index.value(), ", which ",
-                                  holder, " has applied: the WAL is damaged or is an older copy"));
+    return MarkOlderCopy(
+        Advise(Mismatch(wal_->end_text, " and lacks entry ", index.value(), ", which ", path,
+                        " has applied: the WAL is damaged or is an older copy"),
+               StrCat("If you are returning every member to an older copy, move ", path,
+                      " away. Otherwise the WAL is lost. ", RecoverySteps(paths_))));
   }
 
   Choice RepairBackend() {
@@ -234,8 +237,7 @@ class StartPlanner {
         if (absl::IsInternal(dir->flushed.status())) {
           return absl::IsInternal(error) ? error : dir->flushed.status();
         }
-        RETURN_IF_ERROR(
-            CheckWalReaches(dir->flushed.value_or(Index(0)), "the RocksDB backend " + dir->path));
+        RETURN_IF_ERROR(CheckWalReaches(dir->flushed.value_or(Index(0)), dir->path));
       }
       return Install();
     }
@@ -282,8 +284,7 @@ class StartPlanner {
         !new_history && (plan_.uses_backend() || action == StartAction::kInstall);
     for (const StoreDirFacts& dir : facts_.other_stores) {
       const Index flushed = dir.flushed.value_or(Index(0));
-      if (!new_history)
-        RETURN_IF_ERROR(CheckWalReaches(flushed, "the RocksDB backend " + dir.path));
+      if (!new_history) RETURN_IF_ERROR(CheckWalReaches(flushed, dir.path));
       if (!dir.flushed.ok() ||
           (flushed > Index(0) && !supersedes && !(uses_database && dir.copy_of_database))) {
         plan_.kept_stores.push_back(dir.path);

@@ -281,9 +281,9 @@ TEST_F(RestoredDirectoryTest, TheOldWalIsNotReplayedOnARestoredDatabase) {
   MemberHarness other;
   Restore(other, FormerDatabase());
   ASSERT_OK(member_.env.WriteFile(kDatabase, other.env.ReadFile(kDatabase).value()));
-  EXPECT_THAT(member_.Open().ToString(), HasSubstr("replace that WAL with the restored one"));
+  EXPECT_THAT(member_.Open().ToString(), HasSubstr("snapshot restore, but the WAL"));
   ASSERT_OK(mvcc::DisownStoreDir(member_.env, "/data/member"));
-  EXPECT_THAT(member_.Open().ToString(), HasSubstr("replace that WAL with the restored one"));
+  EXPECT_THAT(member_.Open().ToString(), HasSubstr("snapshot restore, but the WAL"));
 }
 
 constexpr char kReceivedDatabase[] = "/data/member/snap/0000000000000001.snap.db";
