@@ -292,7 +292,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A member of {{ $labels.job }} has bootstrapped again, or has missed a restore"
-          description: "Run `kvorumctl status` for details. After a restore, the member that rejects them has missed it: stop that member, and restore it from the same snapshot. Otherwise check the mounts of all members, because either side may be the empty one. Stop the members that run without their volumes, mount these, and start them again. Replace no member before that. See docs/lost-directory.md#a-volume-was-mounted-too-late."
+          description: "Run `kvorumctl status` for details. If a majority was restored, stop the member that rejects it, and restore that from the same snapshot. If only a minority was restored, replace those members. Without a restore, check the mounts of all members, because either side may be the empty one. Stop the members that run without their volumes, mount these, and start them again. Replace no member before that. See docs/lost-directory.md#a-volume-was-mounted-too-late."
       - alert: kvorumDiskStalled
         expr: kvorum_health_condition{condition="disk_stalled"} == 1
         for: 1m

@@ -115,11 +115,11 @@ constexpr Fault kFaults[] = {
   {.code = "directory-changed", .severity = kCritical,
    .page = "docs/lost-directory.md#a-volume-was-mounted-too-late",
    .meaning = "The data directory of {} has changed, by a second bootstrap or a restore.",
-   .remedy = "After a restore, the member that rejects them has missed it: stop that member, "
-             "and restore it from the same snapshot. "
-             "Otherwise check the mounts of all members, because either side may be the "
-             "empty one. Stop the members that run without their volumes, mount these, and start "
-             "them again. Replace no member before that.",
+   .remedy = "If a majority was restored, stop the member that rejects it, and restore that from "
+             "the same snapshot. If only a minority was restored, replace those members. Without a "
+             "restore, check the mounts of all members, because either side may be the empty one. "
+             "Stop the members that run without their volumes, mount these, and start them again. "
+             "Replace no member before that.",
    .condition = "directory_changed",
    .alert = {"kvorumDirectoryChanged", kPerCluster, "== 1", "0m",
              "A member of {{ $labels.job }} has bootstrapped again, or has missed a restore"}},

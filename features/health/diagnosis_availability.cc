@@ -139,7 +139,9 @@ Finding Unreachable(const ClusterView& view, const Voters& voters, const Member&
     return finding;
   }
   if (HasChangedDirectory(view)) {
-    finding.remedy += " Do not replace it, because it may hold the only copy of the data.";
+    finding.remedy +=
+        " Do not replace it, because it may hold the only copy of the data, unless it alone was "
+        "restored.";
     return finding;
   }
   finding.remedy += " If it has just started, it may still be receiving a snapshot.";

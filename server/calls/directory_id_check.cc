@@ -1,5 +1,6 @@
 #include "server/calls/directory_id_check.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -43,10 +44,16 @@ bool DirectoryIdCheck::Admits(MemberId member, peer::DirectoryId directory) {
     // This peer may have missed a restore. Its ID must not be recorded when it publishes from its
     // restored directory.
     if (IsRejectedBy(member)) return true;
+    const std::optional<MemberInfo> known = membership_.Find(member);
+    if (known && known->client_urls.empty() && directory != peer::kNoDirectoryId &&
+        verdict_deadlines_.emplace(member, TimePoint::max()).second) {
+      awaits_verdict_.store(true);
+      RunSoon();
+    }
     // A member that joins has connected to its peers before it applies the entries that add them,
     // and they do not send their IDs again while the streams stay open.
-    const bool keep = unpublished_.size() < kMaxUnpublishedIds || unpublished_.contains(member) ||
-                      membership_.Find(member);
+    const bool keep =
+        unpublished_.size() < kMaxUnpublishedIds || unpublished_.contains(member) || known;
     if (keep && unpublished_.insert_or_assign(member, directory).second) RunSoon();
     return true;
   }
@@ -56,7 +63,7 @@ bool DirectoryIdCheck::Admits(MemberId member, peer::DirectoryId directory) {
     return true;
   }
   if (conditions_.Has(ConditionType::kDirectoryChanged, id)) return false;
-  LOG_ERROR(
+  LOG_WARN(
       "rejecting a peer that runs on another data directory than before; check that the volumes of "
       "all members are mounted, and that no member has missed a restore",
       {"remote-peer-id", id});
@@ -72,7 +79,7 @@ void DirectoryIdCheck::OnRejectedBy(MemberId member) {
   const std::string subject = RejectionSubject(member);
   if (membership_.IsRemoved(member)) return;
   if (conditions_.Has(ConditionType::kDirectoryChanged, subject)) return;
-  LOG_ERROR(
+  LOG_WARN(
       "a peer knows this member with another data directory, and rejects it; check that the "
       "volumes of all members are mounted, and that no member has missed a restore",
       {"remote-peer-id", HexId(member)}, {"path", file_.path()});
@@ -85,6 +92,8 @@ void DirectoryIdCheck::OnRejectedBy(MemberId member) {
 }
 
 void DirectoryIdCheck::OnAcceptedBy(MemberId member) {
+  absl::MutexLock lock(&mutex_);
+  verdict_deadlines_[member] = TimePoint::min();
   conditions_.Clear(ConditionType::kDirectoryChanged, RejectionSubject(member));
 }
 
@@ -93,11 +102,26 @@ bool DirectoryIdCheck::IsRejectedBy(MemberId member) const {
          conditions_.Has(ConditionType::kDirectoryChanged, RejectionSubject(member));
 }
 
+bool DirectoryIdCheck::IgnoresMessagesOf(MemberId member) const {
+  if (IsRejectedBy(member)) return true;
+  if (!awaits_verdict_.load()) return false;
+  absl::MutexLock lock(&mutex_);
+  const auto deadline = verdict_deadlines_.find(member);
+  return deadline != verdict_deadlines_.end() && deadline->second != TimePoint::min();
+}
+
 TimePoint DirectoryIdCheck::Step(TimePoint now) {
   TimePoint next = TimePoint::max();
   DirectoryIds current;
   {
     absl::MutexLock lock(&mutex_);
+    for (auto& [id, deadline] : verdict_deadlines_) {
+      const std::optional<MemberInfo> member = membership_.Find(id);
+      const bool over = deadline <= now || !member || !member->client_urls.empty();
+      deadline = over ? TimePoint::min() : std::min(deadline, now + kVerdictTimeout);
+      if (!over) next = now + kPublishInterval;
+    }
+    awaits_verdict_.store(next != TimePoint::max());
     for (const auto& [id, directory] : std::exchange(unpublished_, {})) {
       const std::optional<MemberInfo> member = membership_.Find(id);
       const bool published = member && !member->client_urls.empty();
@@ -109,6 +133,7 @@ TimePoint DirectoryIdCheck::Step(TimePoint now) {
     for (const MemberId id : membership_.Removed()) {
       recorded_.erase(id);
       unpublished_.erase(id);
+      verdict_deadlines_.erase(id);
       conditions_.Clear(ConditionType::kDirectoryChanged, HexId(id));
       conditions_.Clear(ConditionType::kDirectoryChanged, RejectionSubject(id));
     }

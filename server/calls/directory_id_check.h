@@ -8,7 +8,8 @@
 // only have lost that file.
 //
 // A restored member has no records, so the member that missed the restore does the rejecting. The
-// restored member then drops that peer's Raft messages, whose higher term would disrupt it.
+// restored member then drops that peer's Raft messages, whose higher term would disrupt it. The
+// messages can arrive before the rejection, so those of an unknown peer first await its verdict.
 //
 // An ID is recorded once its member has published its attributes. Until then, the member may start
 // again with an empty directory (server/bootstrap/cluster_plan.cc).
@@ -19,6 +20,7 @@
 #include <absl/synchronization/mutex.h>
 
 #include <atomic>
+#include <map>
 #include <string>
 
 #include "base/files/env.h"
@@ -36,6 +38,8 @@ class DirectoryIdCheck final : public Job {
   static constexpr Duration kPublishInterval = std::chrono::milliseconds(500);
   // Interval between attempts to write the file.
   static constexpr Duration kRetryInterval = std::chrono::seconds(10);
+  // A peer that this member cannot dial gives no verdict, and is trusted after this time.
+  static constexpr Duration kVerdictTimeout = std::chrono::seconds(5);
 
   // Reads the file in `member_dir`. The other arguments must outlive this object.
   DirectoryIdCheck(Env& env, const std::string& member_dir, const Membership& membership,
@@ -51,6 +55,8 @@ class DirectoryIdCheck final : public Job {
   void OnAcceptedBy(MemberId member);
   // Returns true between those calls.
   bool IsRejectedBy(MemberId member) const;
+  // Returns true if `member` rejects this member, or may be about to.
+  bool IgnoresMessagesOf(MemberId member) const;
 
   // Records new peers and forgets removed ones. Call RunSoon after a membership change.
   TimePoint Step(TimePoint now) override;
@@ -60,11 +66,14 @@ class DirectoryIdCheck final : public Job {
   const Membership& membership_;
   Conditions& conditions_;
   DirectoryIds saved_;                      // The contents of the file. Used only by Step.
-  std::atomic<bool> was_rejected_ = false;  // Spares each Raft message a lock.
+  std::atomic<bool> was_rejected_ = false;  // These two spare each Raft message a lock.
+  std::atomic<bool> awaits_verdict_ = false;
 
   mutable absl::Mutex mutex_;
   DirectoryIds recorded_ ABSL_GUARDED_BY(mutex_);
   DirectoryIds unpublished_ ABSL_GUARDED_BY(mutex_);  // The latest IDs of the other peers.
+  // The end of the wait for each verdict. It is max() until the next Step, and min() once over.
+  std::map<MemberId, TimePoint> verdict_deadlines_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::server

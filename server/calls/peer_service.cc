@@ -261,7 +261,8 @@ void PeerService::NormalizeMemberChange(LogEntry* entry) const {
 }
 
 bool PeerService::Receive(raft::Message message) {
-  if (deps_.directories->IsRejectedBy(message.from) || DropWhatIsRefused(message)) return true;
+  if (deps_.directories->IgnoresMessagesOf(message.from)) return true;
+  if (DropWhatIsRefused(message)) return true;
   if (message.type == raft::MessageType::kProp) {
     for (LogEntry& entry : std::exchange(message.entries, {})) {
       if (NormalizeForwarded(message.from, &entry)) message.entries.push_back(std::move(entry));

@@ -153,6 +153,24 @@ TEST_F(DirectoryIdCheckTest, DoesNotRecordTheOldIdOfAPeerThatMissedARestore) {
   EXPECT_FALSE(check_->Admits(kPeer, kReal));
 }
 
+TEST_F(DirectoryIdCheckTest, TheMessagesOfAnUnknownPeerAwaitItsVerdict) {
+  EXPECT_TRUE(check_->Admits(kPeer, peer::kNoDirectoryId));
+  EXPECT_FALSE(check_->IgnoresMessagesOf(kPeer)) << "etcd gives no verdict";
+  EXPECT_TRUE(check_->Admits(kPeer, kReal));
+  EXPECT_TRUE(check_->IgnoresMessagesOf(kPeer));
+  check_->OnAcceptedBy(kPeer);
+  EXPECT_TRUE(check_->Admits(kPeer, kReal));
+  EXPECT_FALSE(check_->IgnoresMessagesOf(kPeer));
+}
+
+TEST_F(DirectoryIdCheckTest, APeerThatCannotBeDialedIsTrustedAfterATimeout) {
+  EXPECT_TRUE(check_->Admits(kPeer, kReal));
+  check_->Step(TimePoint());
+  EXPECT_TRUE(check_->IgnoresMessagesOf(kPeer));
+  check_->Step(TimePoint() + DirectoryIdCheck::kVerdictTimeout);
+  EXPECT_FALSE(check_->IgnoresMessagesOf(kPeer));
+}
+
 TEST_F(DirectoryIdCheckTest, ReadsFormat1AndIgnoresItIfAnyByteIsDamaged) {
   const std::string fixture = "kvorum directory IDs 1\n1 c1\n2 a1\n2faee70b\n";
   ASSERT_OK(env_.WriteFile(kPath, fixture));
