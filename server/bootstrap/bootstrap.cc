@@ -162,14 +162,6 @@ StatusOr<std::unique_ptr<mvcc::Backend>> RecoverBackend(Env& env, const Director
   return OpenCurrentBackend(env, facts.paths, identity);
 }
 
-// On a full disk, the WAL has given up its preallocated space so that the backend could open. This
-// reserves the space again before other programs use it.
-void ReserveTail(const wal::Options& options, wal::Wal& wal) {
-  if (wal.tail_bytes() + 1 >= options.segment_bytes) return;
-  const Status reserved = wal.Reserve(options.segment_bytes - wal.tail_bytes() - 1);
-  if (!reserved.ok()) LOG_WARN("not enough disk space to preallocate the WAL", {"error", reserved});
-}
-
 StatusOr<Recovered> Recover(const Config& config, Env& env, const DirectoryFacts& facts,
                             const StartPlan& plan, const wal::Options& options,
                             const CatchUp& catch_up) {
@@ -183,7 +175,6 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DirectoryFacts
   result.identity = {.cluster = replay.metadata.cluster, .member = replay.metadata.node};
   ASSIGN_OR_RETURN(result.backend, RecoverBackend(env, facts, plan, result.identity, catch_up));
   RETURN_IF_ERROR(result.wal->EnableSyncMarks());
-  ReserveTail(options, *result.wal);
   result.membership = std::make_unique<Membership>(replay.metadata.node, config.max_learners);
   RETURN_IF_ERROR(result.membership->Load(*result.backend));
 

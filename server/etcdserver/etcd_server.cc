@@ -54,6 +54,15 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
   return options;
 }
 
+// On a full disk, the WAL has given up its preallocated space so that the backend could open. This
+// reserves the space again before other programs use it. It can take all free space even if it
+// fails, so it must follow the other writes of a start.
+void ReserveTail(uint64_t segment_bytes, wal::Wal& wal) {
+  if (wal.tail_bytes() + 1 >= segment_bytes) return;
+  const Status reserved = wal.Reserve(segment_bytes - wal.tail_bytes() - 1);
+  if (!reserved.ok()) LOG_WARN("not enough disk space to preallocate the WAL", {"error", reserved});
+}
+
 // Returns true for a new or restored WAL that has seen no election. After an election, the peers
 // may have recorded that the member has no ID. An empty member from an external bootstrap needs
 // none, because its member ID is random.
@@ -102,6 +111,7 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
                                        recovered.fresh, *deps.new_random()),
                      paths));
   }
+  ReserveTail(config.log_bounds.segment_bytes, *recovered.wal);
   if (deps.peers != nullptr) {
     RETURN_IF_ERROR(deps.peers->Open(recovered.identity.member, recovered.identity.cluster));
   }

@@ -165,13 +165,9 @@ TEST_F(BootstrapTest, EveryStartOnAFullDiskReportsTheMissingSpace) {
   }
   // If there is enough disk space for the backend, the WAL keeps its preallocated space.
   member_.env.SetDiskBytes(used + tail_bytes + 1'500'000);
-  {
-    const auto recovered = Boot();
-    ASSERT_OK(recovered);
-    const StatusOr<uint64_t> left = member_.env.FreeBytes("/data");
-    ASSERT_OK(left);
-    EXPECT_LT(*left, 1'500'000u);
-  }
+  member_.OpenAndWaitReady();
+  EXPECT_LT(member_.env.FreeBytes("/data").value(), 1'500'000u);
+  member_.Stop();
   member_.env.SetDiskBytes(used + 4'000'000);
   member_.OpenAndWaitReady();
   EXPECT_EQ(member_.Value("a"), "1");
