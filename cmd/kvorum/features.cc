@@ -12,6 +12,7 @@
 #include "features/audit/attach.h"
 #include "features/backup/open_target.h"
 #include "features/backup/upload/attach.h"
+#include "features/backup/upload/files.h"
 #include "features/backup/upload/timeline_finder.h"
 #include "features/console/console_endpoint.h"
 #include "features/join/files.h"
@@ -99,6 +100,11 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::OpenMember(
   upgrade_guard_ =
       &UpgradeGuard::Attach(*member, {.expect_rollback = flags_.expect_rollback,
                                       .delay_version_upgrade = flags_.delay_version_upgrade});
+  // A member that has seen no election is new or restored.
+  if (member->raft_node().term() <= Term(1) && !config.force_new_cluster) {
+    RETURN_IF_ERROR(server::RemoveStateBeforeRestore(
+        *deps.env, server::DataPaths::Of(config).member, backup::kBackupFiles));
+  }
   if (const Status attached = Attach(host_.emplace(member->host())); !attached.ok()) {
     LOG_ERROR("bootstrap failed", {"error", attached});
     return attached;

@@ -10,6 +10,7 @@ inline constexpr server::DataFile kRecordFile{
     .owner = "`--auto-join`",
     .contents = "The progress of a member that is [joining or replacing itself](auto-join.md).",
     .if_damaged = "The member begins that procedure again.",
+    .survives_restore = false,
     .survives_replacement = true};
 inline constexpr server::DataFile kReplacedFile{
     .path = "member/REPLACED",

@@ -18,7 +18,7 @@ struct DataFile {
   // The consequence of damage. It is empty if the member never reads the contents.
   std::string_view if_damaged = {};
   // If false, the first start on a restore removes this state file, which is still there if the
-  // restore was copied over member/. Only the member's own files can request that.
+  // restore was copied over member/.
   bool survives_restore = true;
   // If false, it is set aside with the old data when the member replaces itself.
   bool survives_replacement = false;

@@ -3,7 +3,6 @@
 #include "base/files/durable_dirs.h"
 #include "base/files/replace_file.h"
 #include "base/log/log.h"
-#include "server/datadir/core_files.h"
 
 namespace kvorum::server {
 
@@ -37,8 +36,8 @@ void StateFile::LogIgnored(const Status& cause) const {
            {"consequence", kind_.if_damaged});
 }
 
-Status RemoveStateBeforeRestore(Env& env, const std::string& member_dir) {
-  for (const DataFile& kind : kCoreFiles) {
+Status RemoveStateBeforeRestore(Env& env, const std::string& member_dir, DataFiles files) {
+  for (const DataFile& kind : files) {
     if (!kind.survives_restore) RETURN_IF_ERROR(StateFile(env, member_dir, kind).Remove());
   }
   return absl::OkStatus();

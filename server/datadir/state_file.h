@@ -56,8 +56,7 @@ class StateFile {
   bool failing_ = false;
 };
 
-// Removes the member's files that do not survive a restore. Call it before the restored backend
-// becomes current, so that the next start repeats an interrupted call, and only that.
-Status RemoveStateBeforeRestore(Env& env, const std::string& member_dir);
+// Removes the `files` that do not survive a restore. Call it before the restored member writes one.
+Status RemoveStateBeforeRestore(Env& env, const std::string& member_dir, DataFiles files);
 
 }  // namespace kvorum::server

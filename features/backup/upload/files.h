@@ -9,7 +9,8 @@ inline constexpr server::DataFile kTimelineFile{
     .path = "member/BACKUP",
     .owner = "backup",
     .contents = "The member's [timeline](backup.md#retention-and-timelines).",
-    .if_damaged = "The member searches the target for its timeline."};
+    .if_damaged = "The member searches the target for its timeline.",
+    .survives_restore = false};
 inline constexpr server::DataFile kKeyIdFile{
     .path = "member/BACKUP-KEY",
     .owner = "backup",

@@ -62,7 +62,7 @@ TEST(DataFilesTest, ARestoreRemovesExactlyTheFilesThatDeclareIt) {
   ASSERT_OK(CreateDurableDirs(env, "/member"));
   const std::vector<DataFile> all = AllDataFiles();
   for (const DataFile& kind : all) ASSERT_OK(StateFile(env, "/member", kind).Write("old"));
-  ASSERT_OK(RemoveStateBeforeRestore(env, "/member"));
+  ASSERT_OK(RemoveStateBeforeRestore(env, "/member", all));
   env.Crash({});
   for (const DataFile& kind : all) {
     EXPECT_EQ(StateFile(env, "/member", kind).Exists(), kind.survives_restore) << kind.path;
