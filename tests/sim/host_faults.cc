@@ -59,8 +59,12 @@ void HostFaults::Destroy(Node& victim) {
 // The cut may end at any step of the replacement. Some leave the victim links to other followers.
 void HostFaults::MakeLookDead(Node& victim) {
   looks_dead.Hit();
-  const Duration time =
-      draw_.Between(settings_.join.replace_after, 3 * settings_.join.replace_after);
+  Duration time = draw_.Between(settings_.join.replace_after, 3 * settings_.join.replace_after);
+  // A whole replacement needs a newcomer and a long cut, which seldom coincide by chance.
+  if (unused_spares() > owed_successors_ && draw_.OneIn(2)) {
+    StartNewcomer();
+    time += 4 * settings_.join.replace_after;
+  }
   const bool is_partial = draw_.OneIn(3);
   last_cut_ends_ = std::max(last_cut_ends_, scheduler_.Now() + time);
   scheduler_.Trace(StrCat("FAULT ", victim.name(), is_partial ? ": partly" : ":", " cut off for ",
