@@ -63,10 +63,6 @@ kvorum_test_entry(sim_replay_test SLOW NEEDS kvorum_sim
   COMMAND ${CMAKE_COMMAND} -DSIMULATOR=$<TARGET_FILE:kvorum_sim>
     -P ${CMAKE_CURRENT_SOURCE_DIR}/replay_test.cmake)
 
-# The leader exits after its removal, and the others need the vote of a member that has not started.
-# The case is too rare for a coverage point. If this seed no longer reaches it, find one that does.
-kvorum_test_entry(sim_removed_leader_test SLOW NEEDS kvorum_sim
-  COMMAND bash -o pipefail -c
-    "'$<TARGET_FILE:kvorum_sim>' 7233 --trace | grep -c 'gets the list of a remaining member'")
+kvorum_test(sim_removed_leader_test SLOW SOURCES simulated_cluster_test.cc DEPS kvorum_sim_cluster)
 
 kvorum_test_entry(sim_planted_patches_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/run --check)
