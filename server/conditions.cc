@@ -24,6 +24,8 @@ const char* ConditionName(ConditionType type) {
       return "snapshot_failing";
     case ConditionType::kPeerRequestsFailing:
       return "peer_requests_failing";
+    case ConditionType::kMemberSlow:
+      return "member_slow";
     case ConditionType::kSettingIneffective:
       return "setting_ineffective";
     case ConditionType::kUpgradeUnguarded:

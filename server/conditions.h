@@ -42,6 +42,9 @@ enum class ConditionType {
   kSnapshotFailing,
   // Raft reaches a peer, but requests for /kvorum/* do not. The subject is the peer's ID in hex.
   kPeerRequestsFailing,
+  // This member has been much slower than a peer for some time. The subject is "cpu", "disk" or
+  // "link", or "leadership" for the reason why a starved leader stays.
+  kMemberSlow,
   // A setting leaves a protection without effect. The subject begins with the flag.
   kSettingIneffective,
   // The marker files that reveal a reverted upgrade cannot be written.

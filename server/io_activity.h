@@ -8,6 +8,8 @@
 #include <atomic>
 #include <cstdint>
 
+#include "base/clock.h"
+
 namespace kvorum::server {
 
 class IoActivity {
@@ -15,6 +17,7 @@ class IoActivity {
   struct State {
     uint64_t transitions = 0;  // Changes whenever an operation begins or ends.
     uint64_t writes = 0;       // The number of calls of OnWritten.
+    Duration write_time{0};    // The sum of their arguments.
 
     bool busy() const { return transitions % 2 == 1; }
     bool operator==(const State&) const = default;
@@ -26,10 +29,14 @@ class IoActivity {
   void End() { Advance(Read().busy() ? 1 : 0); }
   // Records proof that the disk works. The end of an operation is no proof, because the operation
   // may have had nothing to write.
-  void OnWritten() { writes_.store(Read().writes + 1, std::memory_order_relaxed); }
+  void OnWritten(Duration took = Duration::zero()) {
+    write_time_.store(Read().write_time + took, std::memory_order_relaxed);
+    writes_.store(Read().writes + 1, std::memory_order_relaxed);
+  }
   State Read() const {
     return {.transitions = transitions_.load(std::memory_order_relaxed),
-            .writes = writes_.load(std::memory_order_relaxed)};
+            .writes = writes_.load(std::memory_order_relaxed),
+            .write_time = write_time_.load(std::memory_order_relaxed)};
   }
 
  private:
@@ -39,6 +46,7 @@ class IoActivity {
 
   std::atomic<uint64_t> transitions_ = 0;
   std::atomic<uint64_t> writes_ = 0;
+  std::atomic<Duration> write_time_ = Duration::zero();
 };
 
 }  // namespace kvorum::server

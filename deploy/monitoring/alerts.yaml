@@ -258,6 +258,13 @@ groups:
           summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} has expired or expires within 7 days"
           description: "TLS handshakes fail with an expired certificate. See docs/tls.md."
       # The remaining rules are generated from features/health/catalog.cc.
+      - alert: kvorumMemberSlow
+        expr: kvorum_health_condition{condition="member_slow"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk, CPU or network of {{ $labels.instance }} is slow"
+          description: "Run `kvorumctl status` for details. Check that host for other workloads, a CPU limit, a throttled volume or a congested link. The member's server log names the resource. See docs/slow-members.md."
       - alert: kvorumPeerRequestsFailing
         expr: kvorum_health_condition{condition="peer_requests_failing"} == 1
         for: 5m

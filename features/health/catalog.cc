@@ -57,6 +57,13 @@ constexpr Fault kFaults[] = {
    .remedy = "Check its disk, its connection to the leader, and its server log.",
    .unready = kIfReadsTimeOut, .metric = "etcd_server_proposals_applied_total",
    .other_alerts = "kvorumMemberLagging"},
+  {.code = "member-slow", .severity = kWarning, .page = "docs/slow-members.md",
+   .meaning = "The disk, CPU or network of {} is slow.",
+   .remedy = "Check that host for other workloads, a CPU limit, a throttled volume or a congested "
+             "link. The member's server log names the resource.",
+   .condition = "member_slow",
+   .alert = {"kvorumMemberSlow", kPerMember, "== 1", "5m",
+             "The disk, CPU or network of {{ $labels.instance }} is slow"}},
   {.code = "member-error", .severity = kWarning, .page = "docs/health.md#conditions",
    .meaning = "Another fault affects {}.",
    .remedy = "Check its server log."},

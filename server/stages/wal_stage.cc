@@ -264,8 +264,9 @@ void WalStage::Finish(Durable* done) {
   const bool has_committed = !done->committed.empty();
   activity_.Begin();
   const bool sync = wal_->must_sync() || has_committed;
+  const TimePoint began = clock_.Now();
   const Status written = sync ? wal_->Sync() : wal_->Write();
-  if (sync) activity_.OnWritten();
+  if (sync) activity_.OnWritten(clock_.Now() - began);
   activity_.End();  // on_durable may apply entries inline.
   if (!CheckWrite(written, "failed to sync the WAL")) return;
   if (unsynced_ != Index(0)) {
