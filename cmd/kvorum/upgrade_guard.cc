@@ -48,7 +48,7 @@ void UpgradeGuard::CollectMetrics(metrics::Samples* samples) const {
 server::MemberStart UpgradeGuard::CurrentRun() const {
   return {.member = member_.member_id(),
           .build = StrCat(kKvorumVersion, " ", kKvorumCommit),
-          .is_new = member_.raft_node().term() <= Term(1),
+          .is_new = server::PrecedesFirstElection(member_.raft_node().term()),
           .expect_rollback = options_.expect_rollback};
 }
 

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <vector>
 
+#include "base/files/durable_dirs.h"
 #include "base/files/replace_file.h"
 #include "base/files/unused_path.h"
 #include "base/go/go_quote.h"
@@ -77,12 +78,7 @@ Status ClearStoreDir(const BackendOptions& options) {
   // An empty directory may be a mount point or a symbolic link that the operator has prepared.
   if (files->empty()) return absl::OkStatus();
   if (!MayHoldAppliedEntries(options, *files)) return RemoveStoreTree(env, path);
-  ASSIGN_OR_RETURN(const std::string kept, UnusedPath(env, path + ".orphaned", "-"));
-  LOG_WARN(
-      "found a backend directory that the STORE file does not name; keeping it and building a new "
-      "backend",
-      {"path", path}, {"moved-to", kept});
-  return env.Rename(path, kept);
+  return KeepOrphanedStore(env, path);
 }
 
 StatusOr<uint64_t> ReadId(Backend& backend, std::string_view key) {
@@ -190,6 +186,14 @@ Status RemoveStoreTree(Env& env, const std::string& path) {
         {"path", path});
   }
   return env.RemoveAll(path);
+}
+
+Status KeepOrphanedStore(Env& env, const std::string& path) {
+  ASSIGN_OR_RETURN(const std::string kept, UnusedPath(env, path + ".orphaned", "-"));
+  RETURN_IF_ERROR(env.Rename(path, kept));
+  LOG_WARN("found a backend directory that the STORE file does not name; keeping it",
+           {"path", path}, {"moved-to", kept});
+  return env.SyncDir(ParentDir(path));
 }
 
 Status DisownStoreDir(Env& env, const std::string& member_dir) {

@@ -66,6 +66,8 @@ Status PublishStoreDir(Env& env, const std::string& member_dir, uint64_t n);
 Status RemoveStoreDir(Env& env, const std::string& member_dir, uint64_t n);
 // Removes the store at `path`, under the same conditions.
 Status RemoveStoreTree(Env& env, const std::string& path);
+// Durably moves the store at `path` to store-<n>.orphaned, under the same conditions.
+Status KeepOrphanedStore(Env& env, const std::string& path);
 // Durably removes STORE, so that no store is current. Only then may the old directory be removed.
 Status DisownStoreDir(Env& env, const std::string& member_dir);
 // Removes every store-<n> that STORE does not name: all if there is no STORE, none if STORE names a

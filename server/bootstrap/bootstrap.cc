@@ -246,8 +246,9 @@ StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peer
   std::vector<MemberInfo> remotes;
   const PlanDeps deps{.peers = peers, .clock = &clock};
   if (!facts.wal) RETURN_IF_ERROR(CreateLog(config, env, paths, options, deps, &remotes));
-  if (plan.finishes_wal)
+  if (plan.finishes_wal) {
     RETURN_IF_ERROR(WithNextStep(FinishLog(config, env, facts, options, deps), paths));
+  }
   StatusOr<Recovered> recovered = Recover(config, env, facts, plan, options, catch_up);
   RETURN_IF_ERROR(WithNextStep(recovered.status(), paths));
   recovered->remotes = std::move(remotes);

@@ -16,6 +16,9 @@
 
 namespace kvorum::server {
 
+// Returns true for the term of a new or restored member. Every leader has a higher term.
+inline bool PrecedesFirstElection(Term term) { return term <= Term(1); }
+
 struct ClusterPlan {
   ClusterId cluster;
   MemberId self;

@@ -8,8 +8,9 @@ namespace kvorum::server {
 bool HasMember(const Config& config, Env& env) {
   const DataPaths paths = DataPaths::Of(config);
   // No plan creates a member beside either file, and inspecting them can last long.
-  if (mvcc::CurrentStoreDir(env, paths.member).ok() || env.Exists(paths.etcd_database()))
+  if (mvcc::CurrentStoreDir(env, paths.member).ok() || env.Exists(paths.etcd_database())) {
     return true;
+  }
   return PlanStart(InspectDirectory(env, paths), config).action != StartAction::kCreate;
 }
 

@@ -30,25 +30,19 @@ StatusOr<uint64_t> ReadNumber(mvcc::Backend& backend, std::string_view key) {
 Status KeepStore(Env& env, const DirectoryFacts& facts, const std::string& dir) {
   const DataPaths& paths = facts.paths;
   const bool current = facts.backend && facts.backend->dir && facts.backend->dir->path == dir;
-  if (current) {
-    RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
-    ASSIGN_OR_RETURN(const FileInfo database, env.Stat(paths.etcd_database()));
-    RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, database.size),
-                    "cannot build the RocksDB backend from " + paths.etcd_database());
-    RETURN_IF_ERROR(DisownEtcdDatabase(env, paths));
-  }
-  const std::string name = current ? JoinPath(paths.member, kReplacedStore) : dir + ".orphaned";
-  ASSIGN_OR_RETURN(const std::string kept, UnusedPath(env, name, "-"));
+  if (!current) return mvcc::KeepOrphanedStore(env, dir);
+  RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
+  ASSIGN_OR_RETURN(const FileInfo database, env.Stat(paths.etcd_database()));
+  RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, database.size),
+                  "cannot build the RocksDB backend from " + paths.etcd_database());
+  RETURN_IF_ERROR(DisownEtcdDatabase(env, paths));
+  ASSIGN_OR_RETURN(const std::string kept,
+                   UnusedPath(env, JoinPath(paths.member, kReplacedStore), "-"));
   RETURN_IF_ERROR(env.Rename(dir, kept));
-  if (current) {
-    LOG_WARN(
-        "the bbolt file was modified after kvorum last ran and replaces the RocksDB backend; "
-        "the old backend is kept, so remove it when it is no longer needed",
-        {"database", paths.etcd_database()}, {"path", kept});
-  } else {
-    LOG_WARN("found a backend directory that the STORE file does not name; keeping it",
-             {"path", dir}, {"moved-to", kept});
-  }
+  LOG_WARN(
+      "the bbolt file was modified after kvorum last ran and replaces the RocksDB backend; "
+      "the old backend is kept, so remove it when it is no longer needed",
+      {"database", paths.etcd_database()}, {"path", kept});
   return env.SyncDir(paths.member);
 }
 
@@ -63,8 +57,9 @@ Status ClearUnusedParts(Env& env, const DirectoryFacts& facts, const StartPlan& 
   RETURN_IF_ERROR(plan.uses_backend() ? FinishTakeover(env, paths)
                                       : mvcc::DisownStoreDir(env, paths.member));
   // The other actions may build the backend in an empty directory that the operator has prepared.
-  if (plan.uses_backend() || installs)
+  if (plan.uses_backend() || installs) {
     RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
+  }
   if (plan.deletes_database) return RemoveEtcdDatabase(env, paths);
   return facts.database ? absl::OkStatus() : DisownEtcdDatabase(env, paths);
 }
@@ -76,8 +71,9 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenPlannedBackend(Env& env, const Dire
                                                             const mvcc::StoreIdentity& identity) {
   const DataPaths& paths = facts.paths;
   CHECK(plan.action != StartAction::kRefuse);
-  if (plan.rollback)
+  if (plan.rollback) {
     RETURN_IF_ERROR(RollBackBackend(env, paths, facts.wal->identity, *plan.rollback));
+  }
   RETURN_IF_ERROR(ClearUnusedParts(env, facts, plan));
   switch (plan.action) {
     case StartAction::kOpen:

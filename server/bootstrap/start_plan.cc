@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "server/bootstrap/cluster_plan.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/next_step.h"
 #include "server/bootstrap/received_snapshot.h"
@@ -105,8 +106,7 @@ class StartPlanner {
 
   Status CheckNotStaleCopy() const {
     const std::optional<std::string>& evidence = facts_.stale_copy_evidence;
-    // Every leader has a term above 1, so term 1 means a new member or a restored snapshot.
-    if (!evidence || wal_->last.term <= Term(1)) return absl::OkStatus();
+    if (!evidence || PrecedesFirstElection(wal_->last.term)) return absl::OkStatus();
     return MarkOlderCopy(Advise(
         Mismatch(paths_.member, " was replaced by an older copy, as after a failed `kubeadm ",
                  "upgrade`, and may lack acknowledged writes: ", *evidence,
@@ -138,7 +138,7 @@ class StartPlanner {
     // Only a restore has data at a founder's entry. The old entries, including those that it was to
     // undo, would be applied to it. Without a backend, etcd may have just started on this restore.
     if (HasDatabase(Origin::kForeign) && database_->applied->term == Term(1) &&
-        wal_->last.term > Term(1) && (backend_ || wal_->start.index == Index(0))) {
+        !PrecedesFirstElection(wal_->last.term) && (backend_ || wal_->start.index == Index(0))) {
       return Advise(
           Mismatch("cannot import ", paths_.etcd_database(),
                    ": it is from a snapshot restore, but the WAL in ", paths_.wal, " is not"),

@@ -95,6 +95,7 @@ void DirectoryIdCheck::OnAcceptedBy(MemberId member) {
   absl::MutexLock lock(&mutex_);
   verdict_deadlines_[member] = TimePoint::min();
   conditions_.Clear(ConditionType::kDirectoryChanged, RejectionSubject(member));
+  if (was_rejected_.load()) RunSoon();
 }
 
 bool DirectoryIdCheck::IsRejectedBy(MemberId member) const {
@@ -137,6 +138,7 @@ TimePoint DirectoryIdCheck::Step(TimePoint now) {
       conditions_.Clear(ConditionType::kDirectoryChanged, HexId(id));
       conditions_.Clear(ConditionType::kDirectoryChanged, RejectionSubject(id));
     }
+    if (!conditions_.HasAny(ConditionType::kDirectoryChanged)) was_rejected_.store(false);
     current = recorded_;
   }
   if (current == saved_) return next;

@@ -67,7 +67,7 @@ void ReserveTail(uint64_t segment_bytes, wal::Wal& wal) {
 // may have recorded that the member has no ID. An empty member from an external bootstrap needs
 // none, because its member ID is random.
 bool NeedsDirectoryId(const Recovered& recovered, const Config& config) {
-  if (recovered.written.term > Term(1)) return false;
+  if (!PrecedesFirstElection(recovered.written.term)) return false;
   const bool restored = recovered.snapshot_index > Index(0);
   return restored || !config.external_bootstrap;
 }

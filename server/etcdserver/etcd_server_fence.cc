@@ -42,8 +42,9 @@ Status EtcdServer::Unfence() {
   defragmenter_.Reopen();
   defragmenter_.RunSoon();
   for (const Condition& active : conditions_.Active()) {
-    if (active.type == ConditionType::kDirectoryLost)
+    if (active.type == ConditionType::kDirectoryLost) {
       conditions_.Clear(active.type, active.subject);
+    }
   }
   return absl::OkStatus();
 }
