@@ -88,7 +88,7 @@ kvorum_library(kvorum_server
     etcdserver/directory_guard.cc
     corruption/state_differences.cc
     corruption/value_scanner.cc
-    datadir/data_file.cc
+    data_file.cc
     datadir/state_file.cc
     etcdserver/backend_catch_up.cc
     etcdserver/etcd_server.cc

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "net/tls/tls.h"
+#include "server/data_file.h"
 
 namespace kvorum::server {
 
@@ -83,6 +84,8 @@ struct Config {
   // If set, the caller determines the member's identity and creates its WAL with CreateMemberLog.
   // initial_cluster then need not name this member, and initial_cluster_state is ignored.
   bool external_bootstrap = false;
+  // The files that the program keeps in the data directory, beside those of the member.
+  std::vector<DataFiles> extension_files;
   // If set, a member without data never founds a cluster. It may only join one.
   bool cluster_exists = false;
   // See server/bootstrap/force_new_cluster.h. Has no effect on a member without a WAL.

@@ -93,18 +93,15 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::OpenMember(
       server::HasMember(config, *deps.env)) {
     backup::LeaveTimeline(*deps.env, server::DataPaths::Of(config), backup_target_ != nullptr);
   }
+  server::Config extended = config;
+  extended.extension_files = {join::kJoinFiles, backup::kBackupFiles};
   ASSIGN_OR_RETURN(std::unique_ptr<server::EtcdServer> member,
-                   join_port_ ? JoinCluster(config, deps, release_ports)
-                              : server::EtcdServer::OpenStepped(config, deps));
+                   join_port_ ? JoinCluster(extended, deps, release_ports)
+                              : server::EtcdServer::OpenStepped(extended, deps));
   // This precedes every step that can fail, because etcd's directory is already converted.
   upgrade_guard_ =
       &UpgradeGuard::Attach(*member, {.expect_rollback = flags_.expect_rollback,
                                       .delay_version_upgrade = flags_.delay_version_upgrade});
-  // A member that has seen no election is new or restored.
-  if (member->raft_node().term() <= Term(1) && !config.force_new_cluster) {
-    RETURN_IF_ERROR(server::RemoveStateBeforeRestore(
-        *deps.env, server::DataPaths::Of(config).member, backup::kBackupFiles));
-  }
   if (const Status attached = Attach(host_.emplace(member->host())); !attached.ok()) {
     LOG_ERROR("bootstrap failed", {"error", attached});
     return attached;

@@ -1,7 +1,7 @@
 #pragma once
 // The files of --auto-join in the data directory.
 
-#include "server/datadir/data_file.h"
+#include "server/data_file.h"
 
 namespace kvorum::join {
 
@@ -20,7 +20,8 @@ inline constexpr server::DataFile kReplacedFile{
 inline constexpr server::DataFile kRemovedFile{
     .path = "member/REMOVED",
     .owner = "`--auto-join`",
-    .contents = "An empty marker of a removed member, for the Helm chart."};
+    .contents = "An empty marker of a removed member, for the Helm chart.",
+    .survives_restore = false};
 inline constexpr server::DataFile kDamagedCopy{
     .path = "**/damaged",
     .owner = "`--auto-join`",

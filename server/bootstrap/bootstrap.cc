@@ -15,6 +15,7 @@
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/start_plan.h"
 #include "server/bootstrap/takeover_plan.h"
+#include "server/datadir/state_file.h"
 #include "server/membership/membership.h"
 #include "server/metrics.h"
 #include "wal/inspect.h"
@@ -57,8 +58,10 @@ Status WriteInitialLog(const ClusterPlan& plan, wal::Wal& wal) {
   return wal.Sync();
 }
 
-Status WriteLog(Env& env, const DataPaths& paths, const wal::Options& options,
+Status WriteLog(const Config& config, Env& env, const DataPaths& paths, const wal::Options& options,
                 const ClusterPlan& plan) {
+  RETURN_IF_ERROR(WithNextStep(
+      RemoveFormerState(env, paths.member, config.extension_files, NewHistory::kNewWal), paths));
   const auto created =
       wal::Wal::Create(env, paths.wal, {.node = plan.self, .cluster = plan.cluster}, options);
   RETURN_IF_ERROR(WithNextStep(created.status(), paths));
@@ -79,7 +82,7 @@ Status CreateLog(const Config& config, Env& env, const DataPaths& paths,
     *remotes = plan.members;
     std::erase_if(*remotes, [&](const MemberInfo& member) { return member.id == plan.self; });
   }
-  return WriteLog(env, paths, options, plan);
+  return WriteLog(config, env, paths, options, plan);
 }
 
 // Completes a WAL whose creation was interrupted.
@@ -173,6 +176,10 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DirectoryFacts
   wal::Replay& replay = opened.replay;
   result.wal = std::move(opened.wal);
   result.identity = {.cluster = replay.metadata.cluster, .member = replay.metadata.node};
+  if (plan.action == StartAction::kImport) {
+    RETURN_IF_ERROR(
+        RemoveFormerState(env, paths.member, config.extension_files, NewHistory::kRestore));
+  }
   ASSIGN_OR_RETURN(result.backend, RecoverBackend(env, facts, plan, result.identity, catch_up));
   RETURN_IF_ERROR(result.wal->EnableSyncMarks());
   result.membership = std::make_unique<Membership>(replay.metadata.node, config.max_learners);
@@ -225,7 +232,7 @@ wal::Options WalOptionsOf(const Config& config, Clock& clock) {
 Status CreateMemberLog(const Config& config, Env& env, Clock& clock, const ClusterPlan& plan) {
   const DataPaths paths = DataPaths::Of(config);
   RETURN_IF_ERROR(WithNextStep(PrepareDirectories(env, paths), paths));
-  return WriteLog(env, paths, WalOptionsOf(config, clock), plan);
+  return WriteLog(config, env, paths, WalOptionsOf(config, clock), plan);
 }
 
 StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers,

@@ -12,8 +12,6 @@
 #include "mvcc/revision.h"
 #include "server/bootstrap/bolt_backend.h"
 #include "server/bootstrap/etcd_files.h"
-#include "server/datadir/core_files.h"
-#include "server/datadir/state_file.h"
 #include "server/membership/membership.h"
 
 namespace kvorum::server {
@@ -141,7 +139,6 @@ StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
     return status;
   }
-  RETURN_IF_ERROR(RemoveStateBeforeRestore(env, paths.member, kCoreFiles));
   RETURN_IF_ERROR(mvcc::PublishStoreDir(env, paths.member, options.number));
   LOG_INFO("built the RocksDB backend from a restored snapshot", {"path", options.database},
            {"index", start.index.value()}, {"members", additions.size()});

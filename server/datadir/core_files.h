@@ -1,7 +1,7 @@
 #pragma once
 // The files that a member without features has in its data directory.
 
-#include "server/datadir/data_file.h"
+#include "server/data_file.h"
 
 namespace kvorum::server {
 

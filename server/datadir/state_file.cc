@@ -3,6 +3,7 @@
 #include "base/files/durable_dirs.h"
 #include "base/files/replace_file.h"
 #include "base/log/log.h"
+#include "server/datadir/core_files.h"
 
 namespace kvorum::server {
 
@@ -36,11 +37,19 @@ void StateFile::LogIgnored(const Status& cause) const {
            {"consequence", kind_.if_damaged});
 }
 
-Status RemoveStateBeforeRestore(Env& env, const std::string& member_dir, DataFiles files) {
-  for (const DataFile& kind : files) {
-    if (!kind.survives_restore) RETURN_IF_ERROR(StateFile(env, member_dir, kind).Remove());
+Status RemoveFormerState(Env& env, const std::string& member_dir,
+                         std::vector<DataFiles> extension_files, NewHistory cause) {
+  extension_files.emplace_back(kCoreFiles);
+  for (const DataFiles files : extension_files) {
+    for (const DataFile& kind : files) {
+      if (kind.survives_restore) continue;
+      // A replacement creates a WAL, and still needs the record of its progress.
+      if (cause == NewHistory::kNewWal && kind.survives_replacement) continue;
+      const Status removed = env.RemoveFile(JoinPath(member_dir, kind.name()));
+      if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
+    }
   }
-  return absl::OkStatus();
+  return env.SyncDir(member_dir);
 }
 
 }  // namespace kvorum::server

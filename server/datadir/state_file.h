@@ -7,10 +7,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/files/env.h"
 #include "base/status.h"
-#include "server/datadir/data_file.h"
+#include "server/data_file.h"
 
 namespace kvorum::server {
 
@@ -56,7 +57,11 @@ class StateFile {
   bool failing_ = false;
 };
 
-// Removes the `files` that do not survive a restore. Call it before the restored member writes one.
-Status RemoveStateBeforeRestore(Env& env, const std::string& member_dir, DataFiles files);
+enum class NewHistory { kRestore, kNewWal };
+
+// Durably removes the state files that describe an earlier history, among those of the member and
+// `extension_files`. Call it before the step that begins the new one, so that a crash repeats it.
+Status RemoveFormerState(Env& env, const std::string& member_dir,
+                         std::vector<DataFiles> extension_files, NewHistory cause);
 
 }  // namespace kvorum::server

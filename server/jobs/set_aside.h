@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "server/bootstrap/data_paths.h"
-#include "server/datadir/data_file.h"
+#include "server/data_file.h"
 
 namespace kvorum::server {
 

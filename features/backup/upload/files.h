@@ -1,7 +1,7 @@
 #pragma once
 // The files of the continuous backup in the data directory.
 
-#include "server/datadir/data_file.h"
+#include "server/data_file.h"
 
 namespace kvorum::backup {
 

@@ -62,7 +62,10 @@ TEST(DataFilesTest, ARestoreRemovesExactlyTheFilesThatDeclareIt) {
   ASSERT_OK(CreateDurableDirs(env, "/member"));
   const std::vector<DataFile> all = AllDataFiles();
   for (const DataFile& kind : all) ASSERT_OK(StateFile(env, "/member", kind).Write("old"));
-  ASSERT_OK(RemoveStateBeforeRestore(env, "/member", all));
+  ASSERT_OK(RemoveFormerState(env, "/member", {DataFiles(all)}, NewHistory::kNewWal));
+  EXPECT_TRUE(env.Exists("/member/JOIN"));
+  EXPECT_FALSE(env.Exists("/member/BACKUP"));
+  ASSERT_OK(RemoveFormerState(env, "/member", {DataFiles(all)}, NewHistory::kRestore));
   env.Crash({});
   for (const DataFile& kind : all) {
     EXPECT_EQ(StateFile(env, "/member", kind).Exists(), kind.survives_restore) << kind.path;

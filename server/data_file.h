@@ -1,7 +1,7 @@
 #pragma once
 // DataFile declares one kind of file or directory in a data directory.
 //
-// core_files.h lists the member's own, and a feature lists its own in its files.h. The table in
+// datadir/core_files.h lists those of the member, and files.h those of a feature. The table in
 // docs/files.md is generated from these lists, and the accident suite rejects a file that it lacks.
 
 #include <span>
@@ -18,7 +18,7 @@ struct DataFile {
   // The consequence of damage. It is empty if the member never reads the contents.
   std::string_view if_damaged = {};
   // If false, the first start on a restore removes this state file, which is still there if the
-  // restore was copied over member/.
+  // restore was copied over member/. So does the creation of a WAL, unless `survives_replacement`.
   bool survives_restore = true;
   // If false, it is set aside with the old data when the member replaces itself.
   bool survives_replacement = false;

@@ -1,4 +1,4 @@
-#include "server/datadir/data_file.h"
+#include "server/data_file.h"
 
 #include <fnmatch.h>
 
