@@ -95,6 +95,9 @@ std::optional<Index> RaftLog::MaybeAppend(EntryId prev, std::vector<Entry> entri
 void RaftLog::Append(std::vector<Entry> entries) {
   if (entries.empty()) return;
   CHECK_LT(committed_, entries.front().index) << "cannot replace committed entries";
+  if (entries.front().index <= LastIndex() || std::ranges::any_of(entries, IsConfChange)) {
+    must_be_stable_ = entries.back().index;
+  }
   unstable_.TruncateAndAppend(std::move(entries));
 }
 
@@ -130,7 +133,10 @@ bool RaftLog::MaybeCommit(EntryId at) {
   return true;
 }
 
-Index RaftLog::MaxAppliable() const { return std::min(committed_, stable()); }
+Index RaftLog::MaxAppliable() const {
+  const bool early = must_be_stable_ <= stable() && unstable_.bytes() <= max_unstable_bytes_;
+  return early ? committed_ : std::min(committed_, stable());
+}
 
 bool RaftLog::HasNextCommitted() const {
   return !applying_paused_ && applied_ >= applying_until_ && !HasPendingSnapshot() &&
@@ -204,6 +210,7 @@ bool RaftLog::StableSnapshotTo(const SnapshotPtr& snapshot) {
 void RaftLog::Restore(SnapshotPtr snapshot) {
   CHECK_LT(committed_, snapshot->metadata.index);
   committed_ = snapshot->metadata.index;
+  must_be_stable_ = Index(0);
   unstable_.Restore(std::move(snapshot));
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // RaftLog presents Storage and LogUnstable as one Raft log, and tracks these positions in it:
 //
-//   applied <= applying <= committed <= last;  applying <= stable
+//   applied <= applying <= committed <= last;  stable <= last
 //
 //   applied    The last entry that the state machine has reported as applied.
 //   applying   The last entry delivered for applying.
@@ -71,8 +71,12 @@ class RaftLog {
   Index applied() const { return applied_; }
   Index applying() const { return applying_; }
   Index stable() const { return unstable_.offset() - 1; }
+  // See RawNode::SetMaxUnstableBytes.
+  void set_max_unstable_bytes(uint64_t bytes) { max_unstable_bytes_ = bytes; }
+  // Returns the last index that may be delivered for applying now. It can decrease.
+  Index MaxAppliable() const;
   bool HasNextCommitted() const;
-  // Returns the next batch of committed, durable entries, within the remaining max_applying_bytes.
+  // Returns the next batch of committed entries, within the remaining max_applying_bytes.
   // With `split`, the batch ends at the first configuration change. AcceptApplying consumes it.
   std::vector<Entry> NextCommitted(bool split) const;
   // Marks `batch` as delivered for applying. With `split`, if the batch ends in a configuration
@@ -106,8 +110,6 @@ class RaftLog {
     uint64_t encoded_bytes;
     uint64_t payload_bytes;
   };
-  // Returns the last index that may be delivered for applying.
-  Index MaxAppliable() const;
   // REQUIRES: FirstIndex() <= lo < hi <= LastIndex() + 1, and `lo` is in memory.
   std::vector<Entry> Slice(Index lo, Index hi, uint64_t max_bytes) const;
 
@@ -116,6 +118,10 @@ class RaftLog {
   Index committed_;
   Index applying_;
   Index applied_;
+  uint64_t max_unstable_bytes_ = 0;
+  // The end of the last append that had a configuration change or replaced a tail. No unstable
+  // entry is delivered until that append is stable.
+  Index must_be_stable_;
 
   const uint64_t max_applying_bytes_;
   uint64_t applying_bytes_ = 0;   // Sum of encoded_bytes over batches_.

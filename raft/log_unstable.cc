@@ -52,6 +52,7 @@ std::vector<Entry> LogUnstable::StableTo(EntryId last) {
   std::vector<Entry> stable(std::make_move_iterator(entries_.begin()),
                             std::make_move_iterator(end));
   entries_.erase(entries_.begin(), end);
+  for (const Entry& entry : stable) bytes_ -= MemoryBytes(entry);
   offset_ = last.index + 1;
   offset_in_progress_ = std::max(offset_in_progress_, offset_);
   return stable;
@@ -67,6 +68,7 @@ void LogUnstable::Restore(SnapshotPtr snapshot) {
   snapshot_ = std::move(snapshot);
   snapshot_in_progress_ = false;
   entries_.clear();
+  bytes_ = 0;
   offset_ = snapshot_->metadata.index + 1;
   offset_in_progress_ = offset_;
 }
@@ -74,12 +76,12 @@ void LogUnstable::Restore(SnapshotPtr snapshot) {
 void LogUnstable::TruncateAndAppend(std::vector<Entry> entries) {
   const Index first = entries.front().index;
   CHECK_LE(first, End()) << "the append would leave a gap in the Raft log";
-  if (first <= offset_) {
-    entries_.clear();
-    offset_ = first;
-  } else {
-    entries_.erase(entries_.begin() + static_cast<ptrdiff_t>(first - offset_), entries_.end());
+  while (!entries_.empty() && End() > first) {
+    bytes_ -= MemoryBytes(entries_.back());
+    entries_.pop_back();
   }
+  for (const Entry& entry : entries) bytes_ += MemoryBytes(entry);
+  offset_ = std::min(offset_, first);
   offset_in_progress_ = std::max(offset_, std::min(offset_in_progress_, first));
   entries_.insert(entries_.end(), std::make_move_iterator(entries.begin()),
                   std::make_move_iterator(entries.end()));

@@ -24,6 +24,8 @@ namespace kvorum::raft {
 std::vector<Entry> CopyLimited(const std::deque<Entry>& entries, uint64_t from, uint64_t to,
                                uint64_t max_bytes);
 
+inline uint64_t MemoryBytes(const Entry& entry) { return sizeof(entry) + entry.data.size(); }
+
 class LogUnstable {
  public:
   // Creates an empty tail whose first entry will have index `offset`.
@@ -32,6 +34,8 @@ class LogUnstable {
   Index offset() const { return offset_; }
   Index offset_in_progress() const { return offset_in_progress_; }
   const std::deque<Entry>& entries() const { return entries_; }
+  // Returns the memory that the entries use.
+  uint64_t bytes() const { return bytes_; }
   const SnapshotPtr& snapshot() const { return snapshot_; }
 
   // These return the whole log's first index, last index and term at `i`, or nullopt if the value
@@ -72,6 +76,7 @@ class LogUnstable {
   SnapshotPtr snapshot_;
   bool snapshot_in_progress_ = false;
   std::deque<Entry> entries_;  // [offset_, End())
+  uint64_t bytes_ = 0;
   Index offset_;
   Index offset_in_progress_;
 };

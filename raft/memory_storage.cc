@@ -5,11 +5,6 @@
 #include "raft/storage.h"
 
 namespace kvorum::raft {
-namespace {
-
-uint64_t MemoryBytes(const Entry& entry) { return sizeof(entry) + entry.data.size(); }
-
-}  // namespace
 
 MemoryStorage::MemoryStorage() : snapshot_(std::make_shared<const Snapshot>()) {}
 

@@ -32,9 +32,11 @@
 //     Ready that announced the newer term acknowledges those entries again. Dropping an ack, or
 //     passing one for a failed write, violates the protocol, so the process must exit if a write
 //     fails.
-//  5. Apply committed_entries in order. They are delivered only after they are durable on this
-//     member, so the backend is never ahead of the WAL. Report progress with OnApplied, in batches
-//     of any size. Delivery pauses while Config::max_applying_bytes are unreported.
+//  5. Apply committed_entries in order. Report progress with OnApplied, in batches of any size.
+//     Delivery pauses while Config::max_applying_bytes are unreported. Entries are delivered once
+//     they are durable on this member, or earlier within the limit of SetMaxUnstableBytes. Their
+//     effects must then not become durable before they do. Configuration changes, and entries that
+//     replace a tail of the log, are never delivered early.
 //  6. A configuration change takes effect when it is applied. Call ApplyConfChange once for each
 //     committed change, in order, before OnApplied for its index. If the application rejects the
 //     change, make the call with node ID 0, which changes nothing. With
@@ -53,7 +55,7 @@
 //     tied to the leader's term: those in flight during a leader change are lost and must be
 //     retried. The only voter of a cluster needs no round trip (see SoleVoterReadIndex).
 //  9. The core appends to Storage (storage.h) in OnAppended. The caller creates snapshots in it,
-//     evicts entries from memory and compacts it, never beyond the applied index.
+//     evicts entries from memory and compacts it, never beyond the applied index or its last entry.
 // 10. `log_reads` requests evicted entries that a follower needs. Read them from the WAL and pass
 //     them to OnLogRead, at any time and in any order. Until then, that follower receives only
 //     heartbeats. Each follower has at most one read outstanding. A newer read for the same
@@ -61,7 +63,7 @@
 //     follower then receives a snapshot.
 //
 // Durability order. A term and a vote are durable before any message that depends on them is sent.
-// An entry is durable before it is acknowledged, counted or applied. A snapshot is durable before
+// An entry is durable before it is acknowledged or counted. A snapshot is durable before
 // later entries are applied. The commit index is written with the rest but never causes a sync, so
 // it may be lower after a crash. However, a crash must not keep a configuration change and lose the
 // commit of the previous one, or the member could campaign with a quorum that is two changes old.

@@ -112,6 +112,8 @@ void RawNode::StepDown() { core_->StepDown(); }
 
 void RawNode::SetMayCampaign(bool may_campaign) { core_->SetMayCampaign(may_campaign); }
 
+void RawNode::SetMaxUnstableBytes(uint64_t bytes) { core_->log().set_max_unstable_bytes(bytes); }
+
 // ---- Outputs ----
 
 bool RawNode::HasReady() const {
@@ -191,6 +193,7 @@ Index RawNode::committed() const { return core_->log().committed(); }
 Index RawNode::applied() const { return core_->log().applied(); }
 Index RawNode::last_index() const { return core_->log().LastIndex(); }
 Index RawNode::stable_index() const { return core_->log().stable(); }
+Index RawNode::appliable_index() const { return core_->log().MaxAppliable(); }
 uint64_t RawNode::uncommitted_bytes() const { return core_->uncommitted_bytes(); }
 MemberId RawNode::transferee() const { return core_->transferee(); }
 MemberId RawNode::BestTransferee(std::span<const MemberId> but) const {

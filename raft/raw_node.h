@@ -110,6 +110,9 @@ class RawNode {
   // for a member that could not work as leader, for example because its disk is stalled. A current
   // leader remains leader.
   void SetMayCampaign(bool may_campaign);
+  // Lets committed entries be delivered before they are durable here (raft.h, rule 5), as long as
+  // all entries that are not durable use at most `bytes` of memory. The initial limit is 0.
+  void SetMaxUnstableBytes(uint64_t bytes);
 
   // ---- Outputs and their acknowledgements. ----
 
@@ -143,8 +146,10 @@ class RawNode {
   Index committed() const;
   Index applied() const;
   Index last_index() const;
-  // Returns the last index known to be durable here. Committed entries are delivered only up to it.
+  // Returns the last index known to be durable here.
   Index stable_index() const;
+  // Returns the last committed entry that does not have to wait for this member's disk.
+  Index appliable_index() const;
   // On a leader, returns the payload bytes that are proposed but not yet applied. See
   // Config::max_uncommitted_bytes.
   uint64_t uncommitted_bytes() const;

@@ -48,7 +48,7 @@ struct Ready {
   // True if the write needs an fsync. A change of only the commit index does not.
   bool must_sync = false;
 
-  // Entries to apply, in order. They are already durable here and never overlap `entries`.
+  // Entries to apply, in order. They may overlap `entries` (raft.h, rule 5).
   std::vector<Entry> committed_entries;
   std::vector<ReadState> read_states;
 

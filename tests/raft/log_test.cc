@@ -28,6 +28,35 @@ class LogTest : public ::testing::Test {
   MemoryStorage storage_;
 };
 
+TEST_F(LogTest, DeliversUnstableEntriesWithinTheLimit) {
+  RaftLog log = Counting(3);
+  log.CommitTo(Index(2));
+  EXPECT_EQ(log.MaxAppliable(), Index(0));
+  log.set_max_unstable_bytes(3 * sizeof(Entry));
+  EXPECT_EQ(log.NextCommitted(/*split=*/true).size(), 2u);
+  log.Append({E(4, 3)});
+  EXPECT_EQ(log.MaxAppliable(), Index(0));
+  log.StableTo(Id(1, 1));
+  EXPECT_EQ(log.MaxAppliable(), Index(2));
+}
+
+TEST_F(LogTest, DeliversReplacementsAndConfChangesOnlyWhenTheyAreStable) {
+  RaftLog log = Counting(3);
+  log.set_max_unstable_bytes(kNoLimit);
+  log.StableTo(Id(2, 2));
+  ASSERT_TRUE(log.MaybeAppend(Id(1, 1), {E(2, 4)}, Index(2)));
+  EXPECT_EQ(log.unstable().bytes(), sizeof(Entry));
+  EXPECT_EQ(log.MaxAppliable(), Index(1));
+  Settle(&log);
+  Entry change = E(3, 4);
+  change.type = EntryType::kConfChange;
+  ASSERT_TRUE(log.MaybeAppend(Id(4, 2), {change}, Index(3)));
+  ASSERT_TRUE(log.MaybeAppend(Id(4, 3), {E(4, 4)}, Index(4)));
+  EXPECT_EQ(log.MaxAppliable(), Index(2));
+  log.StableTo(Id(4, 3));
+  EXPECT_EQ(log.MaxAppliable(), Index(4));
+}
+
 TEST_F(LogTest, FindsTheFirstConflict) {
   const RaftLog log = Counting(3);
   const struct {
