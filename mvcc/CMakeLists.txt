@@ -21,6 +21,7 @@ kvorum_library(kvorum_mvcc
     backend/counters.cc
     backend/env_file_system.cc
     backend/file_purger.cc
+    backend/flush_gate.cc
     backend/flush_notifier.cc
     backend/history_files.cc
     backend/history_scan.cc

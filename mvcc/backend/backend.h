@@ -122,6 +122,10 @@ class Checkpoint {
   virtual Status VisitMembership(const std::function<Status(const Iterator&)>& visit) = 0;
 };
 
+// Blocks until the commits up to an applied index may become durable. Returns false if they cannot
+// for now, which fails the flush as a full disk does.
+using FlushBarrier = std::function<bool(Index)>;
+
 class Backend {
  public:
   virtual ~Backend() = default;
@@ -171,6 +175,9 @@ class Backend {
   // Sets a callback that runs on a RocksDB thread after each flush. It must be fast and must not
   // call the backend. Set it before the first commit.
   virtual void SetFlushListener(std::function<void()> listener) = 0;
+  // Makes every flush pass `barrier` before it writes anything. The barrier runs on a RocksDB
+  // thread, and must not call the backend.
+  virtual void SetFlushBarrier(FlushBarrier barrier) = 0;
 
   // Lets RocksDB compactions drop the rows of the `key` bucket whose revision is in `dead`.
   // Replaces the previous set. See compaction.h for when a row may be included.

@@ -14,6 +14,7 @@
 #include "mvcc/backend/closable_env.h"
 #include "mvcc/backend/env_file_system.h"
 #include "mvcc/backend/file_purger.h"
+#include "mvcc/backend/flush_gate.h"
 #include "mvcc/backend/flush_notifier.h"
 #include "mvcc/backend/history_scan.h"
 #include "mvcc/backend/no_space_recovery.h"
@@ -46,12 +47,13 @@ class RocksDbBackend : public Backend {
  public:
   RocksDbBackend(const BackendOptions& options, std::unique_ptr<ClosableEnv> env,
                  std::unique_ptr<rocksdb::DB> db, std::shared_ptr<FlushNotifier> notifier,
-                 std::shared_ptr<NoSpaceRecovery> full_disk,
+                 std::shared_ptr<FlushGate> gate, std::shared_ptr<NoSpaceRecovery> full_disk,
                  std::shared_ptr<PurgeFilterFactory> filter)
       : files_(*options.env),
         directory_(options.directory),
         env_(std::move(env)),
         notifier_(std::move(notifier)),
+        gate_(std::move(gate)),
         full_disk_(std::move(full_disk)),
         filter_(std::move(filter)),
         db_(std::move(db)),
@@ -105,6 +107,7 @@ class RocksDbBackend : public Backend {
   void SetFlushListener(std::function<void()> listener) override {
     notifier_->SetListener(std::move(listener));
   }
+  void SetFlushBarrier(FlushBarrier barrier) override { gate_->SetBarrier(std::move(barrier)); }
 
   void SetPurgeable(std::shared_ptr<const RevisionSet> dead) override {
     filter_->Set(std::move(dead));
@@ -129,6 +132,7 @@ class RocksDbBackend : public Backend {
   const uint64_t origin_ = NewSystemRandom()->Next();
   const std::unique_ptr<ClosableEnv> env_;
   const std::shared_ptr<FlushNotifier> notifier_;
+  const std::shared_ptr<FlushGate> gate_;
   const std::shared_ptr<NoSpaceRecovery> full_disk_;
   const std::shared_ptr<PurgeFilterFactory> filter_;
   const std::unique_ptr<rocksdb::DB> db_;
@@ -142,6 +146,7 @@ class RocksDbBackend : public Backend {
 };
 
 Status RocksDbBackend::Commit(const CommitPosition& position, const Counters& counters) {
+  gate_->OnCommit(position.index);
   Status written = batch_.Write(position, counters);
   if (absl::IsResourceExhausted(written)) {
     RETURN_IF_ERROR(full_disk_->Resume(*db_));
@@ -243,7 +248,8 @@ StatusOr<std::unique_ptr<Backend>> OpenRocksDb(const BackendOptions& options,
   if (open_files == OpenFiles::kFew) KeepFewFilesOpen(&rocksdb_options);
   auto notifier = std::make_shared<FlushNotifier>();
   auto full_disk = std::make_shared<NoSpaceRecovery>(*options.env, options.directory);
-  rocksdb_options.listeners = {full_disk, notifier};
+  auto gate = std::make_shared<FlushGate>();
+  rocksdb_options.listeners = {full_disk, notifier, gate};
   auto filter = std::make_shared<PurgeFilterFactory>();
   rocksdb_options.compaction_filter_factory = filter;
   rocksdb_options.table_properties_collector_factories.push_back(NewHistoryCollectorFactory());
@@ -270,8 +276,8 @@ StatusOr<std::unique_ptr<Backend>> OpenRocksDb(const BackendOptions& options,
   // Without a WAL, everything that was recovered is in SST files.
   notifier->SetFlushed(db->GetLatestSequenceNumber());
   return std::make_unique<RocksDbBackend>(options, std::move(env), std::move(db),
-                                          std::move(notifier), std::move(full_disk),
-                                          std::move(filter));
+                                          std::move(notifier), std::move(gate),
+                                          std::move(full_disk), std::move(filter));
 }
 
 // Earlier releases never merged small files, and may have left more than the process can open.

@@ -51,6 +51,7 @@ class PlaceholderBackend final : public Backend {
   Status Flush() override { return absl::OkStatus(); }
   StatusOr<int64_t> BytesLeft() override { return kManyBytes; }
   void SetFlushListener(std::function<void()>) override {}
+  void SetFlushBarrier(FlushBarrier) override {}
 
   void SetPurgeable(std::shared_ptr<const RevisionSet>) override {}
   StatusOr<PurgeResult> PurgeOneFile(double) override { return PurgeResult::kNothing; }

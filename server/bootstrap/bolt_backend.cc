@@ -66,6 +66,7 @@ class BoltBackend final : public mvcc::Backend, private mvcc::Batch {
   mvcc::Batch& batch() override { return *this; }
   int64_t TakeSizeDelta() override { return 0; }
   void SetFlushListener(std::function<void()>) override {}
+  void SetFlushBarrier(mvcc::FlushBarrier) override {}
   void SetPurgeable(std::shared_ptr<const mvcc::RevisionSet>) override {}
 
   Status Commit(const mvcc::CommitPosition&, const mvcc::Counters&) override {

@@ -44,6 +44,9 @@ class ForwardingBackend : public Backend {
   void SetFlushListener(std::function<void()> listener) override {
     target_->SetFlushListener(std::move(listener));
   }
+  void SetFlushBarrier(FlushBarrier barrier) override {
+    target_->SetFlushBarrier(std::move(barrier));
+  }
   void SetPurgeable(std::shared_ptr<const RevisionSet> dead) override {
     target_->SetPurgeable(std::move(dead));
   }

@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -198,6 +200,40 @@ TEST_P(BackendContract, ACrashKeepsExactlyTheFlushedCommits) {
   CrashAndReopen();
   EXPECT_EQ(Get("a"), "flushed");
   EXPECT_EQ(backend_->FlushedIndex().value(), Index(1));
+}
+
+TEST_P(BackendContract, AFlushWritesNothingUntilItHasPassedTheBarrier) {
+  const auto synced = std::make_shared<std::atomic<Index>>(Index(1));
+  backend_->SetFlushBarrier([synced](Index applied) { return applied <= synced->load(); });
+  Commit();
+  ASSERT_OK(backend_->Flush());
+  Commit();
+  EXPECT_TRUE(absl::IsResourceExhausted(backend_->Flush()));
+  EXPECT_EQ(backend_->FlushedIndex().value(), Index(1));
+  synced->store(Index(2));
+  // RocksDB resumes only after the failed job has slept for a second.
+  while (mvcc::MayRepeat(backend_->Flush()))
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  Commit();
+  EXPECT_FALSE(backend_->Flush().ok());
+  CrashAndReopen();
+  EXPECT_EQ(backend_->FlushedIndex().value(), Index(2));
+}
+
+TEST_P(BackendContract, AnAutomaticFlushPassesTheBarrierToo) {
+  backend_.reset();
+  ASSERT_OK_AND_ASSIGN(backend_, Open({.memtable_bytes = 64 << 10}));
+  backend_->SetFlushBarrier([this](Index) {
+    flushed_.Notify();
+    return false;
+  });
+  for (int i = 0; i < 3; ++i) {
+    Put("a", std::string(128 << 10, 'x'));
+    TryCommit().IgnoreError();  // It fails once the flush has failed.
+  }
+  EXPECT_TRUE(flushed_.WaitFor(std::chrono::minutes(1)));
+  CrashAndReopen();
+  EXPECT_EQ(Get("a"), std::nullopt);
 }
 
 TEST_P(BackendContract, ARequestedFlushNotifiesTheListener) {

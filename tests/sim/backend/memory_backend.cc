@@ -89,6 +89,11 @@ class MemoryCheckpoint final : public mvcc::Checkpoint {
   const std::vector<FileSize> files_;
 };
 
+Index AppliedIndexOf(const Rows& rows) {
+  const auto row = FindRow(rows, Bucket::kMeta, mvcc::kConsistentIndexKey);
+  return Index(row ? ReadBigEndian64(*row) : 0);
+}
+
 // The state that background flushes share with the backend, which they may outlive.
 struct Tables {
   // Returns the committed rows for modification. Iterators and flushes keep their own version.
@@ -101,7 +106,9 @@ struct Tables {
   Status Write(std::shared_ptr<const Rows> rows) {
     const uint64_t number = ++last_number;
     ++writes_running;
-    const Status status = WriteRowFile(*env, directory, number, *rows);
+    const Status status = barrier && !barrier(AppliedIndexOf(*rows))
+                              ? absl::ResourceExhaustedError("the barrier has refused the flush")
+                              : WriteRowFile(*env, directory, number, *rows);
     --writes_running;
     if (status.ok() && number > flushed_number) {
       flushed_number = number;
@@ -135,6 +142,7 @@ struct Tables {
   bool flush_scheduled = false;
   Status failure;  // The error of the last flush. Only ResourceExhausted is ever cleared.
   std::function<void()> listener;
+  mvcc::FlushBarrier barrier;
 };
 
 class MemoryBackend final : public mvcc::Backend {
@@ -173,10 +181,7 @@ class MemoryBackend final : public mvcc::Backend {
   std::unique_ptr<mvcc::Iterator> NewTwoPassIterator() override { return NewFullIterator(); }
   Status VisitHistory(const mvcc::HistoryVisitor& visit) override;
 
-  StatusOr<Index> FlushedIndex() override {
-    const auto row = FindRow(*tables_->flushed, Bucket::kMeta, mvcc::kConsistentIndexKey);
-    return Index(row ? ReadBigEndian64(*row) : 0);
-  }
+  StatusOr<Index> FlushedIndex() override { return AppliedIndexOf(*tables_->flushed); }
   StatusOr<std::optional<std::string>> GetFlushed(Bucket bucket, std::string_view key) override {
     return FindRow(*tables_->flushed, bucket, key);
   }
@@ -200,6 +205,9 @@ class MemoryBackend final : public mvcc::Backend {
   }
   void SetFlushListener(std::function<void()> listener) override {
     tables_->listener = std::move(listener);
+  }
+  void SetFlushBarrier(mvcc::FlushBarrier barrier) override {
+    tables_->barrier = std::move(barrier);
   }
 
   void SetPurgeable(std::shared_ptr<const mvcc::RevisionSet> dead) override {
