@@ -6,6 +6,7 @@ kvorum_library(kvorum_server_member COLD
     exit_on_corruption.cc
     fatal.cc
     member.cc
+    wal_progress.cc
   DEPS
     kvorum_base kvorum_proto nlohmann_json::nlohmann_json)
 # One member: the stages between api/ and raft/, wal/ and mvcc/. Start reading at server.h.
@@ -136,6 +137,7 @@ kvorum_library(kvorum_server
     snapshot/snapshot_dispatcher.cc
     snapshot/snapshot_pacer.cc
     stages/apply_stage.cc
+    stages/apply_stall.cc
     stages/delayed_calls.cc
     stages/disk_health.cc
     stages/disk_space_guard.cc

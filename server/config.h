@@ -33,7 +33,8 @@ struct LogBounds {
   // applied some.
   uint64_t uncommitted_bytes = 256 << 20;
   // Payload in flight to one follower. The limit keeps the peer stream's queue from overflowing,
-  // even with the per-entry overhead of small entries.
+  // even with the per-entry overhead of small entries. It also limits the entries that a member
+  // applies before its own sync.
   uint64_t inflight_bytes = 16 << 20;
   // Encoded size of the entries in one append message, and of those being applied. A single entry
   // may be larger.
@@ -155,6 +156,8 @@ struct Config {
   bool memory_mlock = false;
   // If set, shutdown also writes etcd's bbolt file (bootstrap/etcd_files.h).
   bool snap_db_on_stop = false;
+  // If set, a committed entry is applied only once it is durable in this member's WAL too.
+  bool apply_after_local_sync = false;
 
   std::vector<Feature> features;  // All feature gates, for reporting.
   // The individual feature gates, by etcd's names.

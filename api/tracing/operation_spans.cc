@@ -144,14 +144,18 @@ WriteSpan::WriteSpan(CallTrace* trace, const etcdserverpb::InternalRaftRequest& 
     : trace_(trace), span_(OpenWrite(trace, request)) {}
 
 WriteSpan::~WriteSpan() {
+  // The other members can commit an entry before this member has synced it.
+  const bool early = times.committed != TimePoint() &&
+                     (times.synced == TimePoint() || times.committed < times.synced);
+  const TimePoint write_begun = early ? TimePoint() : times.write_begun;
   const struct {
     const char* name;
     TimePoint begin;
     TimePoint end;
   } stages[] = {{"queue", times.waits, times.logged},
-                {"raft append", times.logged, times.write_begun},
-                {"sync", times.write_begun, times.synced},
-                {"quorum", times.synced, times.committed},
+                {"raft append", times.logged, write_begun},
+                {"sync", write_begun, times.synced},
+                {"quorum", early ? times.logged : times.synced, times.committed},
                 {"apply", times.apply_begun, times.apply_ended},
                 {"commit", times.apply_ended, times.done}};
   for (const auto& [name, begin, end] : stages) {

@@ -38,6 +38,8 @@ class EtcdDatabaseWriter {
   // writer must not be used after an error.
   StatusOr<bool> Step();
 
+  // Returns the applied index of the state that the next Step would write, or 0 if it writes none.
+  Index writes_index() const { return file_ ? database_->position().index : Index(0); }
   // Returns the size of the file. Valid once the file is written.
   uint64_t bytes() const { return database_->bytes(); }
 

@@ -78,6 +78,7 @@ Status ReplicatedState::OpenStore(std::unique_ptr<mvcc::Backend> backend) {
   RETURN_IF_ERROR(alarms_.Load(*backend), "alarms");
   RETURN_IF_ERROR(auth_.Load(*backend), "failed to load users and roles");
   RETURN_IF_ERROR(lessor_.Recover(*backend), "leases");
+  backend->SetFlushBarrier([wal = wal_progress_](Index applied) { return wal->Wait(applied); });
   backend->SetFlushListener([slot = flush_slot_] {
     absl::MutexLock lock(&slot->mutex);
     if (slot->listener) slot->listener();

@@ -24,6 +24,7 @@
 #include "server/bootstrap/bootstrap.h"
 #include "server/lease/lessor.h"
 #include "server/store_slot.h"
+#include "server/wal_progress.h"
 
 namespace kvorum::server {
 
@@ -42,6 +43,8 @@ class ReplicatedState {
   StoreSlot& store() { return store_; }
   const StoreSlot& store() const { return store_; }
   mvcc::WatchableStore& watches() { return *watches_; }
+  // The flushes of every store wait for this object, which the WAL stage must update.
+  WalProgress& wal_progress() { return *wal_progress_; }
 
   // Replaces the store with one on `backend`. Reloads members, alarms, users and leases, then opens
   // the store and publishes it to readers and watches. Blocks for about 1 us per record. After an
@@ -72,6 +75,7 @@ class ReplicatedState {
   const std::vector<std::string> counted_prefixes_;
   const std::unique_ptr<Random> random_;  // Used by the watch stage.
   const std::shared_ptr<FlushSlot> flush_slot_ = std::make_shared<FlushSlot>();
+  const std::shared_ptr<WalProgress> wal_progress_ = std::make_shared<WalProgress>();
   std::unique_ptr<Membership> membership_;
   AlarmStore alarms_;
   AuthStore auth_;

@@ -204,7 +204,7 @@ class StartPlanner {
     return only_store ? MarkOlderCopy(refusal) : refusal;
   }
 
-  // A member applies only entries that it has synced. A WAL without the applied entry has therefore
+  // A backend flushes only entries that are synced. A WAL without the applied entry has therefore
   // lost entries that the member acknowledged, and the member must not vote with the rest.
   Status WalLacksApplied(raft::EntryId applied) const {
     std::string etcd_text;  // etcd's log message and error, which scripts may search for.

@@ -19,6 +19,9 @@ namespace kvorum::server {
 namespace {
 
 constexpr size_t kRaftThread = 2;  // Index in threads_.
+// A follower with a slow disk keeps receiving entries for this many appends. Each may be followed
+// by a commit notice, and all must fit in peer::kStreamQueueMessages.
+constexpr int kInflightMessages = 4096;
 
 void TraceRaft(raft::TraceLevel trace_level, std::string_view text) {
   const log::Level level = trace_level == raft::TraceLevel::kDebug  ? log::Level::kDebug
@@ -42,6 +45,7 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
   raft.trace = TraceRaft;
   raft.max_uncommitted_bytes = config.log_bounds.uncommitted_bytes;
   raft.max_message_bytes = config.log_bounds.message_bytes;
+  raft.max_inflight_messages = kInflightMessages;
   raft.max_inflight_bytes = config.log_bounds.inflight_bytes;
   ASSIGN_OR_RETURN(options.node, raft::RawNode::Create(raft));
   options.clock = deps.clock;
@@ -134,7 +138,8 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       wait_list_(*deps.clock, /*has_timeline=*/config.tracing.enabled),
       read_index_(config.request_timeout()),
       wal_(std::move(recovered.wal), wal::snap::Snapshotter(*deps.env, DataPaths::Of(config).snap),
-           recovered.written, *deps.clock, WalOutput(), wait_list_.timeline()),
+           recovered.written, *deps.clock, &state_->wal_progress(), WalOutput(),
+           wait_list_.timeline()),
       log_reads_(*deps.env, *deps.clock, DataPaths::Of(config).wal,
                  [this](uint64_t number, std::optional<std::vector<LogEntry>> entries) {
                    raft_.Run([number, entries = std::move(entries)](raft::RawNode& node) mutable {
@@ -193,6 +198,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
           [this] { space_guard_.ReclaimSpace(); }),
       defragmenter_(DefragmenterOptions()),
       exchange_(StoreExchangeDeps()) {
+  state_->wal_progress().SetSynced(raft_.node().stable_index());
   AddJobs();
   AddIdleMetrics();
   state_->SetFlushListener([this] {
@@ -207,6 +213,7 @@ EtcdServer::~EtcdServer() {
   if (!threads_.empty()) Stop();
   peers_.Stop();
   EndCalls();
+  state_->wal_progress().SetHalted(true);
   state_->SetFlushListener({});
   extensions_.Clear();  // They refer to the stages.
 }
@@ -259,6 +266,11 @@ RaftLoop::Output EtcdServer::RaftOutput() {
   return {
       .append = [this](WalStage::Append append) { wal_.Push(std::move(append)); },
       .log_congested = [this] { return wal_.congested(); },
+      .max_gap_bytes = [this]() -> uint64_t {
+        if (config_.apply_after_local_sync || wal_.waits_for_space()) return 0;
+        // The gap should fit in preallocated space, or a full disk would block all flushes.
+        return std::min(config_.log_bounds.inflight_bytes, wal_.free_bytes() / 2);
+      },
       .apply =
           [this](std::vector<LogEntry> entries) {
             // Only a single voter applies inline. Otherwise the other voters would wait for this
@@ -403,6 +415,7 @@ void EtcdServer::Stop() {
     if (i == kRaftThread) raft_.Close();
   }
   threads_.clear();
+  state_->wal_progress().SetHalted(true);
   health_.Stop();
   read_pool_.Stop();
   extensions_.Stop();
@@ -416,6 +429,10 @@ void EtcdServer::Stop() {
 }
 
 void EtcdServer::LeaveEtcdDatabase() {
+  if (!state_->wal_progress().Covers(apply_.applied())) {
+    LOG_ERROR("failed to write etcd's bbolt file", {"error", "the WAL's disk is full"});
+    return;
+  }
   const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
   const Status written = store == nullptr
                              ? absl::UnavailableError("the RocksDB backend is being rebuilt")

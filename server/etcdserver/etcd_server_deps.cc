@@ -202,6 +202,7 @@ DowngradeFiles::Deps EtcdServer::DowngradeFilesDeps() {
           .paths = DataPaths::Of(config_),
           .membership = &state_->membership(),
           .store = &state_->store(),
+          .wal = &state_->wal_progress(),
           .snapshots = &snapshots_,
           .save = [this](WalStage::LocalSnapshot own) { wal_.Push(std::move(own)); },
           .request_commit = [this] { apply_.RequestCommit(); }};

@@ -100,6 +100,9 @@ void EtcdServer::CollectMetrics(metrics::Samples* samples) {
   samples->AddGauge("kvorum_apply_queue_length",
                     "Number of committed Raft entries waiting to be applied.",
                     Number(raft_.committed()) - Number(applied));
+  samples->AddGauge("kvorum_applied_unsynced_entries",
+                    "Number of applied Raft entries that only other members have synced so far.",
+                    std::max(0.0, Number(applied) - Number(state_->wal_progress().synced())));
   const Revision delivered = state_->watches().delivered_revision();
   const double untold = std::max(0.0, Number(store->current_revision()) - Number(delivered));
   samples->AddGauge("kvorum_watch_queue_length",

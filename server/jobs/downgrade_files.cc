@@ -57,6 +57,7 @@ TimePoint DowngradeFiles::Step(TimePoint now) {
     store_.reset();
     return now;
   }
+  if (!deps_.wal->Covers(writer_->writes_index())) return now + kWalCheckInterval;
   const StatusOr<bool> written = writer_->Step();
   if (!written.ok()) {
     GiveUp(written.status());

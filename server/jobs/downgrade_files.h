@@ -41,6 +41,7 @@
 #include "server/stages/local_snapshot.h"
 #include "server/stages/wal_stage.h"
 #include "server/store_slot.h"
+#include "server/wal_progress.h"
 
 namespace kvorum::server {
 
@@ -48,6 +49,8 @@ class DowngradeFiles final : public Job {
  public:
   // Interval between checks for a higher cluster version.
   static constexpr Duration kCheckInterval = std::chrono::seconds(1);
+  // Interval between checks whether the WAL covers the state to be written.
+  static constexpr Duration kWalCheckInterval = std::chrono::milliseconds(20);
   // Delay before a retry if the bbolt file or its snapshot could not be written.
   static constexpr Duration kRetryInterval = std::chrono::seconds(30);
 
@@ -58,6 +61,7 @@ class DowngradeFiles final : public Job {
     DataPaths paths;
     const Membership* membership = nullptr;
     const StoreSlot* store = nullptr;
+    const WalProgress* wal = nullptr;
     LocalSnapshots* snapshots = nullptr;
     // Records a snapshot in the WAL.
     std::function<void(WalStage::LocalSnapshot)> save;

@@ -8,10 +8,9 @@
 
 namespace kvorum::server::peer {
 
-// Limits of one stream's send queue, in messages and in encoded bytes. An append carries up to 1
-// MiB and 512 may be in flight, but for a peer that is 64 MiB behind it is better to drop messages
-// and let Raft resend them.
-inline constexpr size_t kStreamQueueMessages = 4096;
+// Limits of one stream's send queue, in messages and in encoded bytes. They exceed Raft's window.
+// For a peer that is further behind, it is better to drop messages and let Raft resend them.
+inline constexpr size_t kStreamQueueMessages = 16384;
 inline constexpr size_t kStreamQueueBytes = 64 << 20;
 // Limits of the queue of messages that are sent to one peer by POST.
 inline constexpr size_t kPipelineQueueMessages = 64;

@@ -1,6 +1,6 @@
 #pragma once
 // ApplyStage is the only writer of the replicated state. It receives committed entries in index
-// order, but only those that are also durable in this member's WAL. It applies everything queued
+// order, possibly before they are durable in this member's WAL. It applies everything queued
 // and commits it to the store as one write, which includes the applied index. Only then does it
 // complete requests, release linearizable reads and notify the raft loop.
 //

@@ -52,7 +52,7 @@ void DiskStall::Report() {
 
 bool DiskStall::HoldsUpCluster(const raft::RawNode& node) const {
   if (node.role() != raft::Role::kLeader) return false;
-  if (node.committed() > node.stable_index()) return true;
+  if (node.committed() > node.appliable_index()) return true;
   // The followers have applied the change, so a quorum of the former voters may no longer exist.
   if (syncing_commit_) return !node.config().IsSingleton();
   if (!BlocksRaft()) return false;

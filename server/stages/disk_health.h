@@ -15,7 +15,7 @@ namespace kvorum::server {
 // DiskStall gives up the leadership while the WAL disk is stalled.
 //
 // Heartbeats continue during a stall, so a leader would stay in office and the followers would
-// commit its entries. But it applies only entries that are durable locally, so its clients would
+// commit its entries. But it applies only a limited amount before its own sync, and its clients then
 // wait for the stalled disk. The leader therefore transfers leadership to another voter, and steps
 // down if that does not succeed within an election timeout. No member with a stalled disk
 // campaigns.
@@ -26,7 +26,7 @@ namespace kvorum::server {
 // queue. Time is counted in raft ticks, so that a suspended or CPU-starved process does not blame
 // its disk.
 //
-// The leader yields only if that can help: when entries are committed but not durable locally, when
+// The leader yields only if that can help: when committed entries wait for the local sync, when
 // a membership change waits for the sync of its commit index, or when the health monitor has
 // confirmed the stall of an awaited write and the other voters are a quorum. Otherwise, as with two
 // voters or with the other voters down, no other leader would make more progress. A single voter

@@ -182,6 +182,7 @@ bool RaftLoop::Step(Wait wait) {
 bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   const bool applied = CheckApplied();
   if (events.empty() && !ticked && !applied && !node_.HasReady()) return false;
+  LimitGap();
   CheckForPause(now);  // Before the events, which include forwarded proposals.
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
   if (ticked) CheckDisks();  // After the events, which report completed writes.
@@ -213,9 +214,9 @@ bool RaftLoop::WaitsForApplied() const {
   return conf_change_under_way_ != Index(0) || !held_.empty() || ApplyIsBehind();
 }
 
-// Returns true if there are committed, durable entries that the apply stage cannot be given yet.
+// Returns true if there are entries that wait only for the apply stage.
 bool RaftLoop::ApplyIsBehind() const {
-  return std::max(handed_out_, node_.applied()) < std::min(node_.committed(), node_.stable_index());
+  return std::max(handed_out_, node_.applied()) < node_.appliable_index();
 }
 
 bool RaftLoop::TickIfDue(TimePoint now) {
@@ -248,6 +249,17 @@ void RaftLoop::CheckDisks() {
   disk_stall_.Tick(node_, wal_stalled_);
   disk_full_.Tick(node_, output_.disk_full());
   backend_stall_.Tick(node_, backend_stalled_);
+  blocked_.store(apply_stall_.Tick(node_, disk_stall_.BlocksRaft() || backend_stalled_));
+  if (apply_stall_.WantsProbe() && node_.leader() != raft::kNone && node_.leader() != id_) {
+    const uint64_t id = deps_.request_ids->Next();
+    apply_stall_.OnProbe(id);
+    node_.ReadIndex(ReadContext(id));
+  }
+}
+
+// The WAL of a fenced member may fail, and its backend must then still be able to flush.
+void RaftLoop::LimitGap() {
+  if (output_.max_gap_bytes) node_.SetMaxUnstableBytes(fenced() ? 0 : output_.max_gap_bytes());
 }
 
 // A single voter campaigns immediately instead of waiting for an election timeout.
@@ -306,7 +318,9 @@ void RaftLoop::Handle(WalStage::Durable& durable) {
   if (!durable.committed.empty()) output_.apply(std::move(durable.committed));
   for (raft::SnapshotPtr& snapshot : durable.snapshots) output_.install(std::move(snapshot));
   if (!durable.snapshots.empty()) FAILPOINT(raftBeforeApplySnap);
+  const bool had_gap = noted_applied_ > storage_.LastIndex();
   for (raft::AppendAck& ack : durable.acks) node_.OnAppended(std::move(ack));
+  if (had_gap) TrimLog(noted_applied_);
   if (!durable.snapshots.empty()) FAILPOINT(raftAfterApplySnap);
   SendDurable(std::move(durable.messages));
 }
@@ -385,7 +399,7 @@ void RaftLoop::HandleReady(raft::Ready ready) {
     const uint64_t id = ReadBigEndian64(state.context.view());
     if (pause_.Confirm(id)) {
       ProposeHeld();
-    } else {
+    } else if (!apply_stall_.OnResponse(id, state.index)) {
       deps_.read_index->OnResponse(id, state.index);
     }
   }
@@ -485,6 +499,8 @@ void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
 // Compacts and evicts applied entries. A follower receives a snapshot if it needs compacted
 // entries, or evicted entries that cannot be read from the WAL.
 void RaftLoop::TrimLog(Index applied) {
+  // Storage has only synced entries. The gap holds no membership change, so the ConfState is valid.
+  applied = std::min(applied, storage_.LastIndex());
   const bool sending = !snapshots_under_way_.empty() || options_.clock->Now() < keep_log_until_;
   const bool alone = node_.config().IsSingleton() && node_.config().learners.empty();
   // A follower that becomes the leader reads from the WAL for members that are far behind.

@@ -1,7 +1,8 @@
 #pragma once
 // RaftLoop is the only driver of raft::RawNode. An entry takes this path: Propose -> inbox -> held
 // until there is a leader -> RawNode -> Ready -> WalStage -> OnDurable -> Ready -> ApplyStage ->
-// OnApplied.
+// OnApplied. An entry that the other members commit first need not wait for OnDurable
+// (docs/design/early-apply.md).
 //
 // The loop does no disk I/O, so ticks, heartbeats and ReadIndex rounds continue during a WAL sync.
 // The leader, term and commit index are published in atomics.
@@ -31,6 +32,7 @@
 #include "base/threads/bounded_queue.h"
 #include "raft/raft.h"
 #include "server/conditions.h"
+#include "server/stages/apply_stall.h"
 #include "server/stages/disk_health.h"
 #include "server/stages/held_proposals.h"
 #include "server/stages/leader_pause.h"
@@ -56,6 +58,8 @@ class RaftLoop : public Stage {
   // Maximum number of applied entries between two compactions of the in-memory Raft log.
   static constexpr uint64_t kCompactEvery = 100;
 
+  using Blocked = ApplyStall::State;
+
   struct Options {
     std::unique_ptr<Random> random;
     std::unique_ptr<raft::MemoryStorage> storage;
@@ -78,6 +82,8 @@ class RaftLoop : public Stage {
   struct Output {
     std::function<void(WalStage::Append)> append;
     std::function<bool()> log_congested;
+    // Returns how many bytes of entries may be applied before their sync. If empty, none are.
+    std::function<uint64_t()> max_gap_bytes = {};
     std::function<void(std::vector<LogEntry>)> apply;
     // Returns true while the apply stage is blocked by a full disk.
     std::function<bool()> disk_full;
@@ -138,6 +144,8 @@ class RaftLoop : public Stage {
   MemberId leader() const { return MemberId(leader_.load(std::memory_order_relaxed)); }
   bool is_leader() const { return leader() == id_; }
   bool fenced() const { return fence_.raised(); }
+  // Tells whether a stalled disk keeps this member from applying committed entries.
+  Blocked blocked() const { return blocked_.load(); }
   Index committed() const { return Index(committed_.load(std::memory_order_acquire)); }
   // Returns the first entry that may still be sent to a follower. Earlier ones may be purged.
   Index first_index() const { return Index(first_index_.load(std::memory_order_relaxed)); }
@@ -190,6 +198,7 @@ class RaftLoop : public Stage {
   void FlushDeferred();
   bool TickIfDue(TimePoint now);
   void CheckDisks();
+  void LimitGap();
   void CampaignIfSoleVoter();
   void CheckForPause(TimePoint now);
   bool AwaitsLeader() const;
@@ -231,6 +240,7 @@ class RaftLoop : public Stage {
   DiskStall disk_stall_;
   DiskFullStepDown disk_full_;
   BackendStallStepDown backend_stall_{options_.election_timeout_ticks};
+  ApplyStall apply_stall_{options_.election_timeout_ticks};
   // The health monitor's verdicts, as of the last tick.
   bool wal_stalled_ = false;
   bool backend_stalled_ = false;
@@ -254,6 +264,7 @@ class RaftLoop : public Stage {
   std::atomic<uint64_t> first_index_{0};
   std::atomic<uint64_t> read_point_{0};  // 0 stands for nullopt.
   std::atomic<Duration::rep> last_tick_{0};
+  std::atomic<Blocked> blocked_{Blocked::kNo};
   std::atomic<uint64_t> ticks_{0};
   std::atomic<Duration::rep> tick_delay_{0};
 

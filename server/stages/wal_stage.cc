@@ -15,10 +15,6 @@ namespace {
 metrics::Gauge& wal_queue_length = metrics::Default().AddGauge(
     "kvorum_wal_queue_length", "Number of Raft entries waiting to be written to the WAL.");
 
-void OrDie(const Status& status, std::string_view doing) {
-  if (!status.ok()) Fatal(doing, {{"error", status}});
-}
-
 int64_t CostOf(const WalStage::Append& append) {
   int64_t cost = sizeof(append);
   for (const LogEntry& entry : append.entries) cost += sizeof(entry) + entry.data.size();
@@ -52,12 +48,14 @@ void ReportSaved(const WalStage::LocalSnapshot& own) {
 }  // namespace
 
 WalStage::WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapshotter,
-                   HardState hard_state, const Clock& clock, Output output, LogTimeline* timeline)
+                   HardState hard_state, const Clock& clock, WalProgress* progress, Output output,
+                   LogTimeline* timeline)
     : inbox_(kQueueBytes),
       wal_(std::move(wal)),
       snapshotter_(std::move(snapshotter)),
       hard_state_(hard_state),
       clock_(clock),
+      progress_(*progress),
       output_(std::move(output)),
       timeline_(timeline) {
   wal_->SetWaitForSpace([this](const Status& error) { return WaitForSpace(error); });
@@ -149,6 +147,7 @@ void WalStage::ReportSpace(const Status& status) {
   const bool full = !status.ok();
   if (waits_for_space_.load(std::memory_order_relaxed) == full) return;
   waits_for_space_ = full;
+  progress_.SetHalted(full);
   if (full) {
     LOG_ERROR("not enough disk space to write the WAL; waiting for free space", {"error", status});
   } else {
@@ -184,6 +183,12 @@ bool WalStage::CheckWrite(const Status& status, std::string_view doing) const {
   if (abandoned_) return false;
   OrDie(status, doing);
   return true;
+}
+
+void WalStage::OrDie(const Status& status, std::string_view doing) const {
+  if (status.ok()) return;
+  progress_.SetHalted(true);  // Fatal may only suspend this thread.
+  Fatal(doing, {{"error", status}});
 }
 
 void WalStage::PublishFreeBytes() {
@@ -239,11 +244,12 @@ void WalStage::WriteEntriesAndState(const Append& append) {
 }
 
 void WalStage::Write(Append append, Durable* done) {
-  if (append.snapshot) SaveReceived(*append.snapshot);
-  if (timeline_ != nullptr && !append.entries.empty()) {
-    if (unsynced_ == Index(0)) unsynced_since_ = clock_.Now();
-    unsynced_ = append.entries.back().index;
+  if (timeline_ != nullptr && unsynced_ == Index(0)) unsynced_since_ = clock_.Now();
+  if (append.snapshot) {
+    SaveReceived(*append.snapshot);
+    unsynced_ = append.snapshot->metadata.index;
   }
+  if (!append.entries.empty()) unsynced_ = append.entries.back().index;
   WriteEntriesAndState(append);
   if (!append.entries.empty()) wal_queue_length.Add(-std::ssize(append.entries));
   if (append.snapshot) {
@@ -269,8 +275,9 @@ void WalStage::Finish(Durable* done) {
   if (sync) activity_.OnWritten(clock_.Now() - began);
   activity_.End();  // on_durable may apply entries inline.
   if (!CheckWrite(written, "failed to sync the WAL")) return;
-  if (unsynced_ != Index(0)) {
-    timeline_->OnSynced(std::exchange(unsynced_, Index(0)), unsynced_since_, clock_.Now());
+  if (const Index last = std::exchange(unsynced_, Index(0)); last != Index(0)) {
+    progress_.SetSynced(last);
+    if (timeline_ != nullptr) timeline_->OnSynced(last, unsynced_since_, clock_.Now());
   }
   if (!done->acks.empty() || has_committed) output_.on_durable(std::move(*done));
   *done = {};

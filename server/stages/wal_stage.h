@@ -34,6 +34,7 @@
 #include "server/io_activity.h"
 #include "server/stages/stage.h"
 #include "server/wait/log_timeline.h"
+#include "server/wal_progress.h"
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"
 
@@ -83,9 +84,10 @@ class WalStage : public Stage {
   };
 
   // `hard_state` is the last one in the WAL. `output` is called on the stage's thread. `timeline`
-  // records each sync and may be null. `clock` and `timeline` must outlive the stage.
+  // records each sync and may be null. It, `clock` and `progress` must outlive the stage.
   WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapshotter, HardState hard_state,
-           const Clock& clock, Output output, LogTimeline* timeline = nullptr);
+           const Clock& clock, WalProgress* progress, Output output,
+           LogTimeline* timeline = nullptr);
 
   void Push(Append append);
   void Push(LocalSnapshot snapshot);
@@ -136,6 +138,7 @@ class WalStage : public Stage {
   void ReportSpace(const Status& status);
   // Returns true for OK and false after the stage has abandoned a write. Other errors are fatal.
   bool CheckWrite(const Status& status, std::string_view doing) const;
+  void OrDie(const Status& status, std::string_view doing) const;
 
   BoundedQueue<Task> inbox_;
 
@@ -148,11 +151,12 @@ class WalStage : public Stage {
   std::vector<Task> waiting_;  // Tasks that wait for disk space.
   TimePoint retry_at_;         // When to retry `waiting_`.
   const Clock& clock_;
+  WalProgress& progress_;
   const Output output_;
   LogTimeline* const timeline_;
-  Index unsynced_;  // For the timeline: the last entry written but not synced, or 0.
-  TimePoint unsynced_since_;
-  bool abandoned_ = false;  // See StopWaitingForSpace().
+  Index unsynced_;            // The end of the log if it has changed since the last Finish, or 0.
+  TimePoint unsynced_since_;  // Set only for the timeline.
+  bool abandoned_ = false;    // See StopWaitingForSpace().
 
   Notification stopping_;
   IoActivity activity_;

@@ -27,6 +27,7 @@ var absentMetrics = map[string]string{
 // Metrics that only kvorum shows.
 var ownMetrics = map[string]string{
 	"etcd_debugging_mvcc_db_total_size_in_bytes": "the name that an old dashboard asks for",
+	"kvorum_applied_unsynced_entries":            "entries applied before the local sync",
 	"kvorum_apply_queue_length":                  "entries that wait to be applied",
 	"kvorum_auth_not_enforced":                   "0 since authentication is enforced",
 	"kvorum_auto_maintenance_actions_total":      "etcd has no automatic maintenance",

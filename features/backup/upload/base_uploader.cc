@@ -23,7 +23,7 @@ BaseUploader::BaseUploader(const LocalMember& member, const ApplyHistory& histor
       history_(history),
       progress_(progress),
       random_(std::move(random)),
-      log_(*member.env, member.paths.wal, history, member.start, member.start_term),
+      log_(member, history),
       housekeeper_(member, history, progress, timekeeper, *random_) {}
 
 TimePoint BaseUploader::Step(TimePoint now) {

@@ -31,20 +31,20 @@ void ApplySnapshotToRuns(const wal::WalSnapshot& snapshot, std::vector<TermRun>*
   if (run == runs->end() || run->term != snapshot.term) runs->clear();
 }
 
-// Applied entries are durable, so a record before them that looks torn is damaged too.
+// Only synced entries are read, so a record before them that looks torn is damaged too.
 bool IsWalDamage(const Status& status) {
   return absl::IsDataLoss(status) || absl::IsOutOfRange(status);
 }
 
 }  // namespace
 
-CommittedLog::CommittedLog(Env& env, std::string wal_dir, const ApplyHistory& history, Index start,
-                           Term start_term)
-    : env_(env),
-      dir_(std::move(wal_dir)),
+CommittedLog::CommittedLog(const LocalMember& member, const ApplyHistory& history)
+    : env_(*member.env),
+      wal_(*member.wal),
+      dir_(member.paths.wal),
       history_(history),
-      start_(start),
-      start_term_(start_term) {}
+      start_(member.start),
+      start_term_(member.start_term) {}
 
 StatusOr<std::vector<LogEntry>> CommittedLog::Read(Index first, Index last, uint64_t max_bytes) {
   std::vector<LogEntry> entries;
@@ -53,6 +53,7 @@ StatusOr<std::vector<LogEntry>> CommittedLog::Read(Index first, Index last, uint
     if (!run || run->first > first) break;
     if (!reader_) reader_.emplace(env_, dir_);
     const Index end = std::min(last, run->last) + 1;
+    if (!wal_.Wait(end - 1)) return absl::UnavailableError("the WAL cannot store its last entries");
     auto read = reader_->Read({.first = first, .end = end, .term = run->term}, max_bytes - bytes);
     if (IsWalDamage(read.status())) {
       LOG_ERROR("failed to read the WAL for the backup", {"error", read.status()});

@@ -5,7 +5,7 @@
 // The WAL also contains overwritten entries, so an entry is identified by its index and term. The
 // terms of entries that an earlier process applied come from one scan of the WAL, on first use.
 //
-// Not thread-safe. Reads block on the disk.
+// Not thread-safe. Reads block on the disk, and until the WAL has synced their entries.
 
 #include <optional>
 #include <string>
@@ -14,16 +14,15 @@
 #include "base/files/env.h"
 #include "base/raft_entry.h"
 #include "features/backup/upload/apply_history.h"
+#include "features/backup/upload/member.h"
 #include "wal/log_reader.h"
 
 namespace kvorum::backup {
 
 class CommittedLog {
  public:
-  // `start` and `start_term` are the position of the store at startup. `env` and `history` must
-  // outlive this.
-  CommittedLog(Env& env, std::string wal_dir, const ApplyHistory& history, Index start,
-               Term start_term);
+  // `history` and the objects that `member` points to must outlive this.
+  CommittedLog(const LocalMember& member, const ApplyHistory& history);
 
   // Returns consecutive entries from `first`, up to `last` or about `max_bytes`. Returns none if
   // this member does not have `first`. REQUIRES: first <= last, and `last` is applied.
@@ -41,6 +40,7 @@ class CommittedLog {
   StatusOr<std::vector<TermRun>> ScanEarlierRuns();
 
   Env& env_;
+  const server::WalProgress& wal_;
   const std::string dir_;
   const ApplyHistory& history_;
   const Index start_;

@@ -10,6 +10,7 @@
 #include "server/bootstrap/data_paths.h"
 #include "server/error_text.h"
 #include "server/server.h"
+#include "server/wal_progress.h"
 
 namespace kvorum::backup {
 
@@ -19,6 +20,7 @@ struct LocalMember {
   const server::Config* config = nullptr;
   Env* env = nullptr;
   const Clock* clock = nullptr;
+  const server::WalProgress* wal = nullptr;
   server::DataPaths paths;
   MemberId id;
   // The position of the store at startup.

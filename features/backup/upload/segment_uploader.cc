@@ -53,7 +53,7 @@ SegmentUploader::SegmentUploader(const LocalMember& member, ApplyHistory& histor
       history_(history),
       progress_(progress),
       random_(std::move(random)),
-      log_(*member.env, member.paths.wal, history, member.start, member.start_term),
+      log_(member, history),
       matcher_(member, history, log_),
       finder_(member, matcher_),
       keys_(member),

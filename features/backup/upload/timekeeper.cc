@@ -151,6 +151,8 @@ void Timekeeper::Save(bool with_backlog) {
     saved->set_first(bound.first.value());
     saved->set_time(MillisOf(bound.time));
   }
+  // The marks and bounds refer to applied entries, which a crash must not lose before this file.
+  if (!member_.wal->Wait(history_.applied())) return;
   if (!file_.TryWrite(SerializeBounded(record))) return;
   saved_at_ = now;
   saved_write_ = write;

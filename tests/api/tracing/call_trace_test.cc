@@ -137,6 +137,20 @@ TEST_F(CallTraceTest, TimedStagesAreChildSpansOfTheWrite) {
   EXPECT_EQ(spans[0].end, spans[1].begin);
 }
 
+TEST_F(CallTraceTest, ASyncAfterTheCommitIsNoStageOfTheWrite) {
+  const auto trace = Begin();
+  const auto at = [](int n) { return TimePoint(std::chrono::seconds(n)); };
+  etcdserverpb::InternalRaftRequest request;
+  request.mutable_put()->set_key("k");
+  WriteSpan::Open(trace.get(), request)->times = {
+      .logged = at(1), .write_begun = at(2), .synced = at(4), .committed = at(3)};
+  const std::vector<Span> spans = End(trace.get());
+  ASSERT_EQ(spans.size(), 4u);
+  EXPECT_EQ(spans[0].name, "quorum");
+  EXPECT_EQ(spans[0].begin, at(1));
+  EXPECT_EQ(spans[0].end, at(3));
+}
+
 TEST_F(CallTraceTest, WatchSpanLastsUntilCancellationOrStreamClose) {
   const auto trace = Begin(/*is_stream=*/true);
   {

@@ -137,6 +137,7 @@ TEST_F(ClusterDigestTest, ReportsALargeValueThatDifferedBeforeARestart) {
 }
 
 TEST_F(ClusterDigestTest, ReportsAMemberThatLagsUnderContinuousWrites) {
+  for (const auto& node : cluster_.nodes) node->config.apply_after_local_sync = true;
   Start();
   DivergeInOneValue();
   for (int i = 0; i < 40; ++i) Put("before", "1");

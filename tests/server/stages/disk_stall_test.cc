@@ -90,6 +90,8 @@ class DiskStallTest : public ::testing::Test {
  protected:
   void Open(size_t members) {
     cluster_ = std::make_unique<ClusterHarness>(members);
+    // The members behave as if their gaps were full; see early_apply_test.cc for the time before.
+    cluster_->Configure([](Config* config) { config->apply_after_local_sync = true; });
     cluster_->OpenAndWaitReady();
     first_ = cluster_->leader();
     ASSERT_NE(first_, kNobody);

@@ -28,7 +28,7 @@ class WalStageTest : public testing::Test {
     EXPECT_OK(wal.status());
     stage_ = std::make_unique<WalStage>(
         *std::move(wal), wal::snap::Snapshotter(env_, kSnapDir), HardState(),
-        clock != nullptr ? *clock : clock_,
+        clock != nullptr ? *clock : clock_, &progress_,
         WalStage::Output{.on_durable = [this](const WalStage::Durable&) { ++writes_; }});
   }
   ~WalStageTest() override {
@@ -83,12 +83,24 @@ class WalStageTest : public testing::Test {
 
   FaultEnv env_;
   ManualClock clock_;
+  WalProgress progress_;
   uint64_t last_ = 0;
   std::atomic<int> writes_ = 0;
   std::vector<uint64_t> saved_;
   bool closed_ = false;
   std::unique_ptr<WalStage> stage_;
 };
+
+TEST_F(WalStageTest, ProgressFollowsTheEndOfTheSyncedLog) {
+  for (int i = 0; i < 3; ++i) Write();
+  Push("queued");
+  EXPECT_EQ(progress_.synced(), Index(3));
+  last_ = 1;
+  Write("replaces the tail");
+  EXPECT_EQ(progress_.synced(), Index(2));
+  Receive(20);
+  EXPECT_EQ(progress_.synced(), Index(20));
+}
 
 TEST_F(WalStageTest, SnapshotsOfBothKindsAreRecorded) {
   SaveOwn(10);

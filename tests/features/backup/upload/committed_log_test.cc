@@ -14,7 +14,12 @@ class CommittedLogTest : public ::testing::Test {
   }
   void StartAt(uint64_t index, uint64_t term) {
     history_.emplace(clock_, Index(index), Term(term));
-    log_.emplace(disk_.env, disk_.paths.wal, *history_, Index(index), Term(term));
+    log_.emplace(LocalMember{.env = &disk_.env,
+                             .wal = &disk_.progress,
+                             .paths = disk_.paths,
+                             .start = Index(index),
+                             .start_term = Term(term)},
+                 *history_);
   }
   // Returns one digit for the term of each entry that is read.
   std::string Terms(uint64_t first, uint64_t last) {
@@ -103,6 +108,18 @@ TEST_F(CommittedLogTest, DamageThatLooksLikeATornWriteIsNoLastingError) {
   StartAt(0, 1);
   history_->OnApplied(Index(10), Revision(1));
   EXPECT_EQ(Terms(9, 10), "");
+}
+
+TEST_F(CommittedLogTest, AnAppliedEntryThatIsNotSyncedYetIsNoGap) {
+  Append(1, 2, 1);
+  StartAt(2, 1);
+  history_->OnApplied(Index(3), Revision(3));
+  disk_.progress.SetSynced(Index(2));
+  disk_.progress.SetHalted(true);  // Otherwise the read would block.
+  EXPECT_TRUE(absl::IsUnavailable(log_->Read(Index(3), Index(3), 1).status()));
+  Append(3, 3, 1);
+  disk_.progress.SetSynced(Index(3));
+  EXPECT_EQ(Terms(1, 3), "111");
 }
 
 TEST_F(CommittedLogTest, AnIoErrorIsNoGap) {

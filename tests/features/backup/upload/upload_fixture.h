@@ -50,6 +50,7 @@ struct TestWal {
   FaultEnv env;
   const server::DataPaths paths{.member = "/member", .wal = "/member/wal"};
   std::unique_ptr<wal::Wal> writer;
+  server::WalProgress progress;
 };
 
 class FakeExport final : public server::DatabaseExport {
@@ -159,6 +160,7 @@ class UploadFixture : public ::testing::Test {
             .config = &config_,
             .env = &member.disk.env,
             .clock = &clock_,
+            .wal = &member.disk.progress,
             .paths = member.disk.paths,
             .id = member.id,
             .start = member.applied,
