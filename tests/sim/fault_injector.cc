@@ -19,6 +19,7 @@ CoveragePoint process_crashed("fault: crash");
 CoveragePoint crashed_at_disk_operation("fault: crash at a disk operation");
 CoveragePoint crashed_in_rare_procedure("fault: crash at a rare disk operation");
 CoveragePoint cluster_lost_power("fault: power loss on all nodes");
+CoveragePoint power_lost_in_gap("fault: power loss on a slow member that had applied early");
 CoveragePoint process_paused("fault: pause");
 CoveragePoint raft_loop_stalled("fault: raft loop stalled");
 CoveragePoint backend_read_stalled("fault: backend read stalled");
@@ -51,6 +52,7 @@ FaultInjector::FaultInjector(SeededScheduler* scheduler, const Settings* setting
                                     {&F::CutOneWay, 3},
                                     {&F::DegradeNetwork, 2},
                                     {&F::SlowDownDisk, 3},
+                                    {&F::CutPowerBesideSlowDisks, 3},
                                     {&F::StallBackendReads, 3},
                                     {&F::FillDisk, 3},
                                     {&F::FillDisksAtOperation, 5},
@@ -265,6 +267,20 @@ void FaultInjector::DegradeNetwork(Node& victim) {
 void FaultInjector::SlowDownDisk(Node& victim) {
   const Duration delay = draw_.LogUniform(std::chrono::milliseconds(20), std::chrono::seconds(4));
   victim.disk().SlowDown(Begin(victim, StrCat("disk slower by ", FormatSeconds(delay))), delay);
+}
+
+// Any set of members loses power at once, while some have applied entries that they have not synced.
+void FaultInjector::CutPowerBesideSlowDisks(Node& victim) {
+  for (Node* const node : cluster_.ActiveNodes()) {
+    if (node == &victim || draw_.OneIn(6)) SlowDownDisk(*node);
+  }
+  scheduler_.world().After(draw_.LogUniform(kShortestFault, 5 * kShortestFault), "fault", [this] {
+    for (Node* const node : cluster_.ActiveNodes()) {
+      if (!running_ || draw_.OneIn(3)) continue;
+      if (node->has_gap()) power_lost_in_gap.Hit();
+      node->Crash(Node::Ending::kPowerLoss);
+    }
+  });
 }
 
 // A read that has found its revisions in the index blocks, while writes and compactions continue.

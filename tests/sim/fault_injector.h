@@ -54,6 +54,7 @@ class FaultInjector {
   void CutOneWay(Node& victim);
   void DegradeNetwork(Node& victim);
   void SlowDownDisk(Node& victim);
+  void CutPowerBesideSlowDisks(Node& victim);
   void StallBackendReads(Node& victim);
   void FillDisk(Node& victim);
   void FillDisksAtOperation(Node& victim);

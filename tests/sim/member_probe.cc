@@ -63,6 +63,7 @@ LoggedState logged_states[] = {
 CoveragePoint leader_elected("leader elected");
 CoveragePoint log_truncated("Raft log truncated");
 CoveragePoint crash_before_apply("crash between append and apply");
+CoveragePoint crash_in_gap("crash between apply and sync");
 CoveragePoint read_across_leaders("read index across a leader change");
 CoveragePoint slow_watcher_synced("slow watcher caught up");
 CoveragePoint watch_batch_dropped("watch event batch dropped");
@@ -132,6 +133,7 @@ void MemberProbe::OnWatchStats(const mvcc::WatchStats& stats) {
 
 void MemberProbe::OnCrash(Index durable, Index applied) {
   if (durable > applied) crash_before_apply.Hit();
+  if (durable < applied) crash_in_gap.Hit();
 }
 
 }  // namespace kvorum::sim

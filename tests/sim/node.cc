@@ -311,6 +311,9 @@ void Node::Terminate() {
   if (std::exchange(stopping_, true)) return;
   process_->Post("main", [this] {
     server_->Stop();
+    if (has_gap() && !disk_.was_full()) {
+      scheduler_.Fail(StrCat("persistence: ", name(), " stopped without syncing what it applied"));
+    }
     if (upgrade_guard_ != nullptr && !retired_) upgrade_guard_->RecordStop();
     clean_shutdown.Hit();
     if (was_removed_) {  // After a failure, the next start learns of the removal again.
@@ -404,6 +407,10 @@ bool Node::leads() const {
 Term Node::term() const { return server_ == nullptr ? Term(0) : server_->raft_node().term(); }
 
 Index Node::applied() const { return server_ == nullptr ? Index(0) : server_->applied(); }
+
+bool Node::has_gap() const {
+  return server_ != nullptr && !server_->state().wal_progress().Covers(applied());
+}
 
 Revision Node::revision() const { return server_ == nullptr ? Revision(0) : server_->revision(); }
 

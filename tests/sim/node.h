@@ -149,6 +149,8 @@ class Node {
   bool leads() const;
   Term term() const;
   Index applied() const;
+  // Returns true if the member has applied entries that it has not synced.
+  bool has_gap() const;
   Revision revision() const;
   std::shared_ptr<const backup::BackupStatus> backup_status() const;
   std::vector<server::MemberInfo> Members() const;

@@ -150,6 +150,9 @@ void Procedures::ForceNewCluster() {
   Node& survivor = *draw_.OneOf(voters_);
   const MemberId id = survivor.member_id();
   Write(survivor);
+  if (!survivor.config().apply_after_local_sync) {
+    Await("the survivor has not synced its write", [&] { return !survivor.has_gap(); });
+  }
   EndHistory();
   survivor.config().force_new_cluster = true;
   StartWithCrashes({&survivor});

@@ -143,6 +143,7 @@ Settings Settings::From(Draw& draw) {
     DrawReplacement(draw, &settings);
   }
   settings.priorities = DrawPriorities(draw, settings.founders + settings.spares);
+  settings.config.apply_after_local_sync = draw.OneIn(8);
   return settings;
 }
 
@@ -167,7 +168,8 @@ std::string Settings::ToString() const {
                 " drift-ppm=", max_drift_ppm, " delay=", FormatSeconds(delays.max_delay),
                 " stall=1/", delays.stall_one_in, " latency=", FormatSeconds(network_latency),
                 " sync=", FormatSeconds(disk.sync_time), " faults=", FormatSeconds(fault_time),
-                backup ? " backup=1" : "");
+                backup ? " backup=1" : "",
+                config.apply_after_local_sync ? " apply-after-local-sync=1" : "");
 }
 
 }  // namespace kvorum::sim

@@ -36,11 +36,10 @@ void RaftChecker::OnStarted(const raft::BasicStatus& recovered) {
     Report("persistence", recovered.id,
            StrCat("lost its vote for ", HexId(vote->second), " in term ", state.term.value()));
   }
-  if (recovered.last_index < std::max(member.acknowledged, member.applied)) {
+  if (recovered.last_index < member.acknowledged) {
     Report("persistence", recovered.id,
            StrCat("restarted with a log that ends at ", recovered.last_index.value(),
-                  " after it had acknowledged index ", member.acknowledged.value(),
-                  " and applied index ", member.applied.value()));
+                  " after it had acknowledged index ", member.acknowledged.value()));
   }
   member.status.reset();
   OnStatus(recovered);
@@ -182,7 +181,6 @@ void RaftChecker::CheckLeaderEntry(MemberId leader, Term term, raft::EntryId ent
 }
 
 void RaftChecker::OnApplied(MemberId member, raft::EntryId entry) {
-  members_[member].applied = std::max(members_[member].applied, entry.index);
   const Term highest = committed_.empty() ? entry.term : committed_.rbegin()->first;
   const AppliedEntry first =
       applied_.try_emplace(entry.index, AppliedEntry{entry.term, std::max(highest, entry.term)})

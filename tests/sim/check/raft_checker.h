@@ -9,7 +9,7 @@
 //   state machine safety  All members apply the same entry at an index.
 //   commit rule           A leader commits only up to an entry of its own term.
 //   monotonicity          The term and the commit index of a running member never decrease.
-//   persistence           A restart keeps the votes, acknowledged entries and applied entries.
+//   persistence           A restart keeps the votes and the acknowledged entries.
 //   one change at a time  A log holds at most one membership change above its commit index, on a
 //                         leader and after a crash. Otherwise two quorums need not overlap.
 
@@ -45,7 +45,6 @@ class RaftChecker {
     raft::EntryId campaign;  // The term of its last vote request, and its last index then.
     Term promised_term;      // The highest term in which it has voted or acknowledged entries.
     Index acknowledged;      // A prefix of its log that it has acknowledged and may not lose.
-    Index applied;
   };
   struct EntryContent {
     Term previous_term;

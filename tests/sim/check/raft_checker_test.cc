@@ -173,8 +173,6 @@ TEST_F(RaftCheckerTest, RejectsARestartThatBreaksAPromise) {
   EXPECT_THAT(found_, Violates("persistence", "acknowledged index 5"));
   Restart(2, {1, 3, 5});
   EXPECT_THAT(found_, Violates("persistence", "restarted in term 1"));
-  Restart(1, {2, 3, 4});
-  EXPECT_THAT(found_, Violates("persistence", "applied index 5"));
 }
 
 }  // namespace
