@@ -50,6 +50,12 @@ size_t KeyIndex::CountUpTo(Revision at) const {
 // REQUIRES: entry i is a put.
 KeyMeta KeyIndex::MetaOf(size_t i) const {
   KeyMeta meta{.modified = entries_[i].revision()};
+  // The live generation is counted from its end, in constant time.
+  if (live() && meta.modified.main > last_created_) {
+    meta.created = last_created_;
+    meta.version = last_version_ - static_cast<int64_t>(entries_.size() - 1 - i);
+    return meta;
+  }
   size_t first = i;
   while (first > 0 && !entries_[first - 1].tombstone) --first;
   const auto position = static_cast<int64_t>(i - first);
@@ -63,11 +69,15 @@ KeyMeta KeyIndex::MetaOf(size_t i) const {
   return meta;
 }
 
-std::optional<KeyMeta> KeyIndex::Find(Revision at) const {
+const KeyIndex::Entry* KeyIndex::PutAt(Revision at) const {
   const size_t n = CountUpTo(at);
-  if (n == 0 || entries_[n - 1].tombstone) return std::nullopt;
-  if (n == entries_.size()) return Latest();
-  return MetaOf(n - 1);
+  return n == 0 || entries_[n - 1].tombstone ? nullptr : &entries_[n - 1];
+}
+
+std::optional<KeyMeta> KeyIndex::Find(Revision at) const {
+  const Entry* const put = PutAt(at);
+  if (put == nullptr) return std::nullopt;
+  return put == &entries_.back() ? Latest() : MetaOf(put - entries_.data());
 }
 
 std::optional<KeyMeta> KeyIndex::Latest() const {

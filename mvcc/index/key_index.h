@@ -83,6 +83,8 @@ class KeyIndex {
 
   // Returns the key's metadata at main revision `at`, or nullopt if the key did not exist then.
   std::optional<KeyMeta> Find(Revision at) const;
+  // Returns the put that Find describes, or null. Unlike Find, it never walks a generation.
+  const Entry* PutAt(Revision at) const;
   // Like Find at the newest revision, in O(1).
   std::optional<KeyMeta> Latest() const;
 

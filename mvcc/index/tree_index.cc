@@ -27,6 +27,7 @@ struct TreeIndex::Node {
   explicit Node(bool is_leaf) : leaf(is_leaf) {}
 
   bool leaf;
+  Revision changed;  // No key in this subtree has a later revision.
   // For a leaf: the keys in order, and the next leaf.
   std::vector<std::unique_ptr<KeyIndex>> keys;
   Node* next = nullptr;
@@ -68,6 +69,13 @@ struct TreeIndex::Node {
     }
     return n;
   }
+  void RecomputeChanged() {
+    changed = Revision(0);
+    for (const auto& key : keys) {
+      if (!key->empty()) changed = std::max(changed, key->modified().main);
+    }
+    for (const auto& child : children) changed = std::max(changed, child->changed);
+  }
 };
 
 using Node = TreeIndex::Node;
@@ -93,6 +101,8 @@ std::unique_ptr<Node> SplitNode(Node& node, std::string* separator) {
     move_tail(node.live, right->live);
     *separator = right->separators.front();
   }
+  node.RecomputeChanged();
+  right->RecomputeChanged();
   return right;
 }
 
@@ -121,6 +131,7 @@ void JoinWithNext(Node& parent, size_t at) {
     append(left.separators, right.separators);
     append(left.live, right.live);
   }
+  left.changed = std::max(left.changed, right.changed);
   parent.live[at] += parent.live[at + 1];
   const auto gone = static_cast<std::ptrdiff_t>(at) + 1;
   parent.children.erase(parent.children.begin() + gone);
@@ -156,6 +167,7 @@ KeyIndex& ChangeBelow(Node& node, std::string_view key, absl::FunctionRef<void(K
     KeyIndex& found = *node.keys[at];
     const int before = found.live() ? 1 : 0;
     change(found);
+    node.changed = std::max(node.changed, found.modified().main);
     *live = (found.live() ? 1 : 0) - before;
     return found;
   }
@@ -163,6 +175,7 @@ KeyIndex& ChangeBelow(Node& node, std::string_view key, absl::FunctionRef<void(K
   Node& child = *node.children[at];
   KeyIndex& found = ChangeBelow(child, key, change, live);
   node.live[at] += *live;
+  node.changed = std::max(node.changed, child.changed);
   if (child.size() > kMaxChildren) {
     std::string separator;
     auto right = SplitNode(child, &separator);
@@ -184,6 +197,32 @@ void EraseBelow(Node& node, std::string_view key) {
   EraseBelow(*node.children[at], key);
   if (at + 1 < node.children.size()) Rebalance(node, at);
   if (at > 0 && at < node.children.size()) Rebalance(node, at - 1);
+}
+
+// Implements TreeIndex::VisitChanged for the subtree of `node`.
+const KeyIndex* VisitChangedBelow(const Node& node, const KeyRange& range, Revision after,
+                                  int64_t* budget, TreeIndex::Visitor visit) {
+  if (node.changed <= after) return nullptr;
+  if (node.leaf) {
+    const size_t first = node.LowerBound(range.key);
+    for (size_t at = first; !range.single() && at < node.size(); ++at) {
+      Prefetch(node.keys[at].get());
+    }
+    for (size_t at = first; at < node.size() && range.Contains(node.keys[at]->key()); ++at) {
+      const KeyIndex& key = *node.keys[at];
+      if (*budget <= 0) return &key;
+      --*budget;
+      if (key.modified().main > after) visit(key);
+    }
+    return nullptr;
+  }
+  const size_t last =
+      range.unbounded() ? node.size() - 1 : node.ChildOf(range.single() ? range.key : range.end);
+  for (size_t at = node.ChildOf(range.key); at <= last; ++at) {
+    const KeyIndex* const next = VisitChangedBelow(*node.children[at], range, after, budget, visit);
+    if (next != nullptr) return next;
+  }
+  return nullptr;
 }
 
 // Returns the key's share of memory_bytes(). An empty key counts as 0, as it is about to be erased.
@@ -230,6 +269,7 @@ void TreeIndex::GrowRoot() {
   root->separators.emplace_back();
   root->children.push_back(std::move(root_));
   AddSibling(*root, 0, std::move(right), std::move(separator));
+  root->RecomputeChanged();
   root_ = std::move(root);
 }
 
@@ -302,6 +342,11 @@ int64_t TreeIndex::CountLive(const KeyRange& range) const {
   if (range.unbounded()) return live_keys_ - LiveBelow(range.key);
   if (range.end <= range.key) return 0;
   return LiveBelow(range.end) - LiveBelow(range.key);
+}
+
+const KeyIndex* TreeIndex::VisitChanged(const KeyRange& range, Revision after, int64_t* budget,
+                                        Visitor visit) const {
+  return VisitChangedBelow(*root_, range, after, budget, visit);
 }
 
 TreeIndex::Cursor TreeIndex::Seek(std::string_view key) const {

@@ -14,7 +14,8 @@
 // Invariants: (1) keys ascend through the leaves; (2) every key of child i is >= separator i and
 // below separator i + 1; (3) no leaf but a lone root is empty, and
 // inner nodes have two children or more; (4) a child's count is the sum of its
-// subtree. Follows in purpose etcd server/storage/mvcc/index.go.
+// subtree; (5) no key has changed after the revision that each node above it records.
+// Follows in purpose etcd server/storage/mvcc/index.go.
 
 #include <absl/functional/function_ref.h>
 
@@ -52,6 +53,12 @@ class TreeIndex {
 
   // Returns the number of live keys in the range, in O(log n).
   int64_t CountLive(const KeyRange& range) const;
+  // Calls `visit`, in key order, for the keys of `range` that have changed after revision `after`.
+  // It skips unchanged subtrees, and decrements `*budget` for each key that it examines. Returns
+  // the key at which to continue if the budget has run out, and null otherwise.
+  using Visitor = absl::FunctionRef<void(const KeyIndex&)>;
+  const KeyIndex* VisitChanged(const KeyRange& range, Revision after, int64_t* budget,
+                               Visitor visit) const;
   int64_t live_keys() const { return live_keys_; }
   // Returns the total number of revisions of all keys.
   int64_t revisions() const { return revisions_; }

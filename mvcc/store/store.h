@@ -126,6 +126,10 @@ class Store {
   // the caller must then hold back the purge of later compactions.
   StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
                                         std::optional<Revision> as_of = std::nullopt) const;
+  // Like ReadEvents, but may omit the events outside `ranges`, and may stop earlier. It finds the
+  // rows in the index, unless a scan is cheaper.
+  StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
+                                          Revision last, int64_t max_bytes) const;
 
   // Returns the CRC-32C of the history up to `revision` (0 for current). All members agree on it.
   StatusOr<HashKvResult> HashKv(Revision revision) const;
@@ -194,6 +198,8 @@ class Store {
   // store_read.cc
   void StartScan(Scan* scan) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void ScanSlice(Scan* scan, int64_t max_keys) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  void CountSlice(Scan* scan, std::string_view from, int64_t max_keys) const
+      ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void Visit(const KeyIndex& key, Scan* scan) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   const SharedBytes* RowInMemory(const KeyIndex& key, const RowRevision& revision) const
       ABSL_SHARED_LOCKS_REQUIRED(mutex_);
@@ -202,11 +208,14 @@ class Store {
   Status FetchRuns(std::span<const MissingRow> missing, std::vector<Row>* rows) const;
   StatusOr<SharedBytes> FetchFrom(Iterator& it, const RowRevision& revision, bool step) const;
   void FillCache(const Scan& scan, std::vector<MissingRow> fetched) const;
-  StatusOr<SharedBytes> FetchRow(const RowRevision& revision) const;
+  StatusOr<SharedBytes> FetchRow(const RowRevision& revision, bool tombstone = false) const;
 
   // store_events.cc: returns all rows with first <= main <= last, including dead rows. The caller
   // must hold a read epoch.
   std::unique_ptr<RowReader> ReadRows(Revision first, Revision last, Reading reading) const;
+  std::optional<std::vector<Event>> FindEvents(std::span<const KeyRange> ranges, Revision first,
+                                               Revision* last) const;
+  StatusOr<SharedBytes> RowOf(const Event& event) const;
 
   // store_hash.cc
   using NewRows = std::unique_ptr<Iterator> (Backend::*)();

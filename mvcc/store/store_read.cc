@@ -56,11 +56,10 @@ std::optional<RowKey> KeyAt(const Iterator& it) {
 // Adds the row of `key` at revision `at` to `size`, if the key existed then.
 void AddRowSize(const KeyIndex& key, Revision at, bool keys_only, RangeSize* size) {
   constexpr int64_t kKeyOnlyFieldBytes = 16;  // typical, for the revisions and the version
-  const size_t count = key.CountUpTo(at);
-  if (count == 0 || key.entries()[count - 1].tombstone) return;
+  const KeyIndex::Entry* const put = key.PutAt(at);
+  if (put == nullptr) return;
   ++size->rows;
-  size->bytes += keys_only ? std::ssize(key.key()) + kKeyOnlyFieldBytes
-                           : int64_t{key.entries()[count - 1].row_bytes};
+  size->bytes += keys_only ? std::ssize(key.key()) + kKeyOnlyFieldBytes : int64_t{put->row_bytes};
 }
 
 }  // namespace
@@ -88,9 +87,10 @@ void Store::StartScan(Scan* scan) const {
   if (!scan->counted && scan->at == scan->result.current && !index_ahead_) {
     scan->result.count = index_.CountLive(scan->range);
     scan->counted = true;
-    if (scan->options.count_only || scan->result.count == 0) return;
+    if (scan->result.count == 0) return;
   }
   if (scan->counted) {
+    if (scan->options.count_only) return;
     const int64_t limit = scan->options.limit;
     scan->result.rows.reserve(limit > 0 ? std::min(limit, scan->result.count) : scan->result.count);
   }
@@ -100,27 +100,29 @@ void Store::StartScan(Scan* scan) const {
 
 // Adds the key to the result if it exists at the scan's revision.
 void Store::Visit(const KeyIndex& key, Scan* scan) const {
-  const std::optional<KeyMeta> meta = key.Find(scan->at);
-  if (!meta) return;
+  const KeyIndex::Entry* const put = key.PutAt(scan->at);
+  if (put == nullptr) return;
   if (!scan->counted) ++scan->result.count;
   if (scan->options.count_only || scan->full()) return;
+  const RowRevision modified = put->revision();
   if (scan->options.keys_only) {
+    const std::optional<KeyMeta> meta = key.Find(scan->at);
     const KeyValueView kv{.key = key.key(),
                           .create_revision = meta->created,
-                          .mod_revision = meta->modified.main,
+                          .mod_revision = modified.main,
                           .version = meta->version};
-    scan->result.rows.push_back({meta->modified, SharedBytes(kv.Encode())});
+    scan->result.rows.push_back({modified, SharedBytes(kv.Encode())});
     return;
   }
   std::vector<Row>& rows = scan->result.rows;
-  const SharedBytes* const bytes = RowInMemory(key, meta->modified);
+  const SharedBytes* const bytes = RowInMemory(key, modified);
   if (bytes == nullptr) {
-    scan->missing.push_back({meta->modified, rows.size(), meta->modified == key.modified()});
-    rows.push_back({meta->modified, SharedBytes()});
+    scan->missing.push_back({modified, rows.size(), modified == key.modified()});
+    rows.push_back({modified, SharedBytes()});
   } else if (scan->copies_small_rows && bytes->size() <= kCopiedRowBytes) {
-    rows.push_back({meta->modified, SharedBytes(std::string(bytes->view()))});
+    rows.push_back({modified, SharedBytes(std::string(bytes->view()))});
   } else {
-    rows.push_back({meta->modified, *bytes});
+    rows.push_back({modified, *bytes});
   }
 }
 
@@ -144,6 +146,9 @@ void Store::ScanSlice(Scan* scan, int64_t max_keys) const {
       scan->done = true;
       return;
     }
+    if (scan->options.count_only || scan->full()) {
+      return CountSlice(scan, cursor->key(), max_keys - n);
+    }
     if (ahead.valid()) {
       ahead->Prefetch();
       ahead.Next();
@@ -155,6 +160,22 @@ void Store::ScanSlice(Scan* scan, int64_t max_keys) const {
   } else {
     scan->done = true;
   }
+}
+
+// Counts the keys that existed at the scan's revision, starting at `from`. It corrects the tree's
+// counters for later changes, so each page of a paginated read need not visit all remaining keys.
+void Store::CountSlice(Scan* scan, std::string_view from, int64_t max_keys) const {
+  const KeyRange rest{.key = from, .end = scan->range.end};
+  int64_t& count = scan->result.count;
+  count += index_.CountLive(rest);
+  const KeyIndex* const next =
+      index_.VisitChanged(rest, scan->at, &max_keys, [&](const KeyIndex& key) {
+        count += (key.PutAt(scan->at) != nullptr ? 1 : 0) - (key.live() ? 1 : 0);
+      });
+  scan->done = next == nullptr;
+  if (scan->done) return;
+  scan->resume = next->key();
+  count -= index_.CountLive({.key = scan->resume, .end = rest.end});
 }
 
 StatusOr<RangeResult> Store::Range(const KeyRange& range, const RangeOptions& options) const {
@@ -207,8 +228,8 @@ std::optional<RangeSize> Store::MeasureRange(const KeyRange& range, const RangeO
       if (key != nullptr && !full()) AddRowSize(*key, at, options.keys_only, &size);
       return size;
     }
-    // At a past revision, Range visits every key to count them. This is measured only for a small
-    // bound.
+    // At a past revision, Range may visit every key to count them. This is measured only for a
+    // small bound.
     const bool visits_all =
         (at != current || index_ahead_) && !options.uncounted && max_keys <= kSliceKeys;
     TreeIndex::Cursor cursor = index_.Seek(from);
@@ -306,9 +327,9 @@ StatusOr<SharedBytes> Store::FetchFrom(Iterator& it, const RowRevision& revision
   return SharedBytes(std::string(it.value()));
 }
 
-StatusOr<SharedBytes> Store::FetchRow(const RowRevision& revision) const {
+StatusOr<SharedBytes> Store::FetchRow(const RowRevision& revision, bool tombstone) const {
   ASSIGN_OR_RETURN(std::optional<std::string> value,
-                   backend_->Get(Bucket::kKey, EncodeRowKey(revision)));
+                   backend_->Get(Bucket::kKey, EncodeRowKey(revision, tombstone)));
   if (!value) {
     return absl::DataLossError("revision " + RevisionText(revision) +
                                " is in the key index but not in the RocksDB backend");

@@ -67,9 +67,7 @@ StatusOr<RangeResult> WriteTxn::Read(const KeyRange& range, const RangeOptions& 
   // Read the base revision with one extra row per own change, then apply the changes on top.
   RangeOptions base = options;
   base.revision = base_;
-  base.count_only = false;
   if (base.limit > 0) base.limit += static_cast<int64_t>(changes_.size());
-  if (options.count_only) base.keys_only = true;
   ASSIGN_OR_RETURN(RangeResult result, store_->Range(range, base));
   MergeOwnChanges(range, options, &result);
   result.current = revision();

@@ -15,6 +15,15 @@ constexpr int64_t kScanBytes = 4 << 20;
 constexpr std::pair<Revision, uint64_t> kEndOfSweep = {
     Revision(std::numeric_limits<int64_t>::max()), 0};
 
+std::vector<KeyRange> DistinctRanges(const std::vector<Watcher*>& watchers) {
+  std::set<std::pair<std::string_view, std::string_view>> seen;
+  std::vector<KeyRange> ranges;
+  for (const Watcher* watcher : watchers) {
+    if (seen.emplace(watcher->key, watcher->range_end).second) ranges.push_back(watcher->range());
+  }
+  return ranges;
+}
+
 }  // namespace
 
 // Collects each event of `batch` for the matching watchers of `group`, and adds those to touched_.
@@ -62,54 +71,44 @@ void WatchStage::SendCollected(Watcher& watcher, Revision header) {
   SendOrHold(watcher, std::move(response));
 }
 
+// Moves `response` into the sink. If the sink is full, returns false and leaves it intact.
+bool WatchStage::TrySend(Watcher& watcher, WatchResponse& response) {
+  const int64_t events = std::ssize(response.events);
+  if (!watcher.stream->TrySend(std::move(response))) return false;
+  if (events > 0) watcher.quiet = false;
+  events_sent_.fetch_add(events, std::memory_order_relaxed);
+  return true;
+}
+
 // Sends the response, or holds it and makes the watcher a victim if the sink is full. REQUIRES:
 // min_revision is greater than every revision in the response.
 void WatchStage::SendOrHold(Watcher& watcher, WatchResponse&& response) {
-  const int64_t events = static_cast<int64_t>(response.events.size());
-  if (watcher.stream->TrySend(std::move(response))) {
-    if (events > 0) watcher.quiet = false;
-    events_sent_.fetch_add(events, std::memory_order_relaxed);
-    return;
-  }
-  // NOLINTNEXTLINE(bugprone-use-after-move): TrySend leaves a rejected response intact.
+  if (TrySend(watcher, response)) return;
   watcher.held = std::make_unique<WatchResponse>(std::move(response));
   // The response is sent later, so its header must not exceed what this watch has received.
   if (!watcher.held->canceled) watcher.held->revision = watcher.min_revision - 1;
-  watcher.state = WatcherState::kVictim;
-  watcher.stream->victims.push_back(&watcher);
-  ++victims_;
+  Park(watcher);
 }
 
 // Sends the stream's held responses until its sink is full again.
 void WatchStage::RetryVictims(WatchStreamCore& stream) {
-  std::vector<Watcher*> victims = std::exchange(stream.victims, {});
-  victims_ -= static_cast<int64_t>(victims.size());
-  for (Watcher* watcher : victims) {
-    if (watcher->held == nullptr) {
-      Unpark(*watcher);
-      continue;
-    }
-    const bool cancel = watcher->held->canceled;
-    watcher->state = cancel ? WatcherState::kGone : WatcherState::kUnsynced;
-    std::unique_ptr<WatchResponse> held = std::move(watcher->held);
-    SendOrHold(*watcher, std::move(*held));
-    if (watcher->state == WatcherState::kUnsynced) Place(*watcher);
+  while (!stream.victims.empty()) {
+    Watcher& watcher = *stream.victims.front();
+    const bool canceled = watcher.held != nullptr && watcher.held->canceled;
+    if (watcher.held != nullptr && !TrySend(watcher, *watcher.held)) return;
+    watcher.held = nullptr;
+    RemoveFromGroups(watcher);
+    watcher.state = WatcherState::kGone;
+    if (!canceled) Place(watcher);
   }
 }
 
-// Suspends an unsynced watcher whose stream is full, because reading for it would only use memory.
+// Suspends a watcher whose stream is full, because reading for it would only use memory.
 void WatchStage::Park(Watcher& watcher) {
+  std::list<Watcher*>& victims = watcher.stream->victims;
   watcher.state = WatcherState::kVictim;
-  watcher.stream->victims.push_back(&watcher);
+  watcher.victim_position = victims.insert(victims.end(), &watcher);
   ++victims_;
-}
-
-void WatchStage::Unpark(Watcher& watcher) {
-  if (watcher.stream->victims.empty()) {
-    Place(watcher);
-  } else {
-    Park(watcher);
-  }
 }
 
 // Adds the watcher to the synced or the unsynced group. REQUIRES: it is in no group.
@@ -135,7 +134,7 @@ void WatchStage::RemoveFromGroups(Watcher& watcher) {
       unsynced_.erase(&watcher);
       break;
     case WatcherState::kVictim:
-      std::erase(watcher.stream->victims, &watcher);
+      watcher.stream->victims.erase(watcher.victim_position);
       --victims_;
       break;
     case WatcherState::kGone:
@@ -149,10 +148,15 @@ Status WatchStage::CatchUp() {
   if (unsynced_.empty()) return absl::OkStatus();
   const std::vector<Watcher*> chosen = ChooseForScan();
   if (chosen.empty()) return absl::OkStatus();
-  CHECK_LE(chosen.front()->min_revision, delivered_revision());
+  const Revision first = chosen.front()->min_revision;
+  Revision last = delivered_revision();
+  CHECK_LE(first, last);
+  // The events that do not fit in a response are read again by the next scan.
+  if (const int64_t span = chosen.front()->full_span; span > 0) {
+    last = std::min(last, first + 2 * span);
+  }
   ASSIGN_OR_RETURN(ReadEventsResult read,
-                   source_->ReadEvents(chosen.front()->min_revision, delivered_revision(),
-                                       kScanBytes, std::nullopt));
+                   source_->ReadEventsIn(DistinctRanges(chosen), first, last, kScanBytes));
   // A compaction happened meanwhile. The next call cancels the affected watchers.
   if (read.error != Error::kNone) return absl::OkStatus();
 
@@ -199,7 +203,9 @@ void WatchStage::FinishScan(const std::vector<Watcher*>& chosen, Revision scanne
   for (Watcher* watcher : chosen) {
     if (watcher->min_revision > scanned) continue;  // A later scan serves it.
     unsynced_.erase(watcher);
-    watcher->min_revision = watcher->more_from != Revision(0) ? watcher->more_from : scanned + 1;
+    const bool full = watcher->more_from != Revision(0);
+    watcher->full_span = full ? watcher->more_from - watcher->min_revision : 0;
+    watcher->min_revision = full ? watcher->more_from : scanned + 1;
     if (!watcher->collected.empty()) SendCollected(*watcher, delivered_revision());
     if (watcher->state == WatcherState::kUnsynced) Place(*watcher);
   }

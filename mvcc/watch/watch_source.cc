@@ -15,6 +15,10 @@ class StoreWatchSource final : public WatchSource {
                                         std::optional<Revision> as_of) const override {
     return store_->ReadEvents(first, last, max_bytes, as_of);
   }
+  StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
+                                          Revision last, int64_t max_bytes) const override {
+    return store_->ReadEventsIn(ranges, first, last, max_bytes);
+  }
   StatusOr<std::optional<Row>> ReadRow(const RowRevision& revision) const override {
     return store_->ReadRow(revision);
   }

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "base/status.h"
@@ -23,6 +24,9 @@ class WatchSource {
   // See Store::ReadEvents.
   virtual StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
                                                 std::optional<Revision> as_of) const = 0;
+  // See Store::ReadEventsIn.
+  virtual StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
+                                                  Revision last, int64_t max_bytes) const = 0;
   // Returns the row at exactly `revision`, or nullopt if it no longer exists.
   virtual StatusOr<std::optional<Row>> ReadRow(const RowRevision& revision) const = 0;
   // Returns the key's row at `revision`, or nullopt if the key did not exist or the revision is

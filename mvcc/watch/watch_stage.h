@@ -76,10 +76,10 @@ class WatchStage final : public WatchableStore {
   Status Collect(const EventBatch& batch, WatcherGroup& group);
   Status CollectOne(PreparedEvent& event, Watcher& watcher);
   void SendCollected(Watcher& watcher, Revision header);
+  bool TrySend(Watcher& watcher, WatchResponse& response);
   void SendOrHold(Watcher& watcher, WatchResponse&& response);
   void RetryVictims(WatchStreamCore& stream);
   void Park(Watcher& watcher);
-  void Unpark(Watcher& watcher);
   void Place(Watcher& watcher);
   void RemoveFromGroups(Watcher& watcher);
 

@@ -6,10 +6,10 @@
 
 #include <atomic>
 #include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "base/clock.h"
 #include "mvcc/watch/watch_inbox.h"
@@ -39,7 +39,7 @@ struct WatchStreamCore {
 
   // The stage's thread only.
   std::map<int64_t, std::unique_ptr<Watcher>> watchers;
-  std::vector<Watcher*> victims;  // In the order in which they became victims.
+  std::list<Watcher*> victims;  // In the order in which they became victims.
   int64_t next_auto_id = 0;
   uint64_t serial = 0;
   Duration tick_period{0};

@@ -3,6 +3,7 @@
 // (watch_stage.h) accesses it.
 
 #include <cstdint>
+#include <list>
 #include <memory>
 #include <string>
 #include <vector>
@@ -48,6 +49,9 @@ struct Watcher {
   // The response that the send queue rejected. Null for a victim that only waits for queue
   // capacity.
   std::unique_ptr<WatchResponse> held;
+  std::list<Watcher*>::iterator victim_position;  // Valid in state kVictim.
+  // The number of revisions that filled the last catch-up response, or 0 if it was not full.
+  int64_t full_span = 0;
 
   // Events collected for the next response. Used only during one delivery.
   std::vector<WatchEvent> collected;

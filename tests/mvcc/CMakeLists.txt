@@ -8,6 +8,7 @@ kvorum_test(watch_test PROGRAM mvcc_tests
     watch/watch_inbox_test.cc
     watch/watch_progress_test.cc
     watch/watch_property_test.cc
+    watch/watch_resume_test.cc
     watch/watch_store_test.cc
     watch/watchable_store_test.cc
   DEPS kvorum_mvcc kvorum_testing

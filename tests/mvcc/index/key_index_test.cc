@@ -173,5 +173,18 @@ TEST_F(KeyIndexTest, RowBytesMatchTheStoredRecord) {
   EXPECT_EQ(key_.RowBytes(key_.entries()[1]), LogicalRowBytes(kTombstoneRowKeyBytes, row.size()));
 }
 
+// Walking the generation for each version would take 2 * 10^12 steps, so this would not finish.
+TEST_F(KeyIndexTest, FindsOldVersionsOfALiveKeyWithoutWalkingItsHistory) {
+  constexpr int64_t kVersions = 2'000'000;
+  Write("2 3 3.1t 3.2");
+  for (int64_t version = 2; version <= kVersions; ++version) {
+    key_.Put({.revision = {Revision(version + 2)}, .created = Revision(3), .version = version});
+  }
+  for (int64_t version = 1; version <= kVersions; ++version) {
+    ASSERT_EQ(key_.Find(Revision(version + 2))->version, version);
+  }
+  EXPECT_EQ(key_.Find(Revision(2))->created, Revision(2));
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc

@@ -136,5 +136,45 @@ TEST_P(TreeIndexPropertyTest, BehavesLikeAnOrderedMapWithCounts) {
 }
 INSTANTIATE_TEST_SUITE_P(Seeds, TreeIndexPropertyTest, ::testing::Range(1, 7));
 
+TEST_F(TreeIndexTest, SearchForChangesSkipsUnchangedLeaves) {
+  for (int i = 0; i < 20000; ++i) Put("k" + std::to_string(100000 + i));
+  const Revision before = revision_;
+  Delete("k110000");
+  int64_t budget = 64;
+  std::string changed;
+  const auto note = [&](const KeyIndex& key) { changed += key.key(); };
+  EXPECT_EQ(tree_.VisitChanged({"k", "l"}, before, &budget, note), nullptr);
+  EXPECT_EQ(changed, "k110000");
+}
+
+TEST_F(TreeIndexTest, FindsEveryChangeAfterSplitsAndJoins) {
+  const auto random = NewSeededRandom(1);
+  for (int round = 0; round < 200; ++round) {
+    const bool growing = round < 100;
+    for (int i = 0; i < 100; ++i) {
+      const std::string key = std::to_string(random->Uniform(1'000'000));
+      if (growing || i == 0) {
+        Put(key);
+      } else if (const auto it = expected_.lower_bound(key); it != expected_.end()) {
+        Erase(std::string(it->first));
+      }
+    }
+    const Revision after = revision_ - static_cast<int64_t>(random->Uniform(100));
+    std::string expected;
+    for (auto cursor = tree_.Seek("2"); cursor.valid() && cursor->key() < "9"; cursor.Next()) {
+      if (cursor->modified().main > after) expected += cursor->key() + " ";
+    }
+    std::string found;
+    const auto note = [&](const KeyIndex& key) { found += key.key() + " "; };
+    for (KeyRange rest{"2", "9"};;) {
+      int64_t budget = 50;
+      const KeyIndex* const next = tree_.VisitChanged(rest, after, &budget, note);
+      if (next == nullptr) break;
+      rest.key = next->key();
+    }
+    ASSERT_EQ(found, expected) << round;
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc

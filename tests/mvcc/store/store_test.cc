@@ -268,5 +268,21 @@ TEST_F(StoreTest, AFullCacheAdmitsFrequentlyReadRowsButFewOthers) {
   EXPECT_TRUE(cached("hot"));
 }
 
+TEST_F(StoreTest, CountAtAPastRevisionVisitsOnlyTheChangedLeaves) {
+  for (int i = 10000; i < 15000; ++i) Put(std::to_string(i), "v");
+  const Revision past = store_->current_revision();
+  Delete("12000");
+  const RangeOptions page{.limit = 3, .revision = past};
+  const auto quick = store_->TryRangeInMemory({"1", "2"}, page, /*max_rows=*/100);
+  ASSERT_TRUE(quick.has_value());
+  EXPECT_EQ(quick->count, 5000);
+
+  // These changes take several slices.
+  for (int i = 10000; i < 15000; i += 7) Delete(std::to_string(i));
+  for (int i = 10000; i < 15000; i += 11) Put(std::to_string(i) + "x", "v");
+  EXPECT_EQ(Range("10500", "14500", page).count, 4000);
+  EXPECT_EQ(Range("10500", kToTheEnd, {.revision = past, .count_only = true}).count, 4500);
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc

@@ -307,5 +307,25 @@ TEST_F(WatchCatchUpTest, StepDoesABoundedAmountOfWork) {
   EXPECT_EQ(Take().size(), 10000u);
 }
 
+TEST_F(WatchCatchUpTest, LongHistoryIsNotReadAgainForEachResponse) {
+  PutMany("a", 20000);
+  Watch({.key = "a", .start_revision = Revision(1)});
+  EXPECT_EQ(rest_.size(), 20u);
+  EXPECT_LE(store_->revisions_read(), 3 * 20000);
+}
+
+TEST_F(WatchCatchUpTest, RetryOfVictimsEndsAtTheFirstRefusal) {
+  constexpr int kWatches = 1000;
+  for (int i = 0; i < kWatches; ++i) stream_->Create({.key = "a"});
+  Take();
+  sink_.set_capacity(10);
+  Put("a", "1");
+  for (int round = 0; round < kWatches / 10; ++round) {
+    ASSERT_EQ(Take().size(), 10u);
+    stream_->OnCapacityAvailable();
+  }
+  EXPECT_LE(sink_.refusals(), 2 * kWatches);
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc

@@ -25,6 +25,17 @@ struct Change {
   std::optional<std::string> value;  // nullopt for a delete.
 };
 
+// Removes the events outside `ranges`, and the batches that become empty.
+inline void KeepEventsIn(std::span<const KeyRange> ranges, std::vector<EventBatch>* batches) {
+  for (EventBatch& batch : *batches) {
+    std::erase_if(batch.events, [&](const Event& event) {
+      const std::string_view key = KeyValueView::Parse(event.row.view())->key;
+      return std::ranges::none_of(ranges, [&](const KeyRange& r) { return r.Contains(key); });
+    });
+  }
+  std::erase_if(*batches, [](const EventBatch& batch) { return batch.events.empty(); });
+}
+
 // An in-memory store with the whole history, a current revision and a compacted revision.
 class ModelSource : public WatchSource {
  public:
@@ -50,6 +61,7 @@ class ModelSource : public WatchSource {
   const std::vector<EventBatch>& history() const { return history_; }
   void set_rows_per_read(int n) { batches_per_read_ = n; }
   int reads() const { return reads_; }
+  int64_t revisions_read() const { return revisions_read_; }
 
   Revision current_revision() const override { return current_; }
   Revision compacted_revision() const override { return compacted_; }
@@ -71,6 +83,13 @@ class ModelSource : public WatchSource {
       result.batches.push_back(std::move(batch));
     }
     result.next = at;
+    return result;
+  }
+  StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
+                                          Revision last, int64_t max_bytes) const override {
+    ASSIGN_OR_RETURN(ReadEventsResult result, ReadEvents(first, last, max_bytes, std::nullopt));
+    revisions_read_ += std::ssize(result.batches);
+    KeepEventsIn(ranges, &result.batches);
     return result;
   }
   StatusOr<std::optional<Row>> ReadRow(const RowRevision& revision) const override {
@@ -129,6 +148,7 @@ class ModelSource : public WatchSource {
   std::map<std::string, Live> live_;
   int batches_per_read_ = 1000000;
   mutable int reads_ = 0;
+  mutable int64_t revisions_read_ = 0;
 };
 
 // A sink that stores its responses and is full at `capacity` responses.
@@ -137,6 +157,7 @@ class FakeSink : public WatchSink {
   bool TrySend(WatchResponse&& response) override {
     if (static_cast<int>(queue_.size()) >= capacity_) {
       refused_ = true;
+      ++refusals_;
       return false;
     }
     queue_.push_back(std::move(response));
@@ -149,6 +170,7 @@ class FakeSink : public WatchSink {
 
   void set_capacity(int n) { capacity_ = n; }
   int responses() const { return responses_; }
+  int refusals() const { return refusals_; }
   // Returns true if a response was rejected since the last call.
   bool TakeRefused() { return std::exchange(refused_, false); }
   std::vector<WatchResponse> TakeAll() {
@@ -161,6 +183,7 @@ class FakeSink : public WatchSink {
  private:
   int capacity_ = 128;
   int responses_ = 0;
+  int refusals_ = 0;
   bool refused_ = false;
   std::deque<WatchResponse> queue_;
 };
