@@ -67,7 +67,7 @@ void AuthStore::Put(const authpb::Role& role, mvcc::Batch& batch) {
 }
 
 void AuthStore::CountChange(mvcc::Batch& batch) {
-  permitted_.clear();
+  permitted_ = {};
   std::string revision;
   AppendBigEndian64(&revision, revision_.fetch_add(1, std::memory_order_acq_rel) + 1);
   batch.Put(mvcc::Bucket::kAuth, mvcc::kAuthRevisionKey, revision);

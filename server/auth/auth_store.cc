@@ -74,7 +74,7 @@ Status AuthStore::Load(mvcc::Backend& backend) {
   }
 
   ShardedWriterLock lock(&mutex_);
-  permitted_.clear();
+  permitted_ = {};
   users_ = std::move(users);
   roles_ = std::move(roles);
   for (const std::string& name : changed) password_revisions_.erase(name);
@@ -136,9 +136,9 @@ std::optional<Error> AuthStore::Decide(const std::string& username, Access Permi
   const auto user = users_.find(username);
   if (user == users_.end()) return Error::kPermissionDenied;
   if (IsRoot(user->second)) return Error::kOk;
-  const auto cached = permitted_.find(username);
-  if (cached == permitted_.end()) return std::nullopt;
-  const Access& access = cached->second.*what;
+  const auto cached = permitted_.by_user.find(username);
+  if (cached == permitted_.by_user.end()) return std::nullopt;
+  const Access& access = cached->second->*what;
   if (!access.ranges.Cover(key, end)) return Error::kPermissionDenied;
   if (!IsReversedRange(key, end)) return Error::kOk;
   if (!access.tree) return std::nullopt;
@@ -166,7 +166,9 @@ Error AuthStore::MayAdminister(const AuthInfo& user) const {
 
 AuthStore::Permitted& AuthStore::PermittedTo(const std::string& username,
                                              const authpb::User& user) const {
-  const auto [it, is_new] = permitted_.try_emplace(username);
+  const auto [it, is_new] = permitted_.by_roles.try_emplace(
+      std::vector<std::string>(user.roles().begin(), user.roles().end()));
+  permitted_.by_user[username] = &it->second;
   if (!is_new) return it->second;
   for (const std::string& name : user.roles()) {
     const auto role = roles_.find(name);
@@ -184,6 +186,11 @@ AuthStore::Permitted& AuthStore::PermittedTo(const std::string& username,
     }
   }
   return it->second;
+}
+
+size_t AuthStore::cached_permission_sets() const {
+  ShardedReaderLock lock(&mutex_);
+  return permitted_.by_roles.size();
 }
 
 bool AuthStore::HasRole(std::string_view user, std::string_view role) const {

@@ -127,6 +127,8 @@ class AuthStore {
   // password hashes: each member of etcd 3.4 and earlier salted them itself, and any peer can read
   // the digest. It also omits the order of a role's permissions, which etcd may sort differently.
   uint64_t Digest() const;
+  // Returns the number of entries in the permission cache.
+  size_t cached_permission_sets() const;
 
  private:
   // The permissions of one user for one kind of access.
@@ -169,8 +171,13 @@ class AuthStore {
   // For each user in `users_`, the oldest revision at which this member knows that the user had the
   // current password. It is not persisted, because the records must stay identical to etcd's.
   std::map<std::string, uint64_t, std::less<>> password_revisions_ ABSL_GUARDED_BY(mutex_);
-  // Permission cache by user name. Filled on demand and cleared by every change.
-  mutable std::map<std::string, Permitted, std::less<>> permitted_ ABSL_GUARDED_BY(mutex_);
+  // The permission cache, which is filled on demand and cleared by every change. Users with the
+  // same roles share an entry.
+  struct PermissionCache {
+    std::map<std::vector<std::string>, Permitted> by_roles;
+    std::map<std::string, Permitted*, std::less<>> by_user;
+  };
+  mutable PermissionCache permitted_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::server

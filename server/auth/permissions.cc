@@ -68,6 +68,12 @@ Error Permissions::MayDoWithKeysOf(LeaseId lease, Check may) const {
 Error Permissions::MayDoWithNextKeysOf(LeaseId lease, Check may, KeyCursor* cursor) const {
   cursor->done = !lessor_.Exists(lease) || auth_.MayAdminister(user_) == Error::kOk;
   if (cursor->done) return Error::kOk;
+  // Each put with a lease checks all of its keys, which usually lie in one permitted range.
+  if (cursor->next.empty()) {
+    const std::optional<KeySpan> span = lessor_.SpanOfKeys(lease);
+    cursor->done = !span || (auth_.*may)(user_, span->key, span->end) == Error::kOk;
+    if (cursor->done) return Error::kOk;
+  }
   std::vector<std::string> keys;
   lessor_.NextKeys(lease, cursor, &keys);
   for (const std::string& key : keys) {

@@ -230,7 +230,7 @@ void LeaseCalls::WhenApplied(std::function<void(Error)> done) {
 }
 
 // Clears the checkpoint so that a later leader counts from the full TTL again. If that fails, the
-// lease is renewed only for its checkpointed remaining TTL.
+// lease is renewed only for its checkpointed remaining TTL, which the response reports.
 void LeaseCalls::ClearCheckpoint(Renewal renewal) {
   renewal.checkpointed = true;
   etcdserverpb::InternalRaftRequest request;

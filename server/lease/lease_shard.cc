@@ -117,6 +117,7 @@ std::optional<Lease> LeaseShard::Checkpoint(LeaseId id, int64_t remaining_second
   Touch(*entry);  // Fixes the expiry first, so that the checkpoint does not change it.
   Lease& lease = entry->lease;
   lease.remaining_seconds = remaining_seconds;
+  if (remaining_seconds == entry->proposed_seconds) entry->proposed_seconds = 0;
   if (primary_) ScheduleCheckpoint(*entry, now);
   return Lease{.id = id,
                .ttl_seconds = lease.ttl_seconds,
@@ -177,6 +178,13 @@ void LeaseShard::NextKeys(LeaseId id, KeyCursor* cursor, std::vector<std::string
   if (it != all.end()) *cursor = {.next = *it, .done = false};
 }
 
+std::optional<KeySpan> LeaseShard::SpanOfKeys(LeaseId id) const {
+  absl::MutexLock lock(&mutex_);
+  const Entry* const entry = FindEntry(id);
+  if (entry == nullptr || entry->lease.keys.empty()) return std::nullopt;
+  return KeySpan{.key = *entry->lease.keys.begin(), .end = *entry->lease.keys.rbegin() + '\0'};
+}
+
 void LeaseShard::List(std::vector<ExpiryQueue::Entry>* leases) const {
   absl::MutexLock lock(&mutex_);
   for (const auto& [id, entry] : leases_) leases->push_back({ExpiryOf(*entry), id});
@@ -207,7 +215,13 @@ LeaseRenewResult LeaseShard::Renew(LeaseId id, TimePoint now, bool checkpoint_fi
       std::max(SaturatingAdd(now, entry->lease.rest()), std::min(entry->expiry, extended));
   // CheckFront corrects an entry that is too early. After a checkpoint, the entry can be too late.
   if (entry->expiry < entry->queued_for) Enqueue(*entry, entry->expiry);
-  return {.outcome = Outcome::kRenewed, .ttl_seconds = entry->lease.ttl_seconds};
+  int64_t promised = std::min(entry->lease.ttl_seconds, entry->lease.effective_ttl_seconds());
+  if (entry->proposed_seconds > 0) {
+    // The next leader may count from that checkpoint. If it is lost, the next one replaces it.
+    promised = std::min(promised, entry->proposed_seconds);
+    ScheduleCheckpoint(*entry, now);
+  }
+  return {.outcome = Outcome::kRenewed, .ttl_seconds = promised};
 }
 
 // ---- Time ---------------------------------------------------------------------------------------
@@ -276,6 +290,7 @@ std::optional<RemainingTtl> LeaseShard::PopCheckpoint(TimePoint now) {
   Entry* const entry = FindEntry(id);
   if (entry == nullptr || entry->checkpoint_at != time) return std::nullopt;
   entry->checkpoint_at = kNeverExpires;
+  entry->proposed_seconds = 0;
   if (entry->expiry <= now) return std::nullopt;
   const int64_t rest = std::chrono::ceil<std::chrono::seconds>(entry->expiry - now).count();
   // Always schedules the next checkpoint, because this one may be lost or skipped after a renewal.
@@ -284,6 +299,7 @@ std::optional<RemainingTtl> LeaseShard::PopCheckpoint(TimePoint now) {
     checkpoints_.Push(entry->checkpoint_at, id);
   }
   if (rest >= entry->lease.ttl_seconds) return std::nullopt;
+  entry->proposed_seconds = rest;
   return RemainingTtl{.id = id, .remaining_seconds = rest};
 }
 
@@ -306,6 +322,7 @@ void LeaseShard::Touch(Entry& entry) {
   entry.expiry = ExpiryOf(entry);
   entry.epoch = epoch_;
   entry.checkpoint_at = kNeverExpires;
+  entry.proposed_seconds = 0;
   Enqueue(entry, entry.expiry);
   ScheduleCheckpoint(entry, promoted_at_);
 }

@@ -72,6 +72,7 @@ class LeaseShard {
   std::optional<LeaseInfo> Find(LeaseId id, TimePoint now) const;
   std::vector<std::string> Keys(LeaseId id) const;
   void NextKeys(LeaseId id, KeyCursor* cursor, std::vector<std::string>* keys) const;
+  std::optional<KeySpan> SpanOfKeys(LeaseId id) const;
   // Appends all leases and their expiries to `leases`.
   void List(std::vector<ExpiryQueue::Entry>* leases) const;
 
@@ -94,6 +95,8 @@ class LeaseShard {
     TimePoint queued_for = kNeverExpires;
     TimePoint checkpoint_at = kNeverExpires;  // kNeverExpires if none is scheduled.
     uint64_t epoch = 0;                       // 0 until a primary first touches the lease.
+    // The remaining TTL in a checkpoint that has been proposed but not applied, or 0.
+    int64_t proposed_seconds = 0;
   };
   enum class Due { kNothing, kExpired, kRecheck };
 

@@ -96,6 +96,8 @@ class Lessor : public mvcc::LeaseAttacher {
   // --- Any thread ---
 
   bool Exists(LeaseId id) const { return ShardOf(id).Contains(id); }
+  // Returns the smallest range that contains the lease's keys, or nullopt if it has none.
+  std::optional<KeySpan> SpanOfKeys(LeaseId id) const { return ShardOf(id).SpanOfKeys(id); }
 
   // Ends the primary role. Leases no longer expire on this member.
   void Demote();

@@ -53,7 +53,7 @@ struct LeaseRenewResult {
     kCheckpointed,  // First commit a checkpoint of 0, then call RenewAsIs.
   };
   Outcome outcome = Outcome::kNotFound;
-  int64_t ttl_seconds = 0;
+  int64_t ttl_seconds = 0;  // Less than the granted TTL if a checkpoint limits the renewal.
 };
 
 // This member's view of one lease.
@@ -70,6 +70,12 @@ struct LeaseInfo {
 struct KeyCursor {
   std::string next;
   bool done = false;
+};
+
+// The keys in [key, end).
+struct KeySpan {
+  std::string key;
+  std::string end;
 };
 
 // A checkpoint to be proposed.

@@ -163,7 +163,7 @@ class Handler {
   virtual DigestReport GetDigest() = 0;
   // The next two methods wait up to one second for this member to apply the entries committed
   // before the call, and otherwise fail with kTimeoutWaitAppliedIndex. Expected errors:
-  // kLeaseNotFound, kNotPrimaryLessor. The value of RenewLease is the lease's full TTL in seconds.
+  // kLeaseNotFound, kNotPrimaryLessor. The value of RenewLease is the renewed TTL in seconds.
   virtual void RenewLease(LeaseId id, Completion<int64_t> done) = 0;
   virtual void LeaseTimeToLive(LeaseId id, bool keys, Completion<LeaseTtl> done) = 0;
 };

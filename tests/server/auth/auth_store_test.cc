@@ -81,15 +81,33 @@ TEST_F(AuthStoreTest, KeysOfALeaseAreCheckedInBoundedSteps) {
   for (size_t i = 0; i < 2 * kLeaseKeysPerStep; ++i) lessor.Attach(lease, StrCat("a", i));
   const AuthInfo user = As("u");
   const Permissions permissions(auth_, lessor, user);
-  EXPECT_EQ(permissions.MayWriteKeysOf(lease), Error::kOk);
+  KeyCursor one_step;
+  EXPECT_EQ(permissions.MayWriteNextKeysOf(lease, &one_step), Error::kOk);
+  EXPECT_TRUE(one_step.done) << "one permitted range contains all keys";
 
-  lessor.Attach(lease, "z");  // This is the first key of the third step.
+  lessor.Attach(lease, "b");  // This is the first key of the third step.
   KeyCursor cursor;
   for (const Error expected : {Error::kOk, Error::kOk, Error::kPermissionDenied}) {
     ASSERT_FALSE(cursor.done);
     EXPECT_EQ(permissions.MayWriteNextKeysOf(lease, &cursor), expected);
   }
   EXPECT_EQ(permissions.MayWriteKeysOf(lease), Error::kPermissionDenied);
+}
+
+TEST_F(AuthStoreTest, UsersWithTheSameRolesShareTheirCachedPermissions) {
+  EnableWithRoot();
+  ASSERT_EQ(AddRole("r"), Error::kOk);
+  ASSERT_EQ(Grant("r", "permType: READ key: 'a'"), Error::kOk);
+  for (const std::string name : {"u", "v", "w"}) {
+    ASSERT_EQ(AddUser("name: '" + name + "'"), Error::kOk);
+    ASSERT_EQ(GrantRole(name, "r"), Error::kOk);
+    EXPECT_EQ(auth_.MayRead(As(name), "a", ""), Error::kOk);
+  }
+  ASSERT_EQ(RevokeRole("w", "r"), Error::kOk);
+  EXPECT_EQ(auth_.MayRead(As("u"), "a", ""), Error::kOk);
+  EXPECT_EQ(auth_.MayRead(As("v"), "a", ""), Error::kOk);
+  EXPECT_EQ(auth_.MayRead(As("w"), "a", ""), Error::kPermissionDenied);
+  EXPECT_EQ(auth_.cached_permission_sets(), 2u);
 }
 
 // As etcd 3.7 writes them, empty options included; tests/compat/cluster compares whole buckets.

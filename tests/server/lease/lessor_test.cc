@@ -511,8 +511,30 @@ TEST_F(CheckpointTest, RenewalThatFailsToClearTheCheckpointKeepsTheRemainingTtl)
   clock_.Advance(seconds(300));
   Take();
   clock_.Advance(seconds(100));
-  EXPECT_EQ(lessor_.RenewAsIs(LeaseId(1), nullptr).outcome, Outcome::kRenewed);
+  EXPECT_EQ(lessor_.RenewAsIs(LeaseId(1), nullptr).ttl_seconds, 700);
   EXPECT_EQ(lessor_.Find(LeaseId(1), false)->remaining_seconds, 700);
+}
+
+TEST_F(CheckpointTest, RenewalPromisesNoMoreThanACheckpointInFlight) {
+  Grant(1, 1000);
+  clock_.Advance(seconds(300));
+  ASSERT_EQ(lessor_.TakeCheckpoints().size(), 1u);
+  const int64_t promised = lessor_.Renew(LeaseId(1), nullptr).ttl_seconds;
+  lessor_.Checkpoint(LeaseId(1), 700, batch_);
+  lessor_.Demote();
+  lessor_.Promote(Duration(0));
+  EXPECT_EQ(lessor_.Find(LeaseId(1), false)->remaining_seconds, promised);
+}
+
+TEST_F(CheckpointTest, LostCheckpointLimitsRenewalsOnlyUntilTheNext) {
+  Grant(1, 500);
+  clock_.Advance(seconds(300));
+  ASSERT_EQ(lessor_.TakeCheckpoints().size(), 1u);
+  EXPECT_EQ(lessor_.Renew(LeaseId(1), nullptr).ttl_seconds, 200);
+  clock_.Advance(seconds(300));
+  EXPECT_EQ(Take(), (Checkpoints{{1, 200}}));
+  lessor_.Checkpoint(LeaseId(1), 0, batch_);
+  EXPECT_EQ(lessor_.Renew(LeaseId(1), nullptr).ttl_seconds, 500);
 }
 
 // The original forgets such a lease until it is renewed once more.
