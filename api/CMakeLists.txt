@@ -60,6 +60,7 @@ kvorum_library(kvorum_api
     services/downgrade_target.cc
     services/election_service.cc
     services/health_service.cc
+    services/keep_alive_pipeline.cc
     services/key_watch.cc
     services/kv_service.cc
     services/lease_access.cc

@@ -3,8 +3,6 @@
 #include <span>
 #include <utility>
 
-#include "api/tracing/operation_spans.h"
-
 namespace kvorum::api {
 
 using server::Error;
@@ -100,9 +98,16 @@ Task<Reply> LeaseService::Leases(UnaryCall& call) {
   co_return response;
 }
 
-// Sends one response per request, in order. The header is filled before the renewal, so that its
-// revision is not newer than the state that the renewal saw.
 Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
+  KeepAlivePipeline pipeline(&call, &server(), &SystemClock(), &renewals_ahead_);
+  const grpc::Status status = co_await ReadKeepAlives(call, pipeline);
+  co_await pipeline.Drain();
+  co_return call.FinalStatus(status);
+}
+
+// The header is filled before the renewal, so that its revision is not newer than the state that
+// the renewal saw.
+Task<grpc::Status> LeaseService::ReadKeepAlives(StreamCall& call, KeepAlivePipeline& pipeline) {
   ByteBuffer bytes;
   for (;;) {
     const bool received = co_await call.Read(&bytes);
@@ -113,6 +118,8 @@ Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
       OnReceiveFailure("lease-keepalive", parsed);
       co_return parsed;
     }
+    const bool open = co_await pipeline.WaitForCapacity();
+    if (!open) co_return grpc::Status::OK;
 
     if (authenticator().enabled()) {
       call.observed.lease = request.id();
@@ -123,20 +130,8 @@ Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
 
     etcdserverpb::LeaseKeepAliveResponse response;
     interceptors().FillHeader(response.mutable_header());
-    WaitFor<server::LeaseRenewWaiter> wait(call.executor());
-    const TimePoint deadline = call.deadline();
-    {
-      const OpenSpan span = OpenLeaseRenewal(call.trace.get(), request.id());
-      co_await wait.Until([&] { server().LeaseRenew(LeaseId(request.id()), deadline, &wait); });
-    }
-    if (wait.error != Error::kOk && wait.error != Error::kLeaseNotFound) {
-      co_return ToStatus(wait.error);
-    }
     response.set_id(request.id());
-    response.set_ttl(wait.error == Error::kOk ? wait.ttl_seconds : 0);
-    ByteBuffer encoded = Encode(response);
-    const bool sent = co_await call.Write(&encoded);
-    if (!sent) co_return grpc::Status::OK;
+    pipeline.Add(std::move(response));
   }
 }
 

@@ -31,6 +31,7 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     services/auth_service_test.cc
     services/snapshot_stream_test.cc
     services/cluster_service_test.cc
+    services/keep_alive_pipeline_test.cc
     services/kv_service_test.cc
     services/lease_service_test.cc
     services/maintenance_service_test.cc

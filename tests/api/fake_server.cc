@@ -288,6 +288,7 @@ bool FakeServer::RunOnShortReadPool(std::function<void()> work) {
 }
 
 void FakeServer::LeaseRenew(LeaseId id, TimePoint, server::LeaseRenewWaiter* waiter) {
+  if (on_renew) return on_renew(id, waiter);
   waiter->error = renew_error;
   waiter->ttl_seconds = id == LeaseId(404) ? 0 : 30;
   HoldOrResume(waiter);

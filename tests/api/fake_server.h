@@ -69,6 +69,8 @@ class FakeServer final : public server::Server {
       std::make_unique<server::SimpleTokens>(std::chrono::minutes(5), &SystemClock())};
   server::Lessor leases{&SystemClock(), {}};
   std::string downgrade_target;
+  // If set, it receives the renewals and must resume their waiters.
+  std::function<void(LeaseId, server::LeaseRenewWaiter*)> on_renew;
 
   // These block until `count` requests are held, or at most `count`, respectively.
   void AwaitHeld(size_t count);

@@ -87,6 +87,7 @@ TEST_F(LeaseServiceTest, Leases) {
 }
 
 TEST_F(LeaseServiceTest, KeepAliveRespondsToEachRequestInOrder) {
+  server_.hold = true;
   auto stream = lease_->LeaseKeepAlive(&context_);
   for (const int64_t id : {1, 404, 2}) {
     etcdserverpb::LeaseKeepAliveRequest request;
@@ -94,6 +95,8 @@ TEST_F(LeaseServiceTest, KeepAliveRespondsToEachRequestInOrder) {
     ASSERT_TRUE(stream->Write(request));
   }
   ASSERT_TRUE(stream->WritesDone());
+  server_.AwaitHeld(3);  // The renewals run concurrently.
+  server_.Release();
   etcdserverpb::LeaseKeepAliveResponse response;
   for (const int64_t id : {1, 404, 2}) {
     ASSERT_TRUE(stream->Read(&response));
