@@ -16,6 +16,8 @@ const char* ConditionName(ConditionType type) {
       return "duplicate_member";
     case ConditionType::kAuditFailing:
       return "audit_failing";
+    case ConditionType::kMemoryLimit:
+      return "memory_limit";
     case ConditionType::kDiskFailing:
       return "disk_failing";
     case ConditionType::kPeerUnreachable:

@@ -33,6 +33,8 @@ enum class ConditionType {
   kDuplicateMember,
   // The audit log cannot be written.
   kAuditFailing,
+  // The process stays at its memory limit, and so rejects puts.
+  kMemoryLimit,
   // Writes to a disk fail with an error other than a lack of space. The subject is "data",
   // "wal" or "snap".
   kDiskFailing,

@@ -265,6 +265,13 @@ groups:
         annotations:
           summary: "The disk, CPU or network of {{ $labels.instance }} is slow"
           description: "Run `kvorumctl status` for details. Check that host for other workloads, a CPU limit, a throttled volume or a congested link. The member's server log names the resource. See docs/slow-members.md."
+      - alert: kvorumMemoryLimitReached
+        expr: kvorum_health_condition{condition="memory_limit"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects puts, because it has reached its memory limit"
+          description: "Run `kvorumctl status` for details. Raise --memory-limit-bytes and any limit of the container, and restart the members one at a time. Or delete unneeded keys, a few thousand per request, and run `etcdctl compaction` with the current revision. See docs/limits.md#memory."
       - alert: kvorumPeerRequestsFailing
         expr: kvorum_health_condition{condition="peer_requests_failing"} == 1
         for: 5m

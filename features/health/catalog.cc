@@ -64,6 +64,14 @@ constexpr Fault kFaults[] = {
    .condition = "member_slow",
    .alert = {"kvorumMemberSlow", kPerMember, "== 1", "5m",
              "The disk, CPU or network of {{ $labels.instance }} is slow"}},
+  {.code = "memory-limit", .severity = kCritical, .page = "docs/limits.md#memory",
+   .meaning = "The memory limit of {} is reached, so it rejects puts and large reads.",
+   .remedy = "Raise --memory-limit-bytes and any limit of the container, and restart the members "
+             "one at a time. Or delete unneeded keys, a few thousand per request, and run `etcdctl "
+             "compaction` with the current revision.",
+   .condition = "memory_limit",
+   .alert = {"kvorumMemoryLimitReached", kPerMember, "== 1", "1m",
+             "{{ $labels.instance }} rejects puts, because it has reached its memory limit"}},
   {.code = "member-error", .severity = kWarning, .page = "docs/health.md#conditions",
    .meaning = "Another fault affects {}.",
    .remedy = "Check its server log."},

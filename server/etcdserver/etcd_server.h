@@ -245,6 +245,8 @@ class EtcdServer final : public Server {
   // `*until` is the end of the startup window; the first call sets it.
   TimePoint AdvanceTicks(TimePoint now, TimePoint* until);
   TimePoint PurgeFiles(TimePoint now);
+  // `*below_at` is the last time at which the process was below its memory limit.
+  TimePoint ReportMemoryLimit(TimePoint now, TimePoint* below_at);
   TimePoint FlushStore(TimePoint now);
   void JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until);
   // Handles a failed read of the store. Exits if the store is damaged, else returns kInternal.

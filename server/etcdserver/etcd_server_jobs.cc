@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
+#include "base/strings.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
@@ -25,6 +27,9 @@ constexpr Duration kFlushInterval = std::chrono::seconds(30);
 // another 10 s, and the goal is to return the memory of a range read within 30 s.
 constexpr Duration kForgetInterval = std::chrono::seconds(7);
 constexpr Duration kExpireInterval = std::chrono::seconds(1);
+// A shorter stay at the memory limit is ordinary backpressure.
+constexpr Duration kMemoryLimitGrace = std::chrono::seconds(10);
+constexpr Duration kMemoryCheckInterval = std::chrono::seconds(1);
 constexpr Duration kRemovedGrace = std::chrono::seconds(1);
 // How long and how often a starting member checks for connected peers.
 constexpr Duration kAdvanceWindow = std::chrono::seconds(5);
@@ -48,6 +53,9 @@ void EtcdServer::AddJobs() {
   timers_.Add(std::make_unique<DowngradeMonitor>(of_members, config_.downgrade_check_time));
   timers_.Add(
       [this, until = TimePoint()](TimePoint now) mutable { return AdvanceTicks(now, &until); });
+  timers_.Add([this, below_at = deps_.clock->Now()](TimePoint now) mutable {
+    return ReportMemoryLimit(now, &below_at);
+  });
   timers_.Add(delayed_);
   timers_.Add(lease_scheduler_);
   timers_.Add(transfers_);
@@ -186,6 +194,21 @@ TimePoint EtcdServer::PurgeFiles(TimePoint now) {
     if (!removed.ok()) LOG_WARN("failed to purge files", {"error", removed});
   }
   return now + kPurgeInterval;
+}
+
+TimePoint EtcdServer::ReportMemoryLimit(TimePoint now, TimePoint* below_at) {
+  if (!deps_.memory->exists()) return TimePoint::max();
+  if (!deps_.memory->Reached()) {
+    *below_at = now;
+    conditions_.Clear(ConditionType::kMemoryLimit);
+  } else if (now - *below_at >= kMemoryLimitGrace) {
+    conditions_.Raise({.type = ConditionType::kMemoryLimit,
+                       .members = {identity_.member},
+                       .detail = StrCat("The limit is ", HumanBytes(config_.memory_limit_bytes),
+                                        ", and the key index takes ",
+                                        HumanBytes(state_->store()->index_bytes()), ".")});
+  }
+  return now + kMemoryCheckInterval;
 }
 
 TimePoint EtcdServer::FlushStore(TimePoint now) {
