@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/log/log.h"
+#include "base/metrics/jemalloc.h"
 #include "base/metrics/metrics.h"
 
 namespace kvorum::server {
@@ -31,6 +32,11 @@ int64_t ResidentBytes() {
   long long pages = 0;
   if (pread(file, text, sizeof(text) - 1, 0) <= 0) return 0;
   return std::sscanf(text, "%*s %lld", &pages) == 1 ? pages * page : 0;
+}
+
+void ReturnFreePages() {
+  // 4096 is MALLCTL_ARENAS_ALL.
+  if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
 }
 
 MemoryLimit::MemoryLimit(int64_t bytes, const Clock* clock, std::function<int64_t()> resident)

@@ -18,6 +18,9 @@ namespace kvorum::server {
 
 // Returns the resident set size of this process, or 0 if it cannot be read.
 int64_t ResidentBytes();
+// Returns the allocator's free pages to the kernel now. Until then they count as resident, and only
+// the threads of their own arena can reuse them.
+void ReturnFreePages();
 
 class MemoryLimit {
  public:

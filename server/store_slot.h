@@ -2,7 +2,7 @@
 // StoreSlot holds the current store. A snapshot from the leader replaces the store, and readers of
 // the old one keep it alive until they finish.
 //
-// If the disk cannot hold both, the old store is removed first
+// If the disk or the memory limit cannot hold both, the old store is removed first
 // (server/etcdserver/store_exchange.h). The slot then holds a placeholder, which reports the
 // revision and sizes but has no records and is not readable.
 //

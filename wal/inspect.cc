@@ -80,7 +80,7 @@ StatusOr<SegmentTail> CheckTail(const DecoderInput& segment, const Inspection& l
 
 }  // namespace
 
-StatusOr<Inspection> Inspect(Env& env, const std::string& dir) {
+StatusOr<Inspection> Inspect(Env& env, const std::string& dir, const KeepData& keep_data) {
   const StatusOr<std::vector<SegmentName>> names = ListSegments(env, dir);
   RETURN_IF_ERROR(names.status(), dir);
   RETURN_IF_ERROR(CheckSequence(dir, *names));
@@ -108,7 +108,7 @@ StatusOr<Inspection> Inspect(Env& env, const std::string& dir) {
   }
 
   Decoder decoder({inputs.end() - std::ssize(*needed), inputs.end()});
-  ReplayedLog replayed;
+  ReplayedLog replayed{.keep_data = keep_data};
   const Status read = ReplayRecords(decoder, log.start, &replayed);
   if (!read.ok() && !IsUnexpectedEof(read)) return decoder.WithPosition(read, dir);
   log.replay = std::move(replayed.replay);

@@ -38,7 +38,7 @@ struct Inspection {
 
 // Reads every segment in `dir`. Returns DataLoss, naming the file and the offset, if the WAL is
 // corrupt; NotFound if there is no segment; otherwise the Env's error.
-StatusOr<Inspection> Inspect(Env& env, const std::string& dir);
+StatusOr<Inspection> Inspect(Env& env, const std::string& dir, const KeepData& keep_data = {});
 
 // Returns true if another process has the WAL in `dir` open for writing.
 bool IsLocked(Env& env, const std::string& dir);

@@ -41,6 +41,7 @@ Status AcceptEntry(std::string_view data, const WalSnapshot& start, ReplayedLog*
         entries.size()));
   }
   entries.resize(slot);  // The overwritten entries were never committed.
+  if (entry.type == EntryType::kNormal && log->keep_data && !log->keep_data(entry)) entry.data = {};
   entries.push_back(std::move(entry));
   return absl::OkStatus();
 }
@@ -149,13 +150,14 @@ StatusOr<Metadata> DecodeMetadata(std::string_view data) {
   return Metadata{.node = MemberId(message.nodeid()), .cluster = ClusterId(message.clusterid())};
 }
 
-StatusOr<Replay> ReadLog(Env& env, const std::string& dir, const WalSnapshot& start) {
+StatusOr<Replay> ReadLog(Env& env, const std::string& dir, const WalSnapshot& start,
+                         const KeepData& keep_data) {
   ASSIGN_OR_RETURN(auto names, ListSegments(env, dir));
   ASSIGN_OR_RETURN(names, SelectSegments(std::move(names), start.index));
   ASSIGN_OR_RETURN(const auto segments, OpenSegments(env, dir, names, SegmentAccess::kRead));
   ASSIGN_OR_RETURN(auto inputs, DecoderInputs(segments));
   Decoder decoder(std::move(inputs));
-  ReplayedLog log;
+  ReplayedLog log{.keep_data = keep_data};
   const Status status = ReplayRecords(decoder, start, &log);
   if (!status.ok() && !IsUnexpectedEof(status)) return status;
   if (!log.replay.snapshot_found) return absl::NotFoundError("wal: snapshot not found");

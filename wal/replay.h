@@ -15,6 +15,7 @@ namespace kvorum::wal {
 
 // A Replay, plus the state that the Wal needs to continue writing.
 struct ReplayedLog {
+  KeepData keep_data;  // Set by the caller.
   Replay replay;
   std::string metadata_bytes;
   Index last_index;

@@ -91,6 +91,10 @@ struct WalSnapshot {
   std::optional<raftpb::ConfState> conf_state;
 };
 
+// Selects the normal entries whose data a replay keeps in memory. The others are returned without
+// data. If it is empty, all are selected.
+using KeepData = std::function<bool(const LogEntry&)>;
+
 struct Options {
   uint64_t segment_bytes = kSegmentBytes;  // Tests use smaller segments.
   // Times syncs and writes, and provides the timestamp in the name of a broken directory.
@@ -102,6 +106,7 @@ struct Options {
   // works during those writes.
   std::function<void(Duration took)> on_fsync;
   std::function<void(Duration took, uint64_t bytes)> on_write;
+  KeepData keep_data;  // For Open().
 };
 
 // The contents of a WAL after a starting snapshot.
@@ -268,7 +273,8 @@ bool Exists(Env& env, const std::string& dir);
 
 // Replays the WAL from `start` without locking or modifying it. Stops silently at a torn tail.
 // Returns NotFound "wal: snapshot not found" if the record for `start` is missing.
-StatusOr<Replay> ReadLog(Env& env, const std::string& dir, const WalSnapshot& start);
+StatusOr<Replay> ReadLog(Env& env, const std::string& dir, const WalSnapshot& start,
+                         const KeepData& keep_data = {});
 
 // Returns the snapshot records of all segments, oldest first. Omits snapshots whose hard state was
 // never written: those above the last commit index, and those after which the log continued at or

@@ -55,7 +55,7 @@ StatusOr<Wal::OpenResult> Wal::Open(Env& env, const std::string& dir, const WalS
   ASSIGN_OR_RETURN(auto segments, OpenFrom(env, dir, start.index));
   ASSIGN_OR_RETURN(const auto inputs, DecoderInputs(segments));
   Decoder decoder(inputs);
-  ReplayedLog log;
+  ReplayedLog log{.keep_data = options.keep_data};
   const Status read = ReplayRecords(decoder, start, &log);
   if (!read.ok() && !(IsUnexpectedEof(read) && decoder.AtLastInput())) return read;
   const StatusOr<SegmentTail> tail = ReadSegmentTail(inputs.back(), decoder.valid_bytes());

@@ -70,7 +70,7 @@ std::string AffectedParts(const server::Server& server, server::ConditionType ty
 }
 
 // Runs one check. Returns the reason for its failure, or "" if it passes.
-Task<std::string> Run(Check check, server::Server& server, EventLoop& loop) {
+Task<std::string> Run(Check check, bool liveness, server::Server& server, EventLoop& loop) {
   Error error = Error::kOk;
   switch (check) {
     case Check::kDirectoryLost:
@@ -84,6 +84,8 @@ Task<std::string> Run(Check check, server::Server& server, EventLoop& loop) {
       co_return server.is_learner() ? std::string("not supported for learner") : std::string();
     case Check::kSerializableRead:
       error = co_await CheckRead(server, loop, ReadKind::kSerializable, TimePoint::max());
+      // A restart would only begin the installation of the snapshot again.
+      if (liveness && error == Error::kRebuilding) error = Error::kOk;
       break;
     case Check::kLinearizableRead:
       error = co_await CheckRead(server, loop, ReadKind::kLinearizable, TimePoint::max());
@@ -127,7 +129,7 @@ Detached RunAll(Probe probe, bool verbose, server::Server* server, EventLoop* lo
   bool disk_failed = false;
   for (const Check check : probe.checks) {
     if (disk_failed && check == Check::kLinearizableRead) continue;
-    const std::string problem = co_await Run(check, *server, *loop);
+    const std::string problem = co_await Run(check, probe.type == "livez", *server, *loop);
     if (IsEtcdCheck(check)) {
       CountResult(probe.type, check, problem.empty());
     } else if (!problem.empty()) {

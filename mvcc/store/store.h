@@ -42,6 +42,8 @@ struct StoreOptions {
   EventSink* events = nullptr;
   // The prefixes of Store::live_bytes, in strictly ascending order.
   std::vector<std::string> counted_prefixes = {};
+  // The size of the rows that Open sorts at a time. Their buffer can briefly take twice as much.
+  size_t load_batch_bytes = 32 << 20;
 };
 
 struct LiveKey {
@@ -76,6 +78,11 @@ class Store {
   // attacher. Returns DataLoss if the row count differs from the one stored by the last commit.
   static StatusOr<std::unique_ptr<Store>> Open(std::unique_ptr<Backend> backend,
                                                const StoreOptions& options);
+  // Makes all checks of Open without building the index, and returns what opened_at() would. If
+  // a compaction was in progress, it indexes a sixteenth of the keys at a time.
+  static StatusOr<CommitPosition> Verify(Backend& backend);
+  // Reads the rows, and returns a generous estimate of the memory for their index and leases.
+  static StatusOr<int64_t> EstimateMemory(Backend& backend);
   ~Store();
 
   // --- Apply thread ---

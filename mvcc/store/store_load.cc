@@ -1,4 +1,4 @@
-// Implements Store::Open, which rebuilds the index from the backend's rows.
+// Implements Store::Open, which rebuilds the index from the backend's rows, and its dry runs.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -12,8 +12,13 @@ namespace {
 
 // Rows arrive in revision order, so nearly every step into a large index would miss the CPU caches.
 // Beyond this number of revisions, they are therefore inserted in batches, sorted by key.
-constexpr int64_t kLoadBatchRows = 1 << 18;
-constexpr size_t kLoadBatchBytes = 32 << 20;
+constexpr int64_t kUnsortedRows = 1 << 18;
+constexpr uint32_t kVerifyPartitions = 16;
+
+// Memory use for EstimateMemory, including the slack of containers and of the allocator.
+constexpr int64_t kBytesPerKey = 160;
+constexpr int64_t kBytesPerRevision = 32;
+constexpr int64_t kBytesPerLease = 256;
 
 StatusOr<std::optional<Revision>> ReadMetaRevision(Backend& backend, std::string_view key) {
   ASSIGN_OR_RETURN(const std::optional<std::string> row, backend.Get(Bucket::kMeta, key));
@@ -48,26 +53,32 @@ struct Store::Loader {
     SharedBytes value;  // Empty unless the row is to be cached.
   };
 
-  explicit Loader(Store& s) : store(s) {}
+  Loader(Store& s, Backend& source) : store(s), backend(source) {}
 
   Status Run();
-  Status ReadMeta() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
-  Status ReadDead() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
-  Status ReadRows() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  Status Verify();
+  StatusOr<int64_t> EstimateMemory();
+  // Indexes one partition of the keys of `whole`, and returns the number of rows that it drops.
+  StatusOr<int64_t> CountDropped(const Loader& whole, uint32_t partition);
+  // Visits the rows of bucket `key` that are not in the persisted dead set.
+  Status VisitRows(const HistoryVisitor& visit) const;
+  Status ReadMeta();
+  Status ReadDead();
+  Status ReadOtherBuckets();
   Status AddKeyRow(const RowSummary& head, std::string_view value)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   uint32_t HashOrDefer(const RowSummary& row, std::string_view value);
   void InsertBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void Insert(LoadedRow& row) ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void DropOld(KeyIndex& key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
-  void EraseCompactedTombstones() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
-  Status CheckCounters() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  Status CheckCounters(int64_t found, int64_t dropped) const;
   void AttachLeases() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void DigestLiveKeys() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void CountLiveBytes() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
 
   Store& store;
-  Backend& backend = *store.backend_;
+  Backend& backend;
+  Revision compacted = kNeverCompacted;
   Revision finished = kNeverCompacted;
   Revision current = kFirstRevision;
   int64_t other_bytes = 0;
@@ -78,27 +89,44 @@ struct Store::Loader {
   RevisionSet found_dead;  // Further dead rows found while loading.
   std::vector<LoadedRow> batch;
   size_t batch_bytes = 0;
-  // Keys that had a tombstone below C during loading.
-  std::vector<std::string> tombstones;
   std::optional<Counters> counters;
 };
 
 StatusOr<std::unique_ptr<Store>> Store::Open(std::unique_ptr<Backend> backend,
                                              const StoreOptions& options) {
   std::unique_ptr<Store> store(new Store(std::move(backend), options));
-  RETURN_IF_ERROR(Loader(*store).Run(), "failed to read the RocksDB backend");
+  RETURN_IF_ERROR(Loader(*store, *store->backend_).Run(), "failed to read the RocksDB backend");
   return store;
+}
+
+StatusOr<CommitPosition> Store::Verify(Backend& backend) {
+  Store scratch(nullptr, {.value_cache_bytes = 0});
+  RETURN_IF_ERROR(Loader(scratch, backend).Verify(), "failed to read the RocksDB backend");
+  return scratch.opened_at_;
+}
+
+StatusOr<int64_t> Store::EstimateMemory(Backend& backend) {
+  Store scratch(nullptr, {.value_cache_bytes = 0});
+  return Loader(scratch, backend).EstimateMemory();
 }
 
 Status Store::Loader::Run() {
   ShardedWriterLock lock(&store.mutex_);
   RETURN_IF_ERROR(ReadMeta());
-  store.digester_.Compact(store.compacted_);
+  if (finished != kNeverCompacted) {
+    LOG_INFO("restored last compact revision", {"meta-bucket-name-key", kFinishedCompactKey},
+             {"restored-compact-revision", finished.value()});
+  }
+  store.compacted_ = compacted;
+  store.digester_.Compact(compacted);
   RETURN_IF_ERROR(ReadDead());
-  RETURN_IF_ERROR(ReadRows());
+  RETURN_IF_ERROR(ReadOtherBuckets());
+  const auto add =
+      [this](const RowSummary& head, std::string_view value)
+          ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_) { return AddKeyRow(head, value); };
+  RETURN_IF_ERROR(backend.VisitHistory(add));
   InsertBatch();
-  EraseCompactedTombstones();
-  RETURN_IF_ERROR(CheckCounters());
+  RETURN_IF_ERROR(CheckCounters(store.index_.revisions(), found_dead.size()));
   AttachLeases();
   DigestLiveKeys();
   CountLiveBytes();
@@ -112,17 +140,84 @@ Status Store::Loader::Run() {
   store.size_in_use_.store(in_use, std::memory_order_relaxed);
   const int64_t high_water = counters ? counters->size_bytes : 0;
   store.size_.store(std::max(in_use, high_water), std::memory_order_relaxed);
-  if (counters && counters->size_in_use_bytes != in_use && finished == store.compacted_) {
+  if (counters && counters->size_in_use_bytes != in_use && finished == compacted) {
     LOG_WARN("the computed database size differs from the size recorded in the backend",
              {"size", in_use}, {"recorded", counters->size_in_use_bytes});
   }
-  if (finished < store.compacted_ || !store.unsaved_dead_.empty()) {
-    LOG_INFO("resume scheduled compaction",
-             {"scheduled-compact-revision", store.compacted_.value()});
-    store.scheduled_.push_back({.revision = store.compacted_, .previous = finished});
+  if (finished < compacted || !store.unsaved_dead_.empty()) {
+    LOG_INFO("resume scheduled compaction", {"scheduled-compact-revision", compacted.value()});
+    store.scheduled_.push_back({.revision = compacted, .previous = finished});
   }
   LOG_INFO("kvstore restored", {"current-rev", current.value()});
   return absl::OkStatus();
+}
+
+Status Store::Loader::Verify() {
+  RETURN_IF_ERROR(ReadMeta());
+  RETURN_IF_ERROR(ReadDead());
+  RETURN_IF_ERROR(ReadOtherBuckets());
+  int64_t rows = 0;
+  RowRevision last;
+  RETURN_IF_ERROR(VisitRows([&](const RowSummary& row, std::string_view) {
+    if (++rows > 1 && row.row.revision <= last) {
+      return absl::DataLossError("the record after revision " + RevisionText(last) +
+                                 " is out of order");
+    }
+    last = row.row.revision;
+    return absl::OkStatus();
+  }));
+  // A surplus may consist of compacted rows that the dead set lacks, which only an index can tell.
+  int64_t dropped = 0;
+  if (counters && rows > counters->key_rows) {
+    for (uint32_t partition = 0; partition < kVerifyPartitions; ++partition) {
+      Store scratch(nullptr, {.value_cache_bytes = 0});
+      ASSIGN_OR_RETURN(const int64_t count,
+                       Loader(scratch, backend).CountDropped(*this, partition));
+      dropped += count;
+    }
+  }
+  return CheckCounters(rows - dropped, dropped);
+}
+
+StatusOr<int64_t> Store::Loader::CountDropped(const Loader& whole, uint32_t partition) {
+  ShardedWriterLock lock(&store.mutex_);
+  compacted = whole.compacted;
+  const auto add = [&](const RowSummary& row,
+                       std::string_view) ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_) {
+    if (row.row.revision.main <= compacted && RowHash(row.key) % kVerifyPartitions == partition) {
+      LoadedRow loaded{.key = std::string(row.key),
+                       .tombstone = row.row.tombstone,
+                       .put = {.revision = row.row.revision}};
+      Insert(loaded);
+    }
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(whole.VisitRows(add));
+  return found_dead.size();
+}
+
+StatusOr<int64_t> Store::Loader::EstimateMemory() {
+  RETURN_IF_ERROR(ReadMeta());
+  RETURN_IF_ERROR(ReadDead());
+  int64_t bytes = known_dead.memory_bytes();
+  RETURN_IF_ERROR(VisitRows([&](const RowSummary& row, std::string_view) {
+    bytes += kBytesPerRevision;
+    // A key's first row has either created it or survived the compaction. A lease copies the key.
+    if (row.version == 1 || row.row.revision.main <= compacted) {
+      bytes += (kBytesPerKey + std::ssize(row.key) * 5 / 4) * (row.lease == LeaseId(0) ? 1 : 2);
+    }
+    return absl::OkStatus();
+  }));
+  const auto leases = backend.NewIterator(Bucket::kLease, {}, {}, Reading::kScan);
+  for (; leases->Valid(); leases->Next()) bytes += kBytesPerLease;
+  RETURN_IF_ERROR(leases->status());
+  return bytes;
+}
+
+Status Store::Loader::VisitRows(const HistoryVisitor& visit) const {
+  return backend.VisitHistory([&](const RowSummary& row, std::string_view value) {
+    return known_dead.Contains(row.row.revision) ? absl::OkStatus() : visit(row, value);
+  });
 }
 
 Status Store::Loader::ReadMeta() {
@@ -131,12 +226,8 @@ Status Store::Loader::ReadMeta() {
   ASSIGN_OR_RETURN(const std::optional<Revision> scheduled,
                    ReadMetaRevision(backend, kScheduledCompactKey));
   finished = done.value_or(kNeverCompacted);
-  store.compacted_ = std::max(finished, scheduled.value_or(kNeverCompacted));
-  if (done) {
-    LOG_INFO("restored last compact revision", {"meta-bucket-name-key", kFinishedCompactKey},
-             {"restored-compact-revision", finished.value()});
-  }
-  current = std::max(current, store.compacted_);
+  compacted = std::max(finished, scheduled.value_or(kNeverCompacted));
+  current = std::max(current, compacted);
 
   ASSIGN_OR_RETURN(const uint64_t index, ReadMetaNumber(backend, kConsistentIndexKey));
   ASSIGN_OR_RETURN(const uint64_t term, ReadMetaNumber(backend, kTermKey));
@@ -169,18 +260,16 @@ Status Store::Loader::ReadDead() {
   return it->status();
 }
 
-Status Store::Loader::ReadRows() {
+Status Store::Loader::ReadOtherBuckets() {
   for (const Bucket bucket : kEtcdBuckets) {
     if (bucket == Bucket::kKey || !CountsForSize(bucket)) continue;
-    const std::unique_ptr<Iterator> it = backend.NewIterator(bucket);
+    const std::unique_ptr<Iterator> it = backend.NewIterator(bucket, {}, {}, Reading::kScan);
     for (; it->Valid(); it->Next()) {
       other_bytes += LogicalRowBytes(it->key().size(), it->value().size());
     }
     RETURN_IF_ERROR(it->status());
   }
-  return backend.VisitHistory(
-      [this](const RowSummary& head, std::string_view value)
-          ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_) { return AddKeyRow(head, value); });
+  return absl::OkStatus();
 }
 
 Status Store::Loader::AddKeyRow(const RowSummary& row, std::string_view value) {
@@ -202,9 +291,8 @@ Status Store::Loader::AddKeyRow(const RowSummary& row, std::string_view value) {
                            .row_bytes = row.row_bytes,
                            .row_hash = hash},
                    .value = cached ? SharedBytes(std::string(value)) : SharedBytes()});
-  batch_bytes += row.key.size() + batch.back().value.size();
-  if (store.index_.revisions() < kLoadBatchRows || std::ssize(batch) == kLoadBatchRows ||
-      batch_bytes >= kLoadBatchBytes) {
+  batch_bytes += sizeof(LoadedRow) + row.key.size() + batch.back().value.size();
+  if (store.index_.revisions() < kUnsortedRows || batch_bytes >= store.options_.load_batch_bytes) {
     InsertBatch();
   }
   return absl::OkStatus();
@@ -227,14 +315,20 @@ void Store::Loader::InsertBatch() {
 
 void Store::Loader::Insert(LoadedRow& row) {
   const RowRevision& revision = row.put.revision;
-  if (revision.main <= store.compacted_) {
+  if (revision.main <= compacted) {
     KeyIndex* known = store.index_.Find(row.key);
     if (known != nullptr && !known->empty()) {
       // A tombstone exactly at C is kept, with what follows it in the same transaction.
       const KeyIndex::Entry& last = known->entries().back();
-      if (!last.tombstone || last.main != store.compacted_.value()) DropOld(*known);
+      if (!last.tombstone || last.main != compacted.value()) DropOld(*known);
     }
-    if (row.tombstone && revision.main < store.compacted_) tombstones.push_back(row.key);
+    if (row.tombstone && revision.main < compacted) {
+      found_dead.Insert(revision);
+      if (known == nullptr) return;
+      store.cache_.Remove(*known);
+      store.index_.Erase(row.key);
+      return;
+    }
   }
   KeyIndex& key = row.tombstone ? store.index_.Tombstone(row.key, revision)
                                 : store.index_.Put(row.key, row.put);
@@ -261,31 +355,17 @@ void Store::Loader::DropOld(KeyIndex& key) {
   });
 }
 
-void Store::Loader::EraseCompactedTombstones() {
-  for (const std::string& name : tombstones) {
-    KeyIndex* key = store.index_.Find(name);
-    if (key == nullptr || key->empty()) continue;
-    // If later rows follow the tombstone, only the tombstone is dropped.
-    store.index_.Compact(*key, store.compacted_, [&](const KeyIndex::Entry& entry) {
-      key_bytes -= key->RowBytes(entry);
-      found_dead.Insert(entry.revision());
-    });
-    if (key->empty()) store.index_.Erase(name);
-  }
-}
-
 // Detects a scan that ended early without an error, which would otherwise look like a smaller
 // store.
-Status Store::Loader::CheckCounters() const {
+Status Store::Loader::CheckCounters(int64_t found, int64_t dropped) const {
   if (!counters) return absl::OkStatus();
-  const int64_t found = store.index_.revisions();
-  const bool compacting = finished < store.compacted_;
+  const bool compacting = finished < compacted;
   if (compacting ? found <= counters->key_rows : found == counters->key_rows) {
     return absl::OkStatus();
   }
   // An import counts all rows of the file, which may include dead rows that are not in the dead
   // set.
-  if (found + found_dead.size() == counters->key_rows) return absl::OkStatus();
+  if (found + dropped == counters->key_rows) return absl::OkStatus();
   return absl::DataLossError("found " + std::to_string(found) + " revisions, expected " +
                              std::to_string(counters->key_rows));
 }

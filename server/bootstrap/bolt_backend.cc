@@ -18,6 +18,7 @@ class BoltIterator final : public mvcc::Iterator {
   explicit BoltIterator(Status status) : status_(std::move(status)) {}
   BoltIterator(const mvcc::boltfile::Reader& reader, mvcc::Bucket bucket, std::string_view last)
       : bucket_(bucket), last_(last) {
+    if (bucket == mvcc::Bucket::kLocal) return;  // It is not one of etcd's buckets.
     if (const auto* const info = reader.FindBucket(mvcc::BucketName(bucket))) {
       cursor_.emplace(reader.NewCursor(*info));
     }
@@ -62,6 +63,15 @@ class BoltBackend final : public mvcc::Backend, private mvcc::Batch {
     records->Seek(first);
     return records;
   }
+  Status VisitHistory(const mvcc::HistoryVisitor& visit) override {
+    BoltIterator record(reader_, mvcc::Bucket::kKey, {});
+    for (record.Seek({}); record.Valid(); record.Next()) {
+      const auto summary = mvcc::ParseRowSummary(record.key(), record.value());
+      if (!summary) return absl::DataLossError("damaged record in bucket key");
+      RETURN_IF_ERROR(visit(*summary, record.value()));
+    }
+    return record.status();
+  }
 
   mvcc::Batch& batch() override { return *this; }
   int64_t TakeSizeDelta() override { return 0; }
@@ -76,7 +86,6 @@ class BoltBackend final : public mvcc::Backend, private mvcc::Batch {
     return std::make_unique<BoltIterator>(UnsupportedOnBoltFile());
   }
   std::unique_ptr<mvcc::Iterator> NewTwoPassIterator() override { return NewFullIterator(); }
-  Status VisitHistory(const mvcc::HistoryVisitor&) override { return UnsupportedOnBoltFile(); }
   StatusOr<Index> FlushedIndex() override { return UnsupportedOnBoltFile(); }
   StatusOr<std::optional<std::string>> GetFlushed(mvcc::Bucket, std::string_view) override {
     return UnsupportedOnBoltFile();

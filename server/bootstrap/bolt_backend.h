@@ -11,8 +11,9 @@
 
 namespace kvorum::server {
 
-// Only Get and NewIterator read the file, and both scan the bucket from its first record. The batch
-// discards its writes, and the other methods fail. Errors are those of mvcc/boltfile/reader.h.
+// Only Get, NewIterator and VisitHistory read the file, and all scan the bucket from its first
+// record. The batch discards its writes, and the other methods fail. Errors are those of
+// mvcc/boltfile/reader.h.
 StatusOr<std::unique_ptr<mvcc::Backend>> OpenBoltBackend(Env& env, const std::string& path);
 
 }  // namespace kvorum::server

@@ -165,13 +165,24 @@ StatusOr<std::unique_ptr<mvcc::Backend>> RecoverBackend(Env& env, const Director
   return OpenCurrentBackend(env, facts.paths, identity);
 }
 
+// Reads the entries after `start`, but the data of only those after `applied`.
+StatusOr<wal::Replay> ReadUnapplied(Env& env, const DataPaths& paths, const wal::WalSnapshot& start,
+                                    Index applied) {
+  return wal::ReadLog(env, paths.wal, start,
+                      [applied](const LogEntry& entry) { return entry.index > applied; });
+}
+
 StatusOr<Recovered> Recover(const Config& config, Env& env, const DirectoryFacts& facts,
-                            const StartPlan& plan, const wal::Options& options,
-                            const CatchUp& catch_up) {
+                            const StartPlan& plan, wal::Options options, const CatchUp& catch_up) {
   const DataPaths& paths = facts.paths;
   wal::WalSnapshot start = facts.wal ? facts.wal->start : wal::WalSnapshot();
   Recovered result;
   result.fresh = !facts.wal;
+  // etcd, or a member with a higher memory limit, can leave more entries than fit in memory, and a
+  // backend that catches up needs that memory first. Only the unapplied entries are then loaded.
+  const bool loads_later =
+      plan.missing || (facts.wal && facts.wal->log_bytes > config.log_bounds.snapshot_bytes);
+  if (loads_later) options.keep_data = [](const LogEntry&) { return false; };
   ASSIGN_OR_RETURN(auto opened, wal::OpenRepairing(env, paths.wal, start, options));
   wal::Replay& replay = opened.replay;
   result.wal = std::move(opened.wal);
@@ -186,6 +197,9 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DirectoryFacts
   RETURN_IF_ERROR(result.membership->Load(*result.backend));
 
   ASSIGN_OR_RETURN(const raft::EntryId store, AppliedTo(*result.backend));
+  if (loads_later) {
+    ASSIGN_OR_RETURN(replay, ReadUnapplied(env, paths, start, store.index));
+  }
   if (store.index > start.index && AppliedByOlderEtcd(facts, *result.membership)) {
     ASSIGN_OR_RETURN(
         start, SnapshotAppliedState(env, paths, store, *result.membership, *result.wal, &replay));
@@ -201,6 +215,11 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DirectoryFacts
     RETURN_IF_ERROR(ForceNewCluster(force, *result.wal, &replay));
   }
   result.written = replay.hard_state;
+  // The Raft log begins after the entries that were not loaded, as it would after a snapshot.
+  const bool skips = loads_later && store.index > start.index;
+  if (skips) {
+    start = {.index = store.index, .term = replay.entries[store.index - start.index - 1].term};
+  }
   ASSIGN_OR_RETURN(result.storage,
                    FillStorage(start, *result.membership, std::move(replay.entries)));
   HardState state = replay.hard_state;
@@ -208,7 +227,8 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DirectoryFacts
   result.applied = store.index;
   result.storage->SetHardState(state);
   result.log_bytes = LogBytesUpTo(*result.storage, result.applied);
-  LOG_INFO("recovered the Raft log from the WAL", {"snapshot-index", start.index.value()},
+  if (skips) result.log_bytes = facts.wal->log_bytes;  // This makes a snapshot due.
+  LOG_INFO("recovered the Raft log from the WAL", {"snapshot-index", result.snapshot_index.value()},
            {"applied-index", store.index.value()}, {"commit-index", state.commit.value()},
            {"last-index", result.storage->LastIndex().value()}, {"term", state.term.value()});
   return result;

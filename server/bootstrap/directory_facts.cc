@@ -49,7 +49,11 @@ class DirectoryInspector {
   }
 
   StatusOr<WalFacts> ReadWal() {
-    StatusOr<wal::Inspection> log = wal::Inspect(env_, paths_.wal);
+    uint64_t log_bytes = 0;
+    StatusOr<wal::Inspection> log = wal::Inspect(env_, paths_.wal, [&](const LogEntry& entry) {
+      log_bytes += LogBytes(entry);
+      return false;
+    });
     // These are etcd's texts.
     RETURN_IF_ERROR(log.status(), absl::IsDataLoss(log.status())
                                       ? "failed to read WAL, cannot be repaired"
@@ -61,7 +65,8 @@ class DirectoryInspector {
                  .last = {.term = log_.last_term(), .index = log_.last_index()},
                  .end_text = StrCat("the WAL ends with entry ", log_.last_index().value(), " in ",
                                     log_.last_segment, " at offset ", log_.end_offset),
-                 .torn_tail = log_.torn_tail};
+                 .torn_tail = log_.torn_tail,
+                 .log_bytes = log_bytes};
     if (wal.start.index == Index(0)) wal.founders = ParseFounders(log_.replay.entries);
     ASSIGN_OR_RETURN(auto restored,
                      ReadRestoredMembers(env_, paths_, wal.start, !log_.replay.entries.empty()));

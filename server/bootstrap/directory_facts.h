@@ -29,6 +29,7 @@ struct WalFacts {
   std::optional<wal::TornTail> torn_tail;
   // Set if the WAL has no entry from a leader, but only these, which founders and restores write.
   std::optional<std::vector<raftpb::ConfChange>> founders;
+  uint64_t log_bytes = 0;  // The size of the normal entries after `start`, even overwritten ones.
 
   bool is_restored() const { return founders && start.index > Index(0); }
 };

@@ -95,9 +95,8 @@ StatusOr<raft::EntryId> VerifyStoreVersion(Env& env, const DataPaths& paths, con
   mvcc::StoreDirOptions options = StoreOptionsOfOwner(*view, paths, owner);
   options.backend.read_only = true;
   ASSIGN_OR_RETURN(std::unique_ptr<mvcc::Backend> backend, mvcc::OpenStoreDir(options));
-  // Building the key index checks the records against the stored counters.
-  ASSIGN_OR_RETURN(const auto store, mvcc::Store::Open(std::move(backend), {}));
-  return AppliedTo(store->backend());
+  RETURN_IF_ERROR(mvcc::Store::Verify(*backend).status());
+  return AppliedTo(*backend);
 }
 
 }  // namespace

@@ -42,6 +42,8 @@ std::optional<MemberInfo> PublishedBy(const LogEntry& entry) {
 
 }  // namespace
 
+bool MemberHistory::Needs(const LogEntry& entry) { return PublishedBy(entry).has_value(); }
+
 Status MemberHistory::Align(const raftpb::ConfState& state) {
   for (const uint64_t id : state.learners()) {
     const auto listed = table_.members.find(MemberId(id));

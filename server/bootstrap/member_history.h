@@ -32,6 +32,8 @@ class MemberHistory {
     // The entry's effect on Raft's configuration depends on how such an update was applied.
     kAmbiguous,
   };
+  // Returns true if Apply needs the data of this normal entry.
+  static bool Needs(const LogEntry& entry);
   // Applies the next entry, if it concerns the members. Returns DataLoss if it is malformed.
   StatusOr<Outcome> Apply(const LogEntry& entry);
 

@@ -29,6 +29,7 @@ ReplicatedState::ReplicatedState(const Config& config, const Clock& clock,
                                  std::unique_ptr<TokenProvider> tokens)
     : row_cache_bytes_(config.store_bounds.value_cache_bytes.value_or(
           config.MemoryFor(mvcc::StoreOptions().value_cache_bytes, 16))),
+      load_batch_bytes_(config.MemoryFor(mvcc::StoreOptions().load_batch_bytes, 32)),
       counted_prefixes_(config.counted_prefixes),
       random_(std::move(random)),
       auth_(std::move(tokens)),
@@ -86,9 +87,16 @@ Status ReplicatedState::OpenStore(std::unique_ptr<mvcc::Backend> backend) {
   const mvcc::StoreOptions options{.value_cache_bytes = row_cache_bytes_,
                                    .leases = &lessor_,
                                    .events = watches_.get(),
-                                   .counted_prefixes = counted_prefixes_};
-  ASSIGN_OR_RETURN(std::shared_ptr<mvcc::Store> store,
-                   mvcc::Store::Open(std::move(backend), options));
+                                   .counted_prefixes = counted_prefixes_,
+                                   .load_batch_bytes = load_batch_bytes_};
+  struct Owner {
+    std::shared_ptr<void> lifetime = std::make_shared<char>();  // Is destroyed after the store.
+    std::unique_ptr<mvcc::Store> store;
+  };
+  const auto owner = std::make_shared<Owner>();
+  ASSIGN_OR_RETURN(owner->store, mvcc::Store::Open(std::move(backend), options));
+  store_lifetime_ = owner->lifetime;
+  std::shared_ptr<mvcc::Store> store(owner, owner->store.get());
   store_.Set(store);
   watches_->Attach(mvcc::NewStoreWatchSource(std::move(store)));
   return absl::OkStatus();

@@ -53,6 +53,9 @@ class ReplicatedState {
   // Replaces the store with a placeholder that keeps only its statistics, so that no new reader
   // gets the store until Replace. Call only on the apply stage.
   Status UsePlaceholderStore();
+  // Returns a pointer that expires once the last opened store has freed its memory and closed its
+  // files. A weak pointer to the store expires before that. Call only on the apply stage.
+  std::weak_ptr<void> store_lifetime() const { return store_lifetime_; }
 
   // Sets a callback that runs after each flush of the backend, on any thread. An empty function
   // clears it. When this returns, the previous callback is no longer running.
@@ -72,6 +75,7 @@ class ReplicatedState {
   Status OpenStore(std::unique_ptr<mvcc::Backend> backend);
 
   const int64_t row_cache_bytes_;
+  const size_t load_batch_bytes_;
   const std::vector<std::string> counted_prefixes_;
   const std::unique_ptr<Random> random_;  // Used by the watch stage.
   const std::shared_ptr<FlushSlot> flush_slot_ = std::make_shared<FlushSlot>();
@@ -81,6 +85,7 @@ class ReplicatedState {
   AuthStore auth_;
   Lessor lessor_;
   std::unique_ptr<mvcc::WatchableStore> watches_;
+  std::weak_ptr<void> store_lifetime_;
   StoreSlot store_;  // The watch stage and readers share ownership of the store.
 };
 

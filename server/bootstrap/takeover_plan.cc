@@ -49,7 +49,11 @@ class TakeoverPlanner {
 
     ASSIGN_OR_RETURN(const auto records, wal::ValidSnapshotEntries(env_, paths_.wal));
     start_ = wal::FurthestSnapshot(records);
-    ASSIGN_OR_RETURN(log_, wal::ReadLog(env_, paths_.wal, start_));
+    const auto needed = [this](const LogEntry& entry) {
+      return entry.index > applied_ || ParseV2Request(entry.data.view()) ||
+             MemberHistory::Needs(entry);
+    };
+    ASSIGN_OR_RETURN(log_, wal::ReadLog(env_, paths_.wal, start_, needed));
     RETURN_IF_ERROR(HasV2Store() ? ReplayV2Store() : ReplayStoredMembers(stored.Table()));
     if (!options_.running) {
       ASSIGN_OR_RETURN(const std::optional<AmbiguousEntry> entry,

@@ -64,6 +64,7 @@ StoreExchange::Deps EtcdServer::StoreExchangeDeps() {
           .identity = identity_,
           .reserve_bytes = config_.log_bounds.segment_bytes,
           .state = state_.get(),
+          .memory = deps_.memory,
           .on_store_released = [this] { compactions_.RunSoon(); },
           .on_read_fault = [this](const Status& fault) { return OnReadFault(fault); }};
 }

@@ -2,6 +2,7 @@
 
 #include "base/failpoint/failpoint.h"
 #include "base/log/log.h"
+#include "server/bootstrap/bolt_backend.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "wal/snap/snap_db.h"
 
@@ -11,6 +12,9 @@ namespace {
 // Another program may have filled the disk only during the failed build. The free space then need
 // not exceed its earlier value again, so the build is retried after this additional delay.
 constexpr Duration kRetryWithoutMoreSpace = std::chrono::seconds(50);
+// The memory that a build needs besides the index: first the memtables of an import, and then the
+// value cache and the rows that are being sorted.
+constexpr int64_t kBuildBufferBytes = 64 << 20;
 
 }  // namespace
 
@@ -27,11 +31,17 @@ Status StoreExchange::Install(Index index) {
     ASSIGN_OR_RETURN(directory_, mvcc::CurrentStoreDir(*deps_.env, deps_.paths.member));
   }
   ASSIGN_OR_RETURN(const bool has_space, HasSpaceForSecondStore(index));
-  if (has_space) {
+  ASSIGN_OR_RETURN(const bool fits, has_space ? HasMemoryForSecondStore(index) : false);
+  if (fits) {
     const Status built = Build(index);
     if (!absl::IsResourceExhausted(built)) return built;
   }
-  RETURN_IF_ERROR(ReleasePrevious(index));
+  LOG_WARN(
+      "cannot fit a second RocksDB backend; removing the current one first, and rejecting reads "
+      "until the new one is built",
+      {"lacking", has_space && !fits ? "memory" : "disk space"}, {"path", deps_.paths.member},
+      {"index", index.value()});
+  RETURN_IF_ERROR(ReleasePrevious());
   return BuildAlone(index);
 }
 
@@ -44,6 +54,19 @@ StatusOr<bool> StoreExchange::HasSpaceForSecondStore(Index index) const {
   return free >= info.size + deps_.reserve_bytes;
 }
 
+StatusOr<bool> StoreExchange::HasMemoryForSecondStore(Index index) const {
+  if (!deps_.memory->exists()) return true;
+  ASSIGN_OR_RETURN(const auto received, FindReceivedSnapshot(*deps_.env, deps_.paths, index));
+  if (!received) return true;  // Build reports it.
+  const mvcc::BackendOptions checkpoint{
+      .env = deps_.env, .directory = received->path, .read_only = true};
+  ASSIGN_OR_RETURN(const auto snapshot, received->is_checkpoint
+                                            ? mvcc::OpenBackend(checkpoint)
+                                            : OpenBoltBackend(*deps_.env, received->path));
+  ASSIGN_OR_RETURN(const int64_t bytes, mvcc::Store::EstimateMemory(*snapshot));
+  return deps_.memory->HasCapacityFor(bytes + kBuildBufferBytes);
+}
+
 Status StoreExchange::Build(Index index) {
   FAILPOINT(applyBeforeOpenSnapshot);
   ASSIGN_OR_RETURN(auto backend,
@@ -54,20 +77,16 @@ Status StoreExchange::Build(Index index) {
       std::exchange(directory_, mvcc::StoreDirPath(deps_.paths.member, index.value()));
   if (!former.empty() && former != directory_) {
     absl::MutexLock lock(&mutex_);
-    former_.emplace_back(deps_.state->store().GetWeak(), std::move(former));
+    former_.emplace_back(deps_.state->store_lifetime(), std::move(former));
   }
   return deps_.state->Replace(std::move(backend));
 }
 
-Status StoreExchange::ReleasePrevious(Index index) {
-  LOG_WARN(
-      "not enough disk space for a second RocksDB backend; removing the current one first, and "
-      "rejecting reads until the new one is built",
-      {"path", deps_.paths.member}, {"index", index.value()});
+Status StoreExchange::ReleasePrevious() {
   RETURN_IF_ERROR(mvcc::DisownStoreDir(*deps_.env, deps_.paths.member));
   {
     absl::MutexLock lock(&mutex_);
-    former_.emplace_back(deps_.state->store().GetWeak(), std::exchange(directory_, {}));
+    former_.emplace_back(deps_.state->store_lifetime(), std::exchange(directory_, {}));
   }
   RETURN_IF_ERROR(deps_.state->UsePlaceholderStore());
   databases_.EndAll();
@@ -82,6 +101,7 @@ Status StoreExchange::BuildAlone(Index index) {
   const bool may_fit = free > refused_with_bytes_ || free >= Env::kUnlimitedBytes ||
                        now >= retry_at_ + kRetryWithoutMoreSpace;
   if (!refusal_.ok() && (now < retry_at_ || !may_fit)) return refusal_;
+  ReturnFreePages();
   refusal_ = Build(index);
   if (!absl::IsResourceExhausted(refusal_)) return std::exchange(refusal_, absl::OkStatus());
   refused_with_bytes_ = free;

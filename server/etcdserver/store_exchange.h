@@ -3,12 +3,13 @@
 // WAL already records the snapshot, so the received bbolt file or checkpoint is authoritative:
 // after a crash at any point, the next start builds the store from it (bootstrap/open_store.h).
 //
-// If there is enough disk space, the new store is built beside the old one. The old store serves
-// reads until the switch, and reads in progress finish on it. Otherwise the old store is removed
-// first, so that a member never needs more than two copies of the data. In that case the old store
-// is disowned, client snapshots of it are cancelled, running reads finish, watches wait, and new
-// reads fail with a retryable error. Once it has no references, its files are removed and the new
-// store is built. If space is still insufficient, the member waits for more.
+// If there is enough disk space, and the memory limit has room for a second index, the new store is
+// built beside the old one. The old store serves reads until the switch, and reads in progress
+// finish on it. Otherwise the old store is removed first, so that a member never needs more than
+// two copies of the data and one index. In that case the old store is disowned, client snapshots of
+// it are cancelled, running reads finish, watches wait, and new reads fail with a retryable error.
+// The leases stay loaded. Once the store has no references, its files are removed and the new store
+// is built. If space is still insufficient, the member waits for more.
 //
 // Threads: Install runs on the apply stage, Step on the maintenance thread, the rest on any thread.
 
@@ -27,6 +28,7 @@
 #include "mvcc/backend/store_dir.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/replicated_state.h"
+#include "server/memory_limit.h"
 #include "server/snapshot/member_database.h"
 #include "server/stages/job_stage.h"
 
@@ -47,6 +49,7 @@ class StoreExchange final : public Job {
     mvcc::StoreIdentity identity;
     uint64_t reserve_bytes = 0;  // Free space to leave for the WAL.
     ReplicatedState* state = nullptr;
+    MemoryLimit* memory = nullptr;
     // Tells components that hold an idle reference to the store to release it.
     std::function<void()> on_store_released;
     // See MemberDatabases.
@@ -71,7 +74,8 @@ class StoreExchange final : public Job {
   // Removes the files of replaced stores that have no readers. Returns false if any store remains.
   bool RemovePrevious();
   StatusOr<bool> HasSpaceForSecondStore(Index index) const;
-  Status ReleasePrevious(Index index);
+  StatusOr<bool> HasMemoryForSecondStore(Index index) const;
+  Status ReleasePrevious();
   Status Build(Index index);
   Status BuildAlone(Index index);
 
@@ -87,8 +91,8 @@ class StoreExchange final : public Job {
   TimePoint retry_at_;
 
   absl::Mutex mutex_;
-  // Replaced stores that may still have readers, and their directories.
-  std::vector<std::pair<std::weak_ptr<mvcc::Store>, std::string>> former_ ABSL_GUARDED_BY(mutex_);
+  // The lifetimes of replaced stores that may still have readers, and their directories.
+  std::vector<std::pair<std::weak_ptr<void>, std::string>> former_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::server

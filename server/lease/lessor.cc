@@ -29,40 +29,52 @@ Lessor::Lessor(const Clock* clock, LessorOptions options)
 }
 
 // Uses different hash bits than the shards' hash tables.
-LeaseShard& Lessor::ShardOf(LeaseId id) const {
+size_t Lessor::ShardNumber(LeaseId id) {
   const uint64_t mixed = static_cast<uint64_t>(id.value()) * 0x9e3779b97f4a7c15;
-  return *shards_[mixed >> (64 - kShardBits)];
+  return mixed >> (64 - kShardBits);
 }
+
+LeaseShard& Lessor::ShardOf(LeaseId id) const { return *shards_[ShardNumber(id)]; }
 
 // ---- Apply thread -------------------------------------------------------------------------------
 
+// Replaces a group of shards at a time, so that a second copy of all leases is never in memory.
 Status Lessor::Recover(mvcc::Backend& backend) {
-  absl::flat_hash_map<const LeaseShard*, LeaseShard::Leases> leases;
+  const size_t groups = size() == 0 ? 1 : 8;
   size_t count = 0;
   uint64_t digest = 0;
-  auto rows = backend.NewIterator(mvcc::Bucket::kLease);
+  for (size_t group = 0; group < groups; ++group) {
+    RETURN_IF_ERROR(RecoverShards(backend, group, groups, &count, &digest));
+  }
+  digest_ = digest;
+  size_.store(count, std::memory_order_relaxed);
+  return absl::OkStatus();
+}
+
+Status Lessor::RecoverShards(mvcc::Backend& backend, size_t group, size_t groups, size_t* count,
+                             uint64_t* digest) {
+  std::vector<LeaseShard::Leases> leases(shards_.size());
+  auto rows = backend.NewIterator(mvcc::Bucket::kLease, {}, {}, mvcc::Reading::kScan);
   for (; rows->Valid(); rows->Next()) {
     std::optional<Lease> row = DecodeLease(rows->value());
     if (!row) return absl::DataLossError("cannot parse a record in bucket lease");
     row->ttl_seconds = std::max(row->ttl_seconds, options_.min_ttl_seconds);
     const LeaseId id = row->id;
-    if (leases[&ShardOf(id)].insert_or_assign(id, *std::move(row)).second)
-      digest += Mix(id.value());
+    const size_t shard = ShardNumber(id);
+    if (shard % groups != group) continue;
+    if (leases[shard].insert_or_assign(id, *std::move(row)).second) *digest += Mix(id.value());
   }
   RETURN_IF_ERROR(rows->status(), "failed to load leases");
-  digest_ = digest;
 
   std::vector<LeaseShard::Callback> waiting;
   {
     absl::MutexLock lock(&role_mutex_);
-    for (auto& shard : shards_) {
-      LeaseShard::Leases& part = leases[shard.get()];
-      count += part.size();
-      for (auto& callback : shard->Replace(std::move(part), clock_->Now())) {
+    for (size_t shard = group; shard < shards_.size(); shard += groups) {
+      *count += leases[shard].size();
+      for (auto& callback : shards_[shard]->Replace(std::move(leases[shard]), clock_->Now())) {
         waiting.push_back(std::move(callback));
       }
     }
-    size_.store(count, std::memory_order_relaxed);
   }
   CallAll(waiting);
   return absl::OkStatus();

@@ -134,6 +134,10 @@ class Lessor : public mvcc::LeaseAttacher {
  private:
   static constexpr int kShardBits = 8;
 
+  // Replaces the leases of the shards whose number is `group` modulo `groups`.
+  Status RecoverShards(mvcc::Backend& backend, size_t group, size_t groups, size_t* count,
+                       uint64_t* digest);
+  static size_t ShardNumber(LeaseId id);
   LeaseShard& ShardOf(LeaseId id) const;
 
   // Constant after construction.

@@ -2,47 +2,22 @@
 
 #include <memory>
 #include <string_view>
-#include <utility>
 
 #include "base/strings.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/corruption.h"
 #include "mvcc/boltfile/import.h"
-#include "mvcc/boltfile/reader.h"
 #include "mvcc/store/store.h"
 #include "proto/auth.pb.h"
 #include "proto/rpc.pb.h"
 #include "raft/types.h"
+#include "server/bootstrap/bolt_backend.h"
 #include "server/lease/lease.h"
 #include "server/lenient_protobuf.h"
 #include "server/membership/membership.h"
 
 namespace kvorum::server {
 namespace {
-
-// Presents one bucket of a bbolt file as a backend iterator.
-class BoltBucketIterator final : public mvcc::Iterator {
- public:
-  BoltBucketIterator(const mvcc::boltfile::Reader& reader, const mvcc::boltfile::BucketInfo& info,
-                     mvcc::Bucket bucket)
-      : cursor_(reader.NewCursor(info)), bucket_(bucket) {
-    cursor_.SeekToFirst();
-  }
-
-  bool Valid() const override { return cursor_.Valid(); }
-  void Next() override { cursor_.Next(); }
-  void Seek(std::string_view key) override {
-    for (cursor_.SeekToFirst(); cursor_.Valid() && cursor_.key() < key;) cursor_.Next();
-  }
-  mvcc::Bucket bucket() const override { return bucket_; }
-  std::string_view key() const override { return cursor_.key(); }
-  std::string_view value() const override { return cursor_.value(); }
-  Status status() const override { return cursor_.status(); }
-
- private:
-  mvcc::boltfile::Cursor cursor_;
-  const mvcc::Bucket bucket_;
-};
 
 template <typename Message>
 bool ParsesAs(std::string_view bytes) {
@@ -87,15 +62,12 @@ Status CheckReceivedPosition(const mvcc::CommitPosition& position, Index index) 
   return position.conf_state ? ParseConfStateJson(*position.conf_state).status() : absl::OkStatus();
 }
 
-Status CheckStateRecords(Env& env, const std::string& path) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(path, OpenMode::kRead));
-  ASSIGN_OR_RETURN(const auto reader, mvcc::boltfile::Reader::Open(*file));
+Status CheckStateRecords(mvcc::Backend& backend) {
   Membership members(raft::kNone);
   for (const mvcc::Bucket bucket : mvcc::kEtcdBuckets) {
-    const mvcc::boltfile::BucketInfo* const info = reader.FindBucket(BucketName(bucket));
-    if (info == nullptr || bucket == mvcc::Bucket::kKey) continue;
-    BoltBucketIterator record(reader, *info, bucket);
-    RETURN_IF_ERROR(CheckBucketRecords(record, &members));
+    if (bucket == mvcc::Bucket::kKey) continue;
+    const auto records = backend.NewIterator(bucket, {}, {}, mvcc::Reading::kScan);
+    RETURN_IF_ERROR(CheckBucketRecords(*records, &members));
   }
   return absl::OkStatus();
 }
@@ -105,22 +77,18 @@ Status CheckStateRecords(Env& env, const std::string& path) {
 Status CheckReceivedDatabase(Env& env, const std::string& path, Index index) {
   ASSIGN_OR_RETURN(const mvcc::CommitPosition position, mvcc::boltfile::CheckDatabase(env, path));
   RETURN_IF_ERROR(CheckReceivedPosition(position, index));
-  RETURN_IF_ERROR(CheckStateRecords(env, path), path);
+  ASSIGN_OR_RETURN(const std::unique_ptr<mvcc::Backend> database, OpenBoltBackend(env, path));
+  RETURN_IF_ERROR(CheckStateRecords(*database), path);
   return absl::OkStatus();
 }
 
 Status CheckReceivedBackend(std::unique_ptr<mvcc::Backend> backend,
                             const raft::SnapshotMetadata& snapshot) {
   const mvcc::ScopedCorruptionHandlerBypass bypass;
-  Membership members(raft::kNone);
-  for (const mvcc::Bucket bucket : mvcc::kEtcdBuckets) {
-    if (bucket == mvcc::Bucket::kKey) continue;
-    RETURN_IF_ERROR(CheckBucketRecords(*backend->NewIterator(bucket), &members));
-  }
-  ASSIGN_OR_RETURN(const std::unique_ptr<mvcc::Store> store,
-                   mvcc::Store::Open(std::move(backend), {.value_cache_bytes = 0}));
-  RETURN_IF_ERROR(CheckReceivedPosition(store->opened_at(), snapshot.index));
-  if (store->opened_at().term == snapshot.term) return absl::OkStatus();
+  RETURN_IF_ERROR(CheckStateRecords(*backend));
+  ASSIGN_OR_RETURN(const mvcc::CommitPosition position, mvcc::Store::Verify(*backend));
+  RETURN_IF_ERROR(CheckReceivedPosition(position, snapshot.index));
+  if (position.term == snapshot.term) return absl::OkStatus();
   return absl::DataLossError("the received database and its Raft snapshot have different terms");
 }
 

@@ -19,7 +19,7 @@ namespace kvorum::server {
 Status CheckReceivedDatabase(Env& env, const std::string& path, Index index);
 
 // Returns an error if a member cannot load `backend`, an adopted checkpoint, or if it is not at the
-// position of `snapshot`. It builds the key index, and closes the backend.
+// position of `snapshot`. It builds no second key index, and closes the backend.
 Status CheckReceivedBackend(std::unique_ptr<mvcc::Backend> backend,
                             const raft::SnapshotMetadata& snapshot);
 

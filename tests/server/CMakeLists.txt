@@ -94,6 +94,10 @@ kvorum_test(directory_guard_test PROGRAM server_fault_tests
     etcdserver/directory_guard_test.cc
     etcdserver/etcd_server_fence_test.cc
   DEPS kvorum_server kvorum_testing)
+# This test is a separate program because it replaces operator new.
+kvorum_test(memory_peak_test
+  SOURCES memory_peak_test.cc
+  DEPS kvorum_server kvorum_testing)
 kvorum_test(server_threads_test
   SOURCES shared_state_test.cc threads_test.cc
   DEPS kvorum_server kvorum_testing

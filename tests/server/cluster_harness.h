@@ -64,6 +64,7 @@ class ClusterHarness {
     const Dependencies deps{.env = &node.env,
                             .clock = &clock,
                             .new_random = [seed]() mutable { return NewSeededRandom(seed++); },
+                            .memory = node.memory.get(),
                             .peers = node.peers.get(),
                             .on_end = [&node] { node.ended = true; }};
     ASSIGN_OR_RETURN(node.server, EtcdServer::OpenStepped(node.config, deps));
@@ -188,6 +189,7 @@ class ClusterHarness {
     explicit Node(const Clock& clock) : env(clock) {}
     FaultEnv env;
     Config config;
+    std::unique_ptr<MemoryLimit> memory = std::make_unique<MemoryLimit>(0, &SystemClock());
     std::unique_ptr<Peers> peers;
     std::unique_ptr<EtcdServer> server;
     bool ended = false;

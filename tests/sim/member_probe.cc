@@ -30,7 +30,7 @@ LoggedState logged_states[] = {
      CoveragePoint("checkpoint replaced by a bbolt file")},
     {"applied snapshot", CoveragePoint("snapshot installed"), Milestone::kSnapshot},
     {"Recovering from snapshot backend", CoveragePoint("snapshot installed after a crash")},
-    {"not enough disk space for a second", CoveragePoint("backend removed to fit a snapshot")},
+    {"cannot fit a second", CoveragePoint("backend removed to fit a snapshot")},
     {"finished scheduled compaction", CoveragePoint("compaction finished"), Milestone::kCompaction},
     {"resume scheduled compaction", CoveragePoint("compaction resumed after a crash")},
     {"completed auto periodic compaction", CoveragePoint("compaction by the auto-compactor")},

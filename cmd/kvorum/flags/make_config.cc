@@ -110,6 +110,7 @@ void ResolveLimits(const FlagValues& values, server::Config& config) {
   config.compaction_sleep_interval = std::max(config.compaction_sleep_interval, Duration::zero());
   server::LogBounds& log = config.log_bounds;
   log.memory_bytes = config.MemoryFor(log.memory_bytes, 8);
+  log.snapshot_bytes = config.MemoryFor(log.snapshot_bytes, 8);
   log.uncommitted_bytes = config.MemoryFor(log.uncommitted_bytes, 8);
   log.inflight_bytes = config.MemoryFor(log.inflight_bytes, 16);
 }

@@ -112,11 +112,11 @@ Status VerifyBoltFile(Env& env, const std::string& path) {
   return mvcc::boltfile::CheckDatabaseRows(env, path);
 }
 
-// Builds the key index as a server does, which checks the records against the stored counters.
+// Checks the records against the stored counters, as a starting server does.
 Status VerifyBackendRecords(Env& env, const std::string& dir) {
   ASSIGN_OR_RETURN(std::unique_ptr<mvcc::Backend> backend,
                    mvcc::OpenBackend({.env = &env, .directory = dir, .read_only = true}));
-  return mvcc::Store::Open(std::move(backend), {}).status();
+  return mvcc::Store::Verify(*backend).status();
 }
 
 class DirectoryChecker {

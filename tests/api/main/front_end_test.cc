@@ -164,6 +164,12 @@ TEST_F(FrontEndSocketTest, Probes) {
   EXPECT_EQ(Body(Http("GET /livez")), "ok\n");
 }
 
+TEST_F(FrontEndSocketTest, MemberThatInstallsASnapshotIsAliveButNotReady) {
+  server_.read_error = server::Error::kRebuilding;
+  EXPECT_EQ(Http("GET /livez").substr(9, 3), "200");
+  EXPECT_EQ(Http("GET /readyz/serializable_read").substr(9, 3), "503");
+}
+
 TEST_F(FrontEndSocketTest, OnlyDiskConditionsFailReadinessAndNoneFailsLiveness) {
   for (const server::ConditionType type : server::ConditionTypes()) {
     const std::string name = server::ConditionName(type);

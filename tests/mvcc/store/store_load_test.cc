@@ -55,5 +55,49 @@ TEST_F(StoreLoadTest, BatchesKeepTheOrderOfEachKeysRevisions) {
   EXPECT_TRUE(state() == before);
 }
 
+TEST_F(StoreLoadTest, VerifyAcceptsTheSameRowCountsAsOpen) {
+  ChangeRandomKeys();
+  {
+    // The compaction keeps a tombstone at its own revision, and the put after it.
+    Put("edge", "");
+    WriteTxn txn = store_->Begin();
+    ASSERT_OK(txn.DeleteRange({"edge"}));
+    txn.Put("edge", "", LeaseId(0));
+    txn.End();
+  }
+  const Revision compacted = store_->current_revision();
+  const int64_t live = store_->key_count();
+  const Revision last = ChangeRandomKeys();
+  ASSERT_EQ(store_->Compact(compacted), Error::kNone);
+  CommitAndReopen();
+  const int64_t kept = live + 1 + last.value() - compacted.value();
+  const int64_t all = last.value();
+  for (const bool finished : {false, true}) {
+    for (const int64_t rows : {kept - 1, kept, kept + 1, all - 1, all, all + 1}) {
+      SCOPED_TRACE(StrCat(rows, finished ? " rows, finished" : " rows"));
+      store_.reset();
+      std::unique_ptr<Backend> backend = OpenStoreDir(DirOptions()).value();
+      if (finished) {
+        backend->batch().Put(Bucket::kMeta, kFinishedCompactKey, EncodeRowKey({compacted}));
+      }
+      ASSERT_OK(backend->Commit({}, {.current_revision = last, .key_rows = rows}));
+      ASSERT_OK(backend->Flush());
+      const Status verified = Store::Verify(*backend).status();
+      EXPECT_EQ(verified.ok(), finished ? rows == kept || rows == all : rows >= kept);
+      EXPECT_EQ(verified.code(), Store::Open(std::move(backend), {}).status().code());
+    }
+  }
+}
+
+// Such a history would violate an invariant of the index.
+TEST_F(StoreLoadTest, VerifyRejectsTwoRowsAtOneRevision) {
+  const Revision revision = Put("a", "");
+  Backend& backend = store_->backend();
+  backend.batch().Put(Bucket::kKey, EncodeRowKey({revision}, /*tombstone=*/true), "\n\001a");
+  ASSERT_OK(backend.Commit({}, {.current_revision = revision, .key_rows = 2}));
+  ASSERT_OK(backend.Flush());
+  EXPECT_CODE(kDataLoss, Store::Verify(backend).status());
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc

@@ -61,6 +61,14 @@ class StoreExchangeTest : public ::testing::Test {
            cluster_.at(cluster_.leader()).status().raft_applied_index;
   }
   void LimitDisk(uint64_t more_bytes) { env().SetDiskBytes(env().UsedBytes() + more_bytes); }
+  // Leaves room for the buffers of a build, and for `index_bytes`.
+  void LimitMemory(int64_t index_bytes) {
+    cluster_.nodes[late_]->memory = std::make_unique<MemoryLimit>(
+        1000 << 20, &cluster_.clock, [index_bytes] { return ((900 - 64) << 20) - index_bytes; });
+  }
+  int64_t LeadersIndexBytes() {
+    return cluster_.at(cluster_.leader()).state().store()->index_bytes();
+  }
   void ExpectEqual() {
     ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady() && Caught(); }));
     EXPECT_EQ(cluster_.HashKv(late_), cluster_.HashKv(cluster_.leader()));
@@ -89,6 +97,24 @@ class StoreExchangeTest : public ::testing::Test {
 TEST_F(StoreExchangeTest, SpaceForTwoCopiesIsEnough) {
   LimitDisk(kCopyBytes + kSlackBytes);
   ASSERT_OK(cluster_.Open(late_));
+  ExpectEqual();
+}
+
+TEST_F(StoreExchangeTest, SecondIndexThatFitsIsBuiltBesideTheFirst) {
+  LimitMemory(2 * LeadersIndexBytes());
+  ASSERT_OK(cluster_.Open(late_));
+  const std::shared_ptr<mvcc::Store> reader = late().state().store().GetReadable();
+  EXPECT_TRUE(cluster_.StepUntil([&] { return Caught(); }));
+}
+
+TEST_F(StoreExchangeTest, SecondIndexThatDoesNotFitAwaitsTheEndOfTheFirst) {
+  LimitMemory(LeadersIndexBytes());
+  ASSERT_OK(cluster_.Open(late_));
+  std::shared_ptr<mvcc::Store> reader = late().state().store().GetReadable();
+  ASSERT_TRUE(cluster_.StepUntil([&] { return Read() == Error::kRebuilding; }));
+  cluster_.StepFor(std::chrono::seconds(5));
+  EXPECT_EQ(late().state().store()->index_bytes(), 0);
+  reader.reset();
   ExpectEqual();
 }
 

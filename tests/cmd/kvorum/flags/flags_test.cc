@@ -432,6 +432,7 @@ TEST(FlagsTest, MemoryLimitLowersTheRaftLogBounds) {
   const server::Config config = Accept({"--memory-limit-bytes=268435456"});
   EXPECT_EQ(config.memory_limit_bytes, 256 << 20);
   EXPECT_EQ(config.log_bounds.memory_bytes, 32u << 20);
+  EXPECT_EQ(config.log_bounds.snapshot_bytes, 32u << 20);
   EXPECT_EQ(Accept({"--memory-limit-bytes=68719476736"}).log_bounds.memory_bytes,
             server::LogBounds().memory_bytes);
   for (const char* value : {"-1", "1000000"}) {
