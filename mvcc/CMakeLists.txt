@@ -35,6 +35,7 @@ kvorum_library(kvorum_mvcc
     backend/rocksdb_batch.cc
     backend/rocksdb_checkpoint.cc
     backend/rocksdb_options.cc
+    backend/row_samples.cc
     backend/row_summaries.cc
     backend/schema.cc
     backend/small_files.cc

@@ -92,7 +92,7 @@ class Batch {
 
 enum class PurgeResult {
   kRewrote,
-  kBusy,     // The candidate files are already being compacted. Retry shortly.
+  kBusy,     // The candidate files are being compacted or measured. Retry shortly.
   kNothing,  // No file has enough purgeable rows.
 };
 
@@ -183,7 +183,7 @@ class Backend {
   // Replaces the previous set. See compaction.h for when a row may be included.
   virtual void SetPurgeable(std::shared_ptr<const RevisionSet> dead) = 0;
   // Rewrites one SST file (or a few overlapping level-0 files) in which at least one row, and at
-  // least the fraction `dead_share` of the rows, is purgeable. This takes about 50 ms per 16 MB.
+  // least the fraction `dead_share` of the bytes, is purgeable. This takes about 50 ms per 16 MB.
   // With a share of 0, kNothing means that no purgeable row is left. Files with the highest dead
   // fraction come first, because a rewrite needs free space for the surviving rows. Returns
   // ResourceExhausted if no candidate fits. Without a candidate, it merges small files instead.

@@ -19,6 +19,8 @@ constexpr uint64_t kYoungBytes = 32 << 20;
 constexpr uint64_t kFileOverheadBytes = 64 << 10;
 // Estimated size of a row outside bucket `key`. Members, leases and users are always small.
 constexpr uint64_t kOtherRowBytes = 1 << 10;
+// A step samples no further file once it has read this much.
+constexpr uint64_t kSampleStepBytes = 16 << 20;
 
 std::string BaseName(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
@@ -37,13 +39,29 @@ StatusOr<bool> FilePurger::ReadRows(const std::vector<rocksdb::LiveFileMetaData>
   if (!std::all_of(files.begin(), files.end(), known)) {
     rocksdb::TablePropertiesCollection all;
     RETURN_IF_ERROR(FromRocksDb(db_.GetPropertiesOfAllTables(&all)));
-    rows_.clear();
+    std::map<std::string, FileRows> former = std::exchange(rows_, {});
     for (const auto& [path, properties] : all) {
-      rows_.emplace(BaseName(path), FileRows{.all = static_cast<int64_t>(properties->num_entries),
-                                             .history = ReadFileHistory(*properties)});
+      const std::string name = BaseName(path);
+      rows_[name] = {.properties = properties,
+                     .history = ReadFileHistory(*properties),
+                     .samples = std::move(former[name].samples)};
     }
   }
   return std::all_of(files.begin(), files.end(), known);
+}
+
+StatusOr<bool> FilePurger::Sample(const std::vector<rocksdb::LiveFileMetaData>& files,
+                                  const RevisionSet& dead) {
+  uint64_t bytes_read = 0;
+  for (const rocksdb::LiveFileMetaData& file : files) {
+    FileRows& rows = rows_.at(BaseName(file.name));
+    if (rows.samples || !rows.history) continue;
+    const int64_t dead_rows = DeadRows(*rows.history, dead);
+    if (dead_rows == 0 || dead_rows == rows.history->rows) continue;
+    if (bytes_read >= kSampleStepBytes) return false;
+    ASSIGN_OR_RETURN(rows.samples, RowSamples::Of(db_, *rows.properties, &bytes_read));
+  }
+  return true;
 }
 
 FilePurger::Candidate FilePurger::Evaluate(const rocksdb::LiveFileMetaData& file,
@@ -54,11 +72,15 @@ FilePurger::Candidate FilePurger::Evaluate(const rocksdb::LiveFileMetaData& file
                       .busy = file.being_compacted};
   const FileRows& rows = rows_.at(candidate.files.front());
   candidate.live_bytes = file.size;
-  if (!rows.history || rows.history->rows == 0) return candidate;
-  candidate.rows = rows.history->rows;
-  candidate.dead = DeadRows(*rows.history, dead);
-  const uint64_t others = static_cast<uint64_t>(rows.all - candidate.rows) * kOtherRowBytes;
-  const double live = static_cast<double>(file.size) * (1 - candidate.share());
+  if (!rows.history) return candidate;
+  const int64_t dead_rows = DeadRows(*rows.history, dead);
+  if (dead_rows == 0) return candidate;
+  candidate.has_dead_rows = true;
+  candidate.dead_share =
+      dead_rows < rows.history->rows && rows.samples ? rows.samples->DeadShare(dead) : 1;
+  const uint64_t others =
+      (rows.properties->num_entries - static_cast<uint64_t>(rows.history->rows)) * kOtherRowBytes;
+  const double live = static_cast<double>(file.size) * (1 - candidate.dead_share);
   candidate.live_bytes = std::min(file.size, others + static_cast<uint64_t>(live));
   return candidate;
 }
@@ -86,16 +108,22 @@ std::vector<FilePurger::Candidate> FilePurger::WeighAll(
     young.live_bytes += file.live_bytes;
     young.busy |= file.busy;
   };
+  double level_bytes = 0;
+  double dead_bytes = 0;
   for (const rocksdb::LiveFileMetaData* file : level0) {
     const Candidate one = Evaluate(*file, dead);
-    young.rows += one.rows;
-    young.dead += one.dead;
+    young.has_dead_rows |= one.has_dead_rows;
+    const FileRows& rows = rows_.at(one.files.front());
+    const double bytes = rows.history ? static_cast<double>(rows.properties->raw_value_size) : 0;
+    level_bytes += bytes;
+    dead_bytes += bytes * one.dead_share;
     if (young.bytes >= kYoungBytes) continue;
     young.files.push_back(one.files.front());
     first = std::min(first, file->smallestkey);
     last = std::max(last, file->largestkey);
     add(one);
   }
+  young.dead_share = dead_bytes / std::max(level_bytes, 1.0);
   // RocksDB also rewrites the overlapping level-1 files.
   for (const rocksdb::LiveFileMetaData& file : files) {
     if (file.level == 1 && file.smallestkey <= last && file.largestkey >= first) {
@@ -106,7 +134,7 @@ std::vector<FilePurger::Candidate> FilePurger::WeighAll(
   return candidates;
 }
 
-// Requires twice the estimated output, because rows vary in size and the disk has other users.
+// Requires twice the estimated output, because rows compress differently and the disk has other users.
 uint64_t FilePurger::SpaceNeededFor(const Candidate& candidate) const {
   if (candidate.live_bytes == 0) return 0;
   const bool lacked_space = candidate.files.front() == lacked_space_;
@@ -153,15 +181,17 @@ StatusOr<PurgeResult> FilePurger::PurgeDeadRows(const std::vector<rocksdb::LiveF
   if (dead == nullptr || dead->empty()) return PurgeResult::kNothing;
   ASSIGN_OR_RETURN(const bool complete, ReadRows(files));
   if (!complete) return PurgeResult::kBusy;
+  ASSIGN_OR_RETURN(const bool sampled, Sample(files, *dead));
+  if (!sampled) return PurgeResult::kBusy;
 
   std::vector<Candidate> candidates = WeighAll(files, *dead);
   std::erase_if(candidates,
-                [&](const Candidate& c) { return c.dead == 0 || c.share() < dead_share; });
+                [&](const Candidate& c) { return !c.has_dead_rows || c.dead_share < dead_share; });
   if (candidates.empty()) return PurgeResult::kNothing;
   std::erase_if(candidates, [](const Candidate& c) { return c.busy; });
   if (candidates.empty()) return PurgeResult::kBusy;
   std::sort(candidates.begin(), candidates.end(),
-            [](const Candidate& a, const Candidate& b) { return a.share() > b.share(); });
+            [](const Candidate& a, const Candidate& b) { return a.dead_share > b.dead_share; });
   ASSIGN_OR_RETURN(const uint64_t free, env_.FreeBytes(directory_));
   uint64_t minimum = UINT64_MAX;
   for (const Candidate& candidate : candidates) {

@@ -1,8 +1,8 @@
 #pragma once
-// FilePurger finds SST files with many dead rows (see purge_filter.h) and has RocksDB compact them.
+// FilePurger has RocksDB compact the SST files in which dead rows (purge_filter.h) take much space.
 //
 // A rewrite needs free space for the surviving rows until the old file is deleted. That size is
-// estimated from the fraction of live rows. If the estimate was too low, the next attempt requires
+// estimated from samples (row_samples.h). If the estimate was too low, the next attempt requires
 // space for the whole file. On a nearly full disk, files with only dead rows are therefore purged
 // first.
 //
@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,6 +21,7 @@
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/purge_filter.h"
+#include "mvcc/backend/row_samples.h"
 
 namespace kvorum::mvcc {
 
@@ -34,24 +36,24 @@ class FilePurger {
 
  private:
   struct FileRows {
-    int64_t all = 0;                     // Rows of all buckets.
+    std::shared_ptr<const rocksdb::TableProperties> properties;
     std::optional<FileHistory> history;  // Unset if the file has no rows of bucket `key`.
+    std::optional<RowSamples> samples;   // Set once some of those rows, but not all, are dead.
   };
   struct Candidate {
     std::vector<std::string> files;
     int output_level = 0;
     uint64_t bytes = 0;       // Total size of the input files.
     uint64_t live_bytes = 0;  // Estimated size of the surviving rows.
-    int64_t rows = 0;         // Rows of bucket `key`.
-    int64_t dead = 0;
-    bool busy = false;  // True if one of the files is being compacted.
-
-    double share() const {
-      return rows == 0 ? 0.0 : static_cast<double>(dead) / static_cast<double>(rows);
-    }
+    bool has_dead_rows = false;
+    double dead_share = 0;  // Estimated fraction of the bytes of bucket `key`.
+    bool busy = false;      // True if one of the files is being compacted.
   };
   // Updates `rows_` to cover `files`. Returns false if one of them has already been deleted.
   StatusOr<bool> ReadRows(const std::vector<rocksdb::LiveFileMetaData>& files);
+  // Samples the files that need it. Returns false if some are left for the next call.
+  StatusOr<bool> Sample(const std::vector<rocksdb::LiveFileMetaData>& files,
+                        const RevisionSet& dead);
   Candidate Evaluate(const rocksdb::LiveFileMetaData& file, const RevisionSet& dead) const;
   // Returns all candidates. The level-0 files form a single candidate.
   std::vector<Candidate> WeighAll(const std::vector<rocksdb::LiveFileMetaData>& files,

@@ -15,7 +15,7 @@ namespace kvorum::mvcc {
 
 namespace {
 
-// An SST file is rewritten when at least this fraction of its rows is dead.
+// An SST file is rewritten when at least this fraction of its bytes is dead.
 constexpr double kPurgeDeadShare = 0.3;
 
 // When the dead set exceeds its limit, all files with dead rows are rewritten so that the set can

@@ -205,6 +205,38 @@ TEST_F(CompactionTest, PurgeResumesAfterARestart) {
   EXPECT_EQ(RowsInBackend(), 1);
 }
 
+TEST_F(CompactionTest, AFewLargeDeadValuesArePurged) {
+  for (int i = 0; i < 16; ++i) {
+    Put("large", std::string(50'000, 'x'));
+    for (int j = 0; j < 3; ++j) Put("small" + std::to_string(3 * i + j), "1");
+  }
+  CompactAt(store_->current_revision());
+  EXPECT_EQ(RowsInBackend(), 3 * 16 + 1);
+}
+
+// So many small rows leave the file without row summaries.
+TEST_F(CompactionTest, ARestartPurgesLargeDeadValuesAmongManySmallRows) {
+  for (int i = 0; i < 2000; ++i) Put("small" + std::to_string(i), "1");
+  for (int i = 0; i < 4; ++i) Put("large", std::string(100'000, 'x'));
+  ASSERT_EQ(store_->Compact(store_->current_revision()), Error::kNone);
+  FinishIndex();
+  compactor_.reset();
+  CommitAndReopen();
+  EXPECT_EQ(RowsInBackend(), 2004);
+  NewCompactor();
+  Finish();
+  EXPECT_EQ(RowsInBackend(), 2001);
+}
+
+TEST_F(CompactionTest, LargeLiveValuesAreNotRewrittenForSmallDeadOnes) {
+  Put("large", std::string(500'000, 'x'));
+  for (int i = 0; i < 100; ++i) Put("small", "1");
+  CompactAt(store_->current_revision());
+  EXPECT_EQ(RowsInBackend(), 101);
+  Defragment();
+  EXPECT_EQ(RowsInBackend(), 2);
+}
+
 // This case is why the dead set is persisted.
 TEST_F(CompactionTest, KeyStaysDeletedThoughItsTombstoneWasPurgedFirst) {
   Put("a", "1");
