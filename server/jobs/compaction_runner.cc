@@ -29,7 +29,6 @@ TimePoint CompactionRunner::Step(TimePoint now) {
   }
   mvcc::Compactor& compactor = compactor_.Get();
   if (generation_ != compactor_.generation()) {
-    if (generation_ > 0) Resume([](Revision) { return true; });
     generation_ = compactor_.generation();
     paused_until_ = TimePoint();
   }

@@ -31,7 +31,7 @@ struct CompactionPace {
 };
 
 // Owns the Compactor of the current store. When the store is replaced, requests that waited for a
-// compaction of the old one can complete, because the new store was built without compacted rows.
+// compaction of the old one wait for the new one, because a checkpoint can hold compacted rows.
 // Used only on the maintenance stage.
 class CurrentCompactor {
  public:

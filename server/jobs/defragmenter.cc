@@ -30,8 +30,6 @@ bool Defragmenter::Begin(TimePoint now) {
     waiting_ = std::exchange(next_, {});
   }
   running_ = true;
-  options_.compactor->Get();
-  generation_ = options_.compactor->generation();
   in_flight.Set(1);
   began_ = now;
   readers_only_since_ = now;
@@ -50,12 +48,9 @@ TimePoint Defragmenter::Step(TimePoint now) {
     absl::MutexLock lock(&mutex_);
     if (closed_) return TimePoint::max();
   }
-  options_.compactor->Get();
-  if (options_.compactor->generation() != generation_) {
-    End(Error::kOk);  // The replacement store was freshly built and needs no defragmentation.
-    return now;
-  }
   const mvcc::Compactor& compactor = options_.compactor->Get();
+  generation_ = options_.compactor->generation();
+  if (options_.store->GetReadable() == nullptr) return now + kRetryInterval;
   if (compactor.Unfinished() && compactor.WaitsForSpace()) {
     return GiveUp(now, absl::ResourceExhaustedError(
                            "not enough disk space to finish the pending compaction first"));
@@ -82,6 +77,9 @@ TimePoint Defragmenter::RewriteOne(TimePoint now) {
   if (!progress.ok()) Fatal("failed to defragment the backend", {{"error", progress.status()}});
   if (*progress == Progress::kWaitFiles) return now + kRetryInterval;
   if (*progress == Progress::kMore) return AfterPause(*options_.clock, chunk_began);
+  // A store that has arrived during this step needs its own pass.
+  options_.compactor->Get();
+  if (options_.compactor->generation() != generation_) return now;
   const TimePoint after = options_.clock->Now();
 
   const Sizes sizes = SizesNow();

@@ -4,7 +4,8 @@
 // It rewrites SST files one at a time and then sleeps as long as the rewrite took, so writers keep
 // at least half of the disk and CPU, and compactions can run in between. A run first waits for
 // earlier compactions, because it reclaims the space that they free. If those are blocked by a slow
-// reader, it waits at most kReaderGrace.
+// reader, it waits at most kReaderGrace. If a snapshot from the leader replaces the store, the run
+// continues on the new one, because a checkpoint can hold compacted rows.
 //
 // There is one run at a time, and a request that arrives during a run joins the next. Step runs on
 // the maintenance stage; the other methods are thread-safe.
@@ -76,7 +77,7 @@ class Defragmenter final : public Job {
 
   // State of the current run. Accessed only by the maintenance stage.
   bool running_ = false;
-  uint64_t generation_ = 0;  // Identifies the store being defragmented.
+  uint64_t generation_ = 0;  // Identifies the store at the start of the current step.
   TimePoint began_;
   TimePoint readers_only_since_;
   Sizes before_;

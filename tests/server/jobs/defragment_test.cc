@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "base/strings.h"
+#include "server/wait/internal_call.h"
 #include "tests/server/member_harness.h"
 
 namespace kvorum::server {
@@ -35,6 +36,28 @@ class DefragmentTest : public ::testing::Test {
     auto it = member_.server->state().store()->backend().NewIterator(mvcc::Bucket::kKey);
     for (; it->Valid(); it->Next()) ++rows;
     return rows;
+  }
+  // Returns a backend with the current files, as a checkpoint from the leader provides it.
+  std::unique_ptr<mvcc::Backend> OpenCheckpoint() {
+    const auto checkpoint = member_.server->state().store()->backend().NewCheckpoint().value();
+    EXPECT_OK(member_.env.CreateDirs("/copy"));
+    for (size_t i = 0; i < checkpoint->files().size(); ++i) {
+      const auto& [name, bytes] = checkpoint->files()[i];
+      EXPECT_OK(
+          member_.env.WriteFile(JoinPath("/copy", name), checkpoint->Read(i, 0, bytes).value()));
+    }
+    return mvcc::OpenBackend({.env = &member_.env, .directory = "/copy"}).value();
+  }
+  // Replaces the store while `call` is pending, and waits for the call.
+  void InstallDuring(const TestWait& call, std::unique_ptr<mvcc::Backend> checkpoint) {
+    ASSERT_OK(member_.server->state().UsePlaceholderStore());
+    member_.clock.Advance(Defragmenter::kRetryInterval);
+    member_.StepUntilIdle();
+    EXPECT_FALSE(call.done());
+    ASSERT_OK(member_.server->state().Replace(std::move(checkpoint)));
+    member_.server->WaitCompacted(NewInternalWait([](Error) {}));  // Wakes the compaction job.
+    ASSERT_TRUE(member_.StepUntil([&] { return call.done(); }));
+    EXPECT_EQ(call.error, Error::kOk);
   }
 
   MemberHarness member_;
@@ -114,6 +137,31 @@ TEST_F(DefragmentTest, RequestDuringARunJoinsTheNextRun) {
   EXPECT_TRUE(first.done());
   ASSERT_TRUE(member_.StepUntil([&] { return second.done(); }));
   EXPECT_EQ(second.error, Error::kOk);
+}
+
+TEST_F(DefragmentTest, ContinuesOnACheckpointThatInterruptsIt) {
+  WriteHistory(20);
+  const auto former = member_.server->state().store().Get();
+  const auto reader = former->HoldRemovals();
+  ASSERT_EQ(member_.Compact(member_.server->revision().value()), Error::kOk);
+  TestWait call;
+  member_.server->Defragment(&call);
+  member_.StepUntilIdle();
+  InstallDuring(call, OpenCheckpoint());
+  EXPECT_EQ(RowsOnDisk(), 100);
+  const ServerStatus status = member_.server->status();
+  EXPECT_EQ(status.db_size_bytes, status.db_size_in_use_bytes);
+}
+
+TEST_F(DefragmentTest, PhysicalCompactionContinuesOnACheckpointToo) {
+  WriteHistory(200);
+  const auto former = member_.server->state().store().Get();
+  const auto reader = former->HoldRemovals();
+  ASSERT_EQ(member_.Compact(member_.server->revision().value()), Error::kOk);
+  TestWait call;
+  member_.server->WaitCompacted(&call);
+  InstallDuring(call, OpenCheckpoint());
+  EXPECT_EQ(RowsOnDisk(), 100);
 }
 
 TEST_F(DefragmentTest, AbandonedCallIsNotResumed) {
