@@ -115,6 +115,7 @@ kvorum_library(kvorum_server
     jobs/revision_compactor.cc
     jobs/set_aside.cc
     jobs/version_monitor.cc
+    jobs/wal_purger.cc
     membership/etcd_releases.cc
     membership/initial_cluster.cc
     membership/member_table.cc

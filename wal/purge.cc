@@ -26,6 +26,21 @@ bool IsNumberedName(std::string_view name, std::string_view suffix) {
          is_hex(name.substr(kDigits + 1, kDigits));
 }
 
+StatusOr<bool> PurgeFile(Env& env, const std::string& path, PurgeGuard guard) {
+  // The lock is held until the file is deleted, so that no process can open the WAL with it.
+  const auto lock = TakeLock(env, path, guard);
+  if (!lock.ok()) {
+    // The Wal holds locks on the segments that a start needs.
+    const bool in_use = absl::IsFailedPrecondition(lock.status());
+    if (in_use) LOG_DEBUG("skipped purging a file that is in use", {"path", path});
+    if (!in_use) LOG_WARN("failed to lock file", {"path", path}, {"error", lock.status()});
+    return false;
+  }
+  RETURN_IF_ERROR(env.RemoveFile(path));
+  LOG_INFO("purged", {"path", path});
+  return true;
+}
+
 StatusOr<std::vector<std::string>> PurgeFiles(Env& env, const std::string& dir,
                                               std::string_view suffix, size_t max_files,
                                               PurgeGuard guard) {
@@ -33,19 +48,10 @@ StatusOr<std::vector<std::string>> PurgeFiles(Env& env, const std::string& dir,
   std::erase_if(names, [&](const std::string& name) { return !IsNumberedName(name, suffix); });
   const size_t surplus = max_files > 0 && names.size() > max_files ? names.size() - max_files : 0;
   for (size_t i = 0; i < surplus; ++i) {
-    const std::string path = JoinPath(dir, names[i]);
-    // The lock is held until the file is deleted, so that no process can open the WAL with it.
-    const auto lock = TakeLock(env, path, guard);
-    if (!lock.ok()) {
-      // The Wal normally holds locks on the segments that followers may need.
-      const bool in_use = absl::IsFailedPrecondition(lock.status());
-      if (in_use) LOG_DEBUG("skipped purging a file that is in use", {"path", path});
-      if (!in_use) LOG_WARN("failed to lock file", {"path", path}, {"error", lock.status()});
-      names.resize(i);
-      return names;
-    }
-    RETURN_IF_ERROR(env.RemoveFile(path));
-    LOG_INFO("purged", {"path", path});
+    ASSIGN_OR_RETURN(const bool purged, PurgeFile(env, JoinPath(dir, names[i]), guard));
+    if (purged) continue;
+    names.resize(i);
+    return names;
   }
   names.resize(surplus);
   return names;

@@ -18,6 +18,9 @@ enum class PurgeGuard { kNone, kStopAtLockedFile };
 // snapshot files.
 bool IsNumberedName(std::string_view name, std::string_view suffix);
 
+// Deletes one file. Returns false, and keeps the file, if `guard` requires a lock that is not free.
+StatusOr<bool> PurgeFile(Env& env, const std::string& path, PurgeGuard guard);
+
 // Deletes the oldest files with a numbered name until at most `max_files` remain; 0 means
 // unlimited. Other files are neither counted nor deleted. Returns the deleted names. The deletions
 // are not synced, because a file that reappears after a crash is simply purged again.

@@ -33,6 +33,7 @@ void Attach(const server::ExtensionHost& host) {
       .peers = host.deps.peers,
       .ready = host.ready,
       .leads = [&raft = host.raft] { return raft.is_leader(); },
+      .lacks_space = host.lacks_space,
       .applied = [&apply = host.apply] { return apply.applied(); },
       .defragment =
           [&member](server::OnDone done) {

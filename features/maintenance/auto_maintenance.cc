@@ -39,6 +39,8 @@ std::string_view DescribeDefragmentReason(DefragmentPolicy::Reason reason) {
       return "at least half of the database is unused";
     case DefragmentPolicy::Reason::kNearQuota:
       return "the database is close to its quota";
+    case DefragmentPolicy::Reason::kDiskFull:
+      return "the disk is full";
     case DefragmentPolicy::Reason::kAlarm:
       break;
   }
@@ -122,7 +124,8 @@ TimePoint AutoMaintenance::Step(TimePoint now) {
   const SpaceState space{.size_bytes = store->size_bytes(),
                          .in_use_bytes = store->size_in_use_bytes(),
                          .quota_bytes = quota == 0 ? server::kDefaultQuotaBytes : quota,
-                         .alarm = deps_.alarms->Any(etcdserverpb::NOSPACE)};
+                         .alarm = deps_.alarms->Any(etcdserverpb::NOSPACE),
+                         .disk_full = deps_.lacks_space()};
   StepCompaction(space, store->compacted_revision(), now);
   StepDefragmentation(space, now);
   StepDisarm(space, now);

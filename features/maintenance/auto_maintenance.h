@@ -64,6 +64,7 @@ class AutoMaintenance final : public server::Job {
     server::Peers* peers = nullptr;                    // Null if there are no peers.
     std::function<bool()> ready;  // Returns false while the WAL is being replayed.
     std::function<bool()> leads;
+    std::function<bool()> lacks_space;
     std::function<Index()> applied;
     // These call back exactly once, on any thread.
     std::function<void(server::OnDone)> defragment;

@@ -44,6 +44,10 @@ std::optional<DefragmentPolicy::Reason> ReasonToDefragment(const SpaceState& spa
       unused > PercentOfQuota(quota, kWorthwhilePercent)) {
     return Reason::kNearQuota;
   }
+  // The volume may be smaller than the quota, so the current size takes the quota's place.
+  if (space.disk_full && unused > PercentOfQuota(space.size_bytes, kWorthwhilePercent)) {
+    return Reason::kDiskFull;
+  }
   if (unused >= space.in_use_bytes &&
       unused >= std::min(kRoutineUnusedBytes, PercentOfQuota(quota, kRoutineUnusedPercent))) {
     return Reason::kUnusedSpace;
@@ -95,7 +99,7 @@ bool EarlyCompactionPolicy::Decide(const SpaceState& space, TimePoint now) {
   lowest_in_use_bytes_ = std::min(lowest_in_use_bytes_, space.in_use_bytes);
   if (now < allowed_from_) return false;
   // The alarm may be that of a member with a smaller quota.
-  if (space.alarm) return true;
+  if (space.alarm || space.disk_full) return true;
   return space.in_use_bytes >= PercentOfQuota(space.quota_bytes, kCompactEarlyPercent) &&
          space.in_use_bytes - lowest_in_use_bytes_ >
              PercentOfQuota(space.quota_bytes, kWorthwhilePercent);

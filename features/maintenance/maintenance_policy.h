@@ -24,6 +24,7 @@ struct SpaceState {
   int64_t in_use_bytes = 0;
   int64_t quota_bytes = 0;  // Negative if unlimited.
   bool alarm = false;       // True if any member has a NOSPACE alarm.
+  bool disk_full = false;   // True if this member rejects writes for lack of disk space.
 };
 
 // Decides when a member defragments its database.
@@ -33,6 +34,7 @@ class DefragmentPolicy {
     kUnusedSpace,  // Half of the database is unused.
     kNearQuota,    // The database is close to its quota, and a part of it is unused.
     kAlarm,        // The NOSPACE alarm can be cleared only after a defragmentation.
+    kDiskFull,     // The disk is full, and a part of the database is unused.
   };
 
   // Returns the reason to start a run now, if there is one. `rank` is the member's position among

@@ -18,6 +18,7 @@
 #include "server/snapshot/check_received_database.h"
 #include "server/version.h"
 #include "server/wait/internal_call.h"
+#include "wal/segment.h"
 #include "wal/snap/snap_db.h"
 
 namespace kvorum::server {
@@ -25,9 +26,17 @@ namespace {
 
 class SnapDbWriter final : public peer::SnapshotReceiver {
  public:
-  SnapDbWriter(Env& env, Index index, std::unique_ptr<wal::snap::SnapDbReceiver> file)
-      : env_(env), index_(index), file_(std::move(file)) {}
-  Status Write(std::string_view bytes) override { return file_->Append(bytes); }
+  SnapDbWriter(Env& env, Index index, std::unique_ptr<wal::snap::SnapDbReceiver> file,
+               std::function<void()> on_lacks_space)
+      : env_(env),
+        index_(index),
+        file_(std::move(file)),
+        on_lacks_space_(std::move(on_lacks_space)) {}
+  Status Write(std::string_view bytes) override {
+    Status written = file_->Append(bytes);
+    if (absl::IsResourceExhausted(written)) on_lacks_space_();
+    return written;
+  }
   // Once the snapshot is accepted, the WAL depends on it and the store has no other source. A
   // damaged snapshot is therefore rejected now, while the sender can still send another.
   Status Commit() override {
@@ -43,7 +52,19 @@ class SnapDbWriter final : public peer::SnapshotReceiver {
   Env& env_;
   const Index index_;
   const std::unique_ptr<wal::snap::SnapDbReceiver> file_;
+  const std::function<void()> on_lacks_space_;
 };
+
+// Returns true if purging the WAL can make space for the checkpoint. The last segment stays, and
+// the space of another is reserved.
+bool FitsWithoutOldSegments(const peer::CheckpointOffer& offer, const PeerService::Deps& deps) {
+  const uint64_t segment_bytes = deps.config->log_bounds.segment_bytes;
+  uint64_t needed = 2 * segment_bytes;
+  for (const peer::CheckpointOffer::File& file : offer.files) needed += file.bytes;
+  const auto segments = wal::ListSegments(*deps.env, deps.paths.wal);
+  const StatusOr<uint64_t> free = deps.env->FreeBytes(deps.paths.member);
+  return segments.ok() && free.ok() && needed <= *free + segments->size() * segment_bytes;
+}
 
 // Returns false if no release applies this kind of request differently, which saves parsing it.
 bool NeedsScreening(RequestKind kind, ReplicatedState& state) {
@@ -325,7 +346,17 @@ StatusOr<std::unique_ptr<peer::SnapshotReceiver>> PeerService::BeginSnapshot(
   ASSIGN_OR_RETURN(auto file,
                    wal::snap::SnapDbReceiver::Create(*deps_.env, deps_.paths.snap, index,
                                                      deps_.config->log_bounds.segment_bytes));
-  return std::make_unique<SnapDbWriter>(*deps_.env, index, std::move(file));
+  return std::make_unique<SnapDbWriter>(*deps_.env, index, std::move(file),
+                                        deps_.on_snapshot_lacks_space);
+}
+
+StatusOr<peer::CheckpointReception> PeerService::BeginCheckpoint(
+    const peer::CheckpointOffer& offer) {
+  StatusOr<peer::CheckpointReception> reception = checkpoints_.Begin(offer);
+  if (absl::IsResourceExhausted(reception.status()) && FitsWithoutOldSegments(offer, deps_)) {
+    deps_.on_snapshot_lacks_space();
+  }
+  return reception;
 }
 
 // ---- Peer requests ------------------------------------------------------------------------------

@@ -65,6 +65,8 @@ class PeerService final : public peer::Handler {
     std::vector<MemberInfo> remotes;  // Peers to add besides the known members.
     // Called once when this member is permanently removed. The member exits a second later.
     std::function<void()> on_removed;
+    // Called when a snapshot from the leader is refused because it does not fit on the disk.
+    std::function<void()> on_snapshot_lacks_space;
   };
   explicit PeerService(const Deps& deps);
 
@@ -101,9 +103,7 @@ class PeerService final : public peer::Handler {
   void OnDuplicateMemberGone(MemberId id) override;
   StatusOr<std::unique_ptr<peer::SnapshotReceiver>> BeginSnapshot(
       const raft::Message& message) override;
-  StatusOr<peer::CheckpointReception> BeginCheckpoint(const peer::CheckpointOffer& offer) override {
-    return checkpoints_.Begin(offer);
-  }
+  StatusOr<peer::CheckpointReception> BeginCheckpoint(const peer::CheckpointOffer& offer) override;
   std::vector<MemberInfo> Members() override;
   peer::Versions GetVersions() override;
   peer::SpaceReport GetSpace() override;

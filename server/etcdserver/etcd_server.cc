@@ -157,11 +157,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
                   .last = recovered.snapshot_index,
                   .bytes_since_last = recovered.log_bytes},
                  state_->store(), state_->membership(),
-                 [this](WalStage::LocalSnapshot own) {
-                   // Releases only WAL segments that neither the store nor a follower needs.
-                   own.release_to = std::min(own.release_to, raft_.first_index());
-                   downgrade_files_.Take(std::move(own));
-                 }),
+                 [this](WalStage::LocalSnapshot own) { downgrade_files_.Take(std::move(own)); }),
       applier_(*state_, config.quota_backend_bytes, [this] { corruption_.OnDivergentEntry(); }),
       apply_(ApplyOptions(), ApplyOutput()),
       watch_(state_->watches(), *deps.clock),
@@ -247,7 +243,8 @@ void EtcdServer::EndCalls() {
 }
 
 WalStage::Output EtcdServer::WalOutput() {
-  return {.on_durable = [this](WalStage::Durable done) { raft_.OnDurable(std::move(done)); }};
+  return {.on_durable = [this](WalStage::Durable done) { raft_.OnDurable(std::move(done)); },
+          .on_segments_changed = [this] { wal_purger_.RunSoon(); }};
 }
 
 TimeoutReason::Deps EtcdServer::TimeoutDeps() {

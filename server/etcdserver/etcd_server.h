@@ -40,6 +40,7 @@
 #include "server/jobs/publisher.h"
 #include "server/jobs/release_check.h"
 #include "server/jobs/version_monitor.h"
+#include "server/jobs/wal_purger.h"
 #include "server/server.h"
 #include "server/stages/apply_stage.h"
 #include "server/stages/delayed_calls.h"
@@ -212,6 +213,7 @@ class EtcdServer final : public Server {
   ReleaseCheck::Deps ReleaseCheckDeps();
   DifferenceReporter::Deps DifferenceReporterDeps();
   DowngradeFiles::Deps DowngradeFilesDeps();
+  WalPurger::Deps WalPurgerDeps();
   LeaseScheduler::Deps LeaseSchedulerDeps();
   CorruptionChecks::Deps CorruptionChecksDeps();
   Defragmenter::Options DefragmenterOptions();
@@ -291,6 +293,7 @@ class EtcdServer final : public Server {
   ReleaseCheck release_check_{ReleaseCheckDeps()};
   DifferenceReporter differences_{DifferenceReporterDeps()};
   DowngradeFiles downgrade_files_;
+  WalPurger wal_purger_{WalPurgerDeps()};
   DelayedCalls delayed_;
   LeaseCalls leases_;
   MemberCalls members_;

@@ -34,7 +34,10 @@ DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
           .store = &state_->store(),
           .clock = deps_.clock,
           .log = &wal_,
-          .flush = [this] { flush_job_->RunSoon(); }};
+          .on_low = [this] {
+            flush_job_->RunSoon();
+            wal_purger_.RunSoon();
+          }};
 }
 
 HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {
@@ -136,7 +139,8 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
           .directories = &directory_ids_,
           .delayed = &delayed_,
           .remotes = std::move(remotes),
-          .on_removed = [this] { OnRemoved(); }};
+          .on_removed = [this] { OnRemoved(); },
+          .on_snapshot_lacks_space = [this] { wal_purger_.OnSnapshotLacksSpace(); }};
 }
 
 LeaderTransfers::Deps EtcdServer::LeaderTransfersDeps() {
@@ -207,6 +211,28 @@ DowngradeFiles::Deps EtcdServer::DowngradeFilesDeps() {
           .snapshots = &snapshots_,
           .save = [this](WalStage::LocalSnapshot own) { wal_.Push(std::move(own)); },
           .request_commit = [this] { apply_.RequestCommit(); }};
+}
+
+WalPurger::Deps EtcdServer::WalPurgerDeps() {
+  const auto needs = [this]() -> WalPurger::Needs {
+    const bool exports = config_.snap_db_on_stop || state_->membership().at_former_release();
+    // Partly filled pages make a bbolt file up to twice as large as its records.
+    const auto file_bytes = 2 * static_cast<uint64_t>(state_->store()->size_in_use_bytes());
+    return {.applied = apply_.applied(),
+            .first_locked = wal_.first_locked_segment(),
+            .followers_from = raft_.first_index(),
+            .extensions_from = extensions_.FirstNeededEntry(),
+            .spare_bytes = wal_.spare_bytes(),
+            .export_bytes = exports ? file_bytes : 0};
+  };
+  return {.env = deps_.env,
+          .paths = DataPaths::Of(config_),
+          .max_wals = config_.max_wals,
+          .needs = needs,
+          .request_snapshot = [this](Index index) {
+            snapshots_.WantAt(index);
+            apply_.RequestCommit();
+          }};
 }
 
 LeaseScheduler::Deps EtcdServer::LeaseSchedulerDeps() {

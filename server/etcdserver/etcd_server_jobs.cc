@@ -71,6 +71,7 @@ void EtcdServer::AddJobs() {
   maintenance_.Add(compactions_);
   maintenance_.Add(defragmenter_);
   maintenance_.Add(downgrade_files_);
+  maintenance_.Add(wal_purger_);
   maintenance_.Add([this](TimePoint now) { return PurgeFiles(now); });
   maintenance_.Add(exchange_);
   maintenance_.Add(peers_.checkpoint_inbox());
@@ -177,15 +178,8 @@ TimePoint EtcdServer::AdvanceTicks(TimePoint now, TimePoint* until) {
 TimePoint EtcdServer::PurgeFiles(TimePoint now) {
   Env& env = *deps_.env;
   const DataPaths paths = DataPaths::Of(config_);
-  const auto report = [](const StatusOr<std::vector<std::string>>& purged) {
-    if (!purged.ok()) {
-      LOG_WARN("failed to purge files", {"error", purged.status()});
-      return;
-    }
-    for (const std::string& name : *purged) LOG_INFO("purged", {"path", name});
-  };
-  report(wal::PurgeSegments(env, paths.wal, config_.max_wals));
-  report(wal::snap::PurgeSnapFiles(env, paths.snap, config_.max_snapshots));
+  const Status purged = wal::snap::PurgeSnapFiles(env, paths.snap, config_.max_snapshots).status();
+  if (!purged.ok()) LOG_WARN("failed to purge files", {"error", purged});
   // Removes received snapshot files that Raft did not use, once the flushed store covers them.
   const StatusOr<Index> flushed = state_->store()->backend().FlushedIndex();
   if (flushed.ok()) {

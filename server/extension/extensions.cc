@@ -1,5 +1,7 @@
 #include "server/extension/extensions.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 
 namespace kvorum::server {
@@ -29,6 +31,12 @@ void Extensions::CollectMetrics(metrics::Samples* samples) const {
 
 void Extensions::Describe(kvorumpb::DescribeResponse* response) const {
   for (const auto& extension : owned_) extension->Describe(response);
+}
+
+Index Extensions::FirstNeededEntry() const {
+  Index first(UINT64_MAX);
+  for (const auto& extension : owned_) first = std::min(first, extension->FirstNeededEntry());
+  return first;
 }
 
 void Extensions::ProbeDisks(Duration max_age, std::vector<Condition>* suspected) const {

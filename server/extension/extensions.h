@@ -36,6 +36,7 @@ class Extensions {
   void Stop();
   void CollectMetrics(metrics::Samples* samples) const;
   void Describe(kvorumpb::DescribeResponse* response) const;
+  Index FirstNeededEntry() const;  // Returns the minimum.
   void ProbeDisks(Duration max_age, std::vector<Condition>* suspected) const;
   void OnTransferRequested(MemberId target, Term term) const;
   int64_t RankSuccessor(MemberId voter) const;  // Returns the sum.

@@ -7,6 +7,14 @@
 #include "base/strings.h"
 
 namespace kvorum::server {
+namespace {
+
+bool SegmentFits(Env& env, const std::string& dir) {
+  return env.FreeBytes(dir).value_or(0) >= wal::kSegmentBytes &&
+         env.FreeInodes(dir).value_or(std::nullopt) != uint64_t{0};
+}
+
+}  // namespace
 
 bool DiskSpaceGuard::Refuses(int64_t cost) {
   if (cost == 0) return false;
@@ -51,7 +59,8 @@ DiskSpaceGuard::Deficit DiskSpaceGuard::Measure(int64_t left) {
   const bool wal_nearly_full = log.free_bytes() < kReservedWalBytes;
   if (wal_nearly_full && shared)
     lacking = std::max(lacking, int64_t{wal::kSegmentBytes} + 1 - left);
-  const bool of_wal = wal_nearly_full && !shared && lacking <= 0;
+  const bool of_wal =
+      wal_nearly_full && !shared && lacking <= 0 && !SegmentFits(*options_.env, options_.paths.wal);
   Deficit lack{.low = lacking > 0 || of_wal,
                .directory = of_wal ? options_.paths.wal : store_directory_};
   if (!lack.low) return !shared && log.writes_need_space() ? MeasureWalDisk() : lack;
@@ -100,7 +109,7 @@ void DiskSpaceGuard::Update() {
     LOG_WARN("disk space is low; rejecting requests that need more space",
              {"directory", lack.directory}, {"free-bytes", lack.free_bytes},
              {"needed-bytes", lack.needed_bytes});
-    options_.flush();  // Much of the shortage may be space reserved for the memtables.
+    options_.on_low();
   } else {
     LOG_INFO("disk space is available again; accepting all requests", {"directory", lack.directory},
              {"free-bytes", options_.env->FreeBytes(lack.directory).value_or(0)});

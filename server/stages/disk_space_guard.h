@@ -46,8 +46,8 @@ class DiskSpaceGuard {
     const StoreSlot* store = nullptr;
     const Clock* clock = nullptr;
     WalStage* log = nullptr;
-    // Requests a flush of the store's memtables.
-    std::function<void()> flush;
+    // Called when rejections start. Flushing the memtables and purging the WAL may end them.
+    std::function<void()> on_low;
   };
   // Everything that the options point to must outlive this.
   explicit DiskSpaceGuard(Options options) : options_(std::move(options)) {}

@@ -20,7 +20,7 @@ LocalSnapshots::LocalSnapshots(const Options& options, const StoreSlot& store,
 }
 
 bool LocalSnapshots::IsDue(Index applied) const {
-  if (wanted_) return true;
+  if (wanted_ || applied.value() >= wanted_at_) return true;
   if (applied <= last_) return false;
   if (bytes_ >= options_.bytes) return true;
   return applied - last_ > options_.entries && bytes_ >= min_bytes_.load(std::memory_order_relaxed);
@@ -43,6 +43,9 @@ void LocalSnapshots::OnCommitted(Index applied, Term term, uint64_t bytes) {
   if (!status.ok()) Fatal("failed to flush the backend", {{"error", status}});
   bytes_ = 0;
   wanted_ = false;
+  if (uint64_t at = wanted_at_; at <= applied.value()) {
+    wanted_at_.compare_exchange_strong(at, UINT64_MAX);
+  }
   OnFlushed();  // The store may already be flushed.
 }
 
@@ -54,9 +57,7 @@ void LocalSnapshots::OnFlushed() {
   const Index index(pending_->metadata().index());
   if (*flushed < index) return;
   last_ = index;
-  // The store is durable at least up to the snapshot, so the snapshot's index limits the WAL
-  // release.
-  save_({.snapshot = *std::exchange(pending_, std::nullopt), .release_to = index});
+  save_({.snapshot = *std::exchange(pending_, std::nullopt)});
 }
 
 void LocalSnapshots::OnInstalled(Index index) {

@@ -49,6 +49,9 @@ class LocalSnapshots {
   }
   // Forces a snapshot at the next commit, regardless of the thresholds. Thread-safe.
   void Want() { wanted_.store(true); }
+  // Makes a snapshot due once `index` is applied. Unlike Want, it does not replace a pending
+  // snapshot, so frequent calls cannot postpone every one. Thread-safe.
+  void WantAt(Index index) { wanted_at_.store(index.value()); }
   // Reports that a flush of the store has completed.
   void OnFlushed();
   // Reports that a snapshot from the leader has replaced the store.
@@ -66,6 +69,7 @@ class LocalSnapshots {
   Index last_;
   uint64_t bytes_;  // Bytes applied since the last or the pending snapshot.
   std::atomic<bool> wanted_ = false;
+  std::atomic<uint64_t> wanted_at_ = UINT64_MAX;
   std::atomic<uint64_t> min_bytes_ = 0;
   std::optional<raftpb::Snapshot> pending_;  // Waits for the store's flush.
 };

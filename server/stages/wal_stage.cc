@@ -8,6 +8,7 @@
 #include "base/failpoint/failpoint.h"
 #include "base/metrics/metrics.h"
 #include "server/fatal.h"
+#include "wal/segment.h"
 
 namespace kvorum::server {
 namespace {
@@ -41,6 +42,10 @@ bool DependsOnCommit(const LogEntry& entry, const raft::SnapshotPtr& snapshot) {
   return raft::IsConfChange(entry) && entry.term > Term(1);
 }
 
+uint64_t FirstLockedSegment(const wal::Wal& wal) {
+  return wal::SegmentName::Parse(wal.locked_segments().front()).value_or(wal::SegmentName()).seq;
+}
+
 void ReportSaved(const WalStage::LocalSnapshot& own) {
   if (own.on_saved) own.on_saved();
 }
@@ -58,6 +63,7 @@ WalStage::WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapsho
       progress_(*progress),
       output_(std::move(output)),
       timeline_(timeline) {
+  first_locked_segment_ = FirstLockedSegment(*wal_);
   wal_->SetWaitForSpace([this](const Status& error) { return WaitForSpace(error); });
 }
 
@@ -101,6 +107,8 @@ bool WalStage::Work(std::vector<Task> tasks) {
   if (taken < tasks.size()) {
     tasks.erase(tasks.begin(), tasks.begin() + static_cast<ptrdiff_t>(taken));
     waiting_ = std::move(tasks);
+    SaveWaitingSnapshots();
+    PublishFreeBytes();
     retry_at_ = clock_.Now() + kFreeSpaceRetryInterval;
     return news;
   }
@@ -123,6 +131,20 @@ bool WalStage::Take(Task& task, Durable* done) {
     if (!abandoned_) Save(std::get<LocalSnapshot>(task));
   }
   return true;
+}
+
+// The WAL already has the entries of a local snapshot, so it depends on no waiting write.
+void WalStage::SaveWaitingSnapshots() {
+  Durable none;
+  std::erase_if(waiting_, [&](Task& task) {
+    return std::holds_alternative<LocalSnapshot>(task) && Take(task, &none);
+  });
+  // Replay would ignore the snapshot if an overtaken write lowered the commit index again.
+  for (Task& task : waiting_) {
+    Append* const append = std::get_if<Append>(&task);
+    if (append == nullptr || !append->hard_state) continue;
+    append->hard_state->commit = std::max(append->hard_state->commit, recorded_);
+  }
 }
 
 bool WalStage::EnsureSpaceFor(const Task& task) {
@@ -150,6 +172,7 @@ void WalStage::ReportSpace(const Status& status) {
   progress_.SetHalted(full);
   if (full) {
     LOG_ERROR("not enough disk space to write the WAL; waiting for free space", {"error", status});
+    output_.on_segments_changed();
   } else {
     LOG_INFO("disk space is available again; resuming WAL writes");
   }
@@ -197,7 +220,10 @@ void WalStage::PublishFreeBytes() {
   const Reservation reservation = wal_->reservation();
   writes_need_space_.store(reservation != Reservation::kInPlace, std::memory_order_relaxed);
   spare_bytes_.store(reservation == Reservation::kNone ? 0 : next, std::memory_order_relaxed);
-  free_bytes_.store(tail + next, std::memory_order_relaxed);
+  // Only a new segment increases the value.
+  if (free_bytes_.exchange(tail + next, std::memory_order_relaxed) < tail + next) {
+    output_.on_segments_changed();
+  }
 }
 
 // Preallocates the next segment now, so that no write waits for it when the current one is full.
@@ -256,7 +282,7 @@ void WalStage::Write(Append append, Durable* done) {
     recorded_ = append.snapshot->metadata.index;
     // Once the snapshot record is synced, the earlier segments can be released.
     if (!CheckWrite(wal_->Sync(), "failed to sync the WAL")) return;
-    OrDie(wal_->ReleaseLockTo(append.snapshot->metadata.index), "failed to release WAL segments");
+    UnlockBefore(append.snapshot->metadata.index);
     FAILPOINT(raftAfterWALRelease);
     LOG_INFO("saved snapshot to disk", {"snapshot-index", append.snapshot->metadata.index.value()});
     done->snapshots.push_back(std::move(append.snapshot));
@@ -303,10 +329,16 @@ void WalStage::Save(const LocalSnapshot& own) {
   const Status recorded = wal_->SaveSnapshot(
       {.index = index, .term = Term(metadata.term()), .conf_state = metadata.conf_state()});
   if (!CheckWrite(recorded, "failed to record the snapshot in the WAL")) return;
-  OrDie(wal_->ReleaseLockTo(own.release_to), "failed to release WAL segments");
+  UnlockBefore(index);
   recorded_ = index;
   LOG_INFO("saved snapshot to disk", {"snapshot-index", index.value()});
   ReportSaved(own);
+}
+
+void WalStage::UnlockBefore(Index index) {
+  OrDie(wal_->ReleaseLockTo(index), "failed to release WAL segments");
+  first_locked_segment_ = FirstLockedSegment(*wal_);
+  output_.on_segments_changed();
 }
 
 void WalStage::Close() {

@@ -62,12 +62,11 @@ class WalStage : public Stage {
     // Entries that may be applied only once the commit index is durable. They cause a sync.
     std::vector<LogEntry> committed;
   };
-  // A snapshot of this member's state, which is already durable in the store. Neither the snapshot
-  // nor the store needs the WAL before `release_to`. It is dropped if a later snapshot, possibly
-  // from the leader, was recorded while the store was flushing.
+  // A snapshot of this member's state, which is already durable in the store. Recording it unlocks
+  // the earlier segments. It is dropped if a later snapshot, possibly from the leader, was recorded
+  // while the store was flushing.
   struct LocalSnapshot {
     raftpb::Snapshot snapshot;
-    Index release_to;
     // Called on the stage's thread once this snapshot, or the leader's at the same index, is the
     // latest in the WAL. Not called if the disk is full, in which case the snapshot is skipped.
     std::function<void()> on_saved = {};
@@ -81,6 +80,8 @@ class WalStage : public Stage {
   };
   struct Output {
     std::function<void(Durable)> on_durable;
+    // Signals that segments were unlocked, or that a new one has taken or needs disk space.
+    std::function<void()> on_segments_changed = [] {};
   };
 
   // `hard_state` is the last one in the WAL. `output` is called on the stage's thread. `timeline`
@@ -103,6 +104,8 @@ class WalStage : public Stage {
   const IoActivity& activity() const { return activity_; }
   // Returns true while the stage waits for free space. Any thread.
   bool waits_for_space() const { return waits_for_space_.load(); }
+  // Returns the sequence number of the oldest segment that a start needs. Any thread.
+  uint64_t first_locked_segment() const { return first_locked_segment_.load(); }
   // Makes the stage release the spare segment for other users of the disk. Thread-safe.
   void YieldSpareBytes();
 
@@ -122,6 +125,8 @@ class WalStage : public Stage {
   bool Work(std::vector<Task> tasks);
   // Executes `task`. Returns false, without executing it, if there is not enough disk space.
   bool Take(Task& task, Durable* done);
+  // Saves the local snapshots in `waiting_` out of turn, because they free disk space.
+  void SaveWaitingSnapshots();
   // Reserves WAL space for `task`, and writes the `.snap` file of a received snapshot.
   bool EnsureSpaceFor(const Task& task);
   void Write(Append append, Durable* done);
@@ -129,6 +134,8 @@ class WalStage : public Stage {
   void Finish(Durable* done);
   void Save(const LocalSnapshot& own);
   void SaveReceived(const raft::Snapshot& snapshot);
+  // Unlocks the segments before the snapshot at `index`, whose record must be durable.
+  void UnlockBefore(Index index);
   void PrepareNextSegment();
   void PublishFreeBytes();
   void ReleaseSpareSegment();
@@ -165,6 +172,7 @@ class WalStage : public Stage {
   std::atomic<bool> yield_wanted_ = false;
   std::atomic<uint64_t> free_bytes_ = wal::kSegmentBytes;
   std::atomic<uint64_t> spare_bytes_ = 0;
+  std::atomic<uint64_t> first_locked_segment_ = 0;
 };
 
 }  // namespace kvorum::server

@@ -29,6 +29,8 @@ class Service final : public server::Extension, public server::ApplyObserver {
   void Stop() override;
   void CollectMetrics(metrics::Samples* samples) const override;
   void Describe(kvorumpb::DescribeResponse* response) const override;
+  // The last uploaded entry is needed too, as the anchor of the next segment.
+  Index FirstNeededEntry() const override { return progress_.timeline().end(); }
 
   void OnBatch(Index index) override { history_.OnApplied(index, member_.revision()); }
   void OnTermChanged(Index index, Term term, bool leads) override {

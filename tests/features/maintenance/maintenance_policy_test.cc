@@ -36,6 +36,17 @@ TEST(DefragmentPolicyTest, RunsWhenHalfOfTheDatabaseIsUnused) {
   EXPECT_EQ(FirstDecision(SpaceInMegabytes(40, 21)), std::nullopt);
 }
 
+TEST(DefragmentPolicyTest, AFullDiskIsUrgentFarBelowTheQuota) {
+  SpaceState space = SpaceInMegabytes(400, 350, 2000);
+  EXPECT_EQ(FirstDecision(space), std::nullopt);
+  EXPECT_FALSE(EarlyCompactionPolicy().Decide(space, kPolicyStart));
+  space.disk_full = true;
+  EXPECT_EQ(FirstDecision(space, /*rank=*/2), DefragmentReason::kDiskFull);
+  EXPECT_TRUE(EarlyCompactionPolicy().Decide(space, kPolicyStart));
+  space.size_bytes = space.in_use_bytes;
+  EXPECT_EQ(FirstDecision(space), std::nullopt);
+}
+
 TEST(DefragmentPolicyTest, IgnoresALittleUnusedSpace) {
   EXPECT_EQ(FirstDecision(SpaceInMegabytes(10, 1)), std::nullopt);
   EXPECT_EQ(FirstDecision(SpaceInMegabytes(11, 1)), DefragmentReason::kUnusedSpace);

@@ -34,6 +34,7 @@ class StoreExchangeTest : public ::testing::Test {
       config->snapshot_count = 50;
       config->snapshot_catchup_entries = 10;
       config->log_bounds.segment_bytes = 200'000;
+      config->max_wals = 0;  // Purged segments would make space for a third copy.
     });
     cluster_.OpenAndWaitReady();
     late_ = (cluster_.leader() + 1) % 3;

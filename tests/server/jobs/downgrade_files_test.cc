@@ -6,6 +6,7 @@
 
 #include "mvcc/boltfile/import.h"
 #include "tests/server/member_harness.h"
+#include "wal/segment.h"
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"
 
@@ -104,6 +105,19 @@ TEST_F(DowngradeFilesTest, PreviousReleaseCanStartAfterACrashAtAnyStep) {
   }
   ASSERT_OK_AND_ASSIGN(const raftpb::Snapshot last, NewestSnapshot());
   EXPECT_GT(last.metadata().index(), 30u) << "no snapshot followed the first";
+}
+
+TEST_F(DowngradeFilesTest, PreviousReleaseCanStartAfterAPurgeForLackOfSpace) {
+  member_.config.snapshot_count = 10'000;
+  member_.config.log_bounds.segment_bytes = 50'000;
+  BeginDowngrade();
+  member_.env.SetFreeBytes(WalPurger::kFreeForMaxWals - 1'000'000);
+  for (int i = 0; i < 20; ++i) {
+    ASSERT_EQ(member_.Put("k", std::string(20'000, 'v')), Error::kOk);
+    ASSERT_TRUE(member_.StepUntil(
+        [&] { return wal::ListSegments(member_.env, kLogForEtcd).value().size() <= 2; }));
+    ExpectEtcdCanStart();
+  }
 }
 
 TEST_F(DowngradeFilesTest, DeletesTheDatabaseWhenTheVersionRises) {

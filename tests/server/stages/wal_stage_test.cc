@@ -46,8 +46,7 @@ class WalStageTest : public testing::Test {
     }
   }
   void SaveOwn(uint64_t index) {
-    WalStage::LocalSnapshot own{.release_to = Index(index),
-                                .on_saved = [this, index] { saved_.push_back(index); }};
+    WalStage::LocalSnapshot own{.on_saved = [this, index] { saved_.push_back(index); }};
     own.snapshot.mutable_metadata()->set_index(index);
     own.snapshot.mutable_metadata()->set_term(kWrittenTerm.value());
     *own.snapshot.mutable_metadata()->mutable_conf_state() = Voters();
@@ -131,6 +130,26 @@ TEST_F(WalStageTest, KeepsWritingTheCurrentSegmentWithoutSpaceForTheNext) {
   clock_.Advance(WalStage::kPrepareInterval);
   Write();
   EXPECT_TRUE(env_.Exists(std::string(kWalDir) + "/0.tmp"));
+}
+
+TEST_F(WalStageTest, LocalSnapshotOvertakesAWriteThatWaitsForSpace) {
+  env_.Inject({.op = FaultEnv::Op::kWrite,
+               .and_all_after = true,
+               .path_part = "/0.tmp",
+               .status = absl::ResourceExhaustedError("no space left on device")});
+  Write();
+  Write();
+  Push(std::string(wal::kSegmentBytes, 'x'));
+  stage_->Push(WalStage::Append{.hard_state = HardState{.term = kWrittenTerm, .commit = Index(1)}});
+  SaveOwn(2);
+  EXPECT_TRUE(stage_->waits_for_space());
+  EXPECT_EQ(saved_, std::vector<uint64_t>{2});
+
+  env_.ClearFaults();
+  clock_.Advance(WalStage::kFreeSpaceRetryInterval);
+  Write();
+  EXPECT_FALSE(stage_->waits_for_space());
+  EXPECT_EQ(Records(), (std::vector<uint64_t>{0, 2}));
 }
 
 // If the next segment cannot be allocated, nothing is written or acknowledged beyond the last one.
