@@ -55,8 +55,10 @@ MaintenanceService::MaintenanceService(const ServiceContext& context,
   // The other methods require the root role.
   Add(UnaryMethod{"HashKV", Handler(&MaintenanceService::HashKv)});
   Add(UnaryMethod{"Hash", Handler(&MaintenanceService::Hash)});
+  // Unlike etcd's, a learner serves this. Its size would otherwise raise a NOSPACE alarm again.
   Add(UnaryMethod{.name = "Defragment",
                   .handle = Handler(&MaintenanceService::Defragment),
+                  .on_learner = OnLearner::kServed,
                   .may_wait_long = true});
   Add(UnaryMethod{.name = "MoveLeader",
                   .handle = Handler(&MaintenanceService::MoveLeader),

@@ -188,7 +188,7 @@ constexpr Fault kFaults[] = {
    .metric = "etcd_debugging_server_alarms", .other_alerts = "kvorumAlarmActive"},
   {.code = "quota-low", .severity = kWarning, .page = "docs/space.md#the-quota-is-exceeded",
    .meaning = "A database exceeds 90 % of its quota.",
-   .remedy = "Discard history with `etcdctl compact REVISION` or --auto-compaction-retention, and "
+   .remedy = "Delete unneeded keys, discard history with `etcdctl compact REVISION`, and "
              "then run `etcdctl defrag --cluster`. Alternatively, raise --quota-backend-bytes.",
    .metric = "etcd_mvcc_db_total_size_in_bytes", .other_alerts = "etcdDatabaseQuotaLowSpace"},
   {.code = "prefix-quota-low", .severity = kWarning, .page = "docs/space.md#quotas-by-prefix",

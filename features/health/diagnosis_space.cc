@@ -58,9 +58,7 @@ void DiagnoseDatabase(const Member& member, const MemberState& state, Findings* 
     if (QuotaShare(state.db_in_use_bytes, state) <= 0.5) {
       findings->back().remedy = "Run `etcdctl defrag --cluster` to release the unused space.";
     } else if (state.auto_compaction.value_or(false)) {
-      findings->back().remedy =
-          "Delete unneeded keys or lower --auto-compaction-retention, and then run `etcdctl defrag "
-          "--cluster`. Alternatively, raise --quota-backend-bytes.";
+      findings->back().remedy += " To keep less history, lower --auto-compaction-retention.";
     }
   } else if (unused >= std::max(kReclaimableBytesMin, state.db_in_use_bytes) &&
              !state.auto_maintenance) {
@@ -121,6 +119,17 @@ void DiagnosePrefixQuotas(const ClusterView& view, Findings* findings) {
   }
 }
 
+// Learners that run etcd or an earlier release reject the RPC, and no learner accepts a login.
+void AddLearnerRemedy(const ClusterView& view, Findings* findings) {
+  if (std::ranges::none_of(view.members, &Member::is_learner)) return;
+  for (Finding& finding : *findings) {
+    if (finding.remedy.find("`etcdctl defrag") == std::string::npos) continue;
+    finding.remedy +=
+        " If the defragmentation fails on a learner, restart that learner with "
+        "--bootstrap-defrag-threshold-megabytes=1 before you continue.";
+  }
+}
+
 }  // namespace
 
 void DiagnoseSpace(const ClusterView& view, Findings* findings) {
@@ -138,6 +147,7 @@ void DiagnoseSpace(const ClusterView& view, Findings* findings) {
     DiagnoseDisk(member, state, findings);
     if (state.quota_bytes != 0) quotas.insert(std::max<int64_t>(state.quota_bytes, -1));
   }
+  AddLearnerRemedy(view, findings);
   DiagnosePrefixQuotas(view, findings);
   if (quotas.size() > 1) {
     findings->push_back(NewFinding("quota-differs", {},
