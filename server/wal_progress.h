@@ -6,7 +6,8 @@
 // from the WAL, must first check here that the WAL covers them.
 //
 // An index alone identifies an applied entry, because entries that replace a tail of the log are
-// applied only after their sync. The answer for an entry that is not applied means nothing.
+// applied only after their sync. For a later index, Covers tells nothing about the entries that
+// are not applied yet.
 //
 // All methods are thread-safe. The mutex is a leaf lock.
 

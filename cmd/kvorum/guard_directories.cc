@@ -83,7 +83,8 @@ bool RecordReplacedMemberDir(server::MemberDirectories& directories, MemberId me
 }
 
 void ExitFenced(server::EtcdServer& member, const StatusOr<int>& signal) {
-  // If only the WAL is lost, this saves the last acknowledged writes.
+  // If only the WAL is lost, this saves the last acknowledged writes. A lost WAL may never sync.
+  member.state().wal_progress().SetHalted(true);
   const Status flushed = member.state().store()->backend().Flush();
   if (!flushed.ok()) LOG_WARN("failed to flush the backend", {"error", flushed});
   if (!signal.ok()) {

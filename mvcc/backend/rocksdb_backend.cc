@@ -160,6 +160,14 @@ Status RocksDbBackend::Commit(const CommitPosition& position, const Counters& co
 
 Status RocksDbBackend::RequestFlush() {
   RETURN_IF_ERROR(ResumeIfStopped());
+  // Each request seals a memtable, however small, and a third sealed memtable throttles commits.
+  // On a slow disk, RetryFlush therefore repeats the request later.
+  uint64_t sealed = 0;
+  db_->GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &sealed);
+  if (sealed >= 2) {
+    flush_wanted_.store(true, std::memory_order_release);
+    return absl::OkStatus();
+  }
   rocksdb::FlushOptions options;
   options.wait = false;
   options.allow_write_stall = true;  // Otherwise the call could block until a write stall ends.

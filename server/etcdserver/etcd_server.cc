@@ -264,9 +264,9 @@ RaftLoop::Output EtcdServer::RaftOutput() {
       .append = [this](WalStage::Append append) { wal_.Push(std::move(append)); },
       .log_congested = [this] { return wal_.congested(); },
       .max_gap_bytes = [this]() -> uint64_t {
-        if (config_.apply_after_local_sync || wal_.waits_for_space()) return 0;
-        // The gap should fit in preallocated space, or a full disk would block all flushes.
-        return std::min(config_.log_bounds.inflight_bytes, wal_.free_bytes() / 2);
+        if (config_.apply_after_local_sync) return 0;
+        // An applied entry that the WAL cannot store would block the flushes that free space.
+        return std::min(config_.log_bounds.inflight_bytes, space_guard_.AssuredWalBytes());
       },
       .apply =
           [this](std::vector<LogEntry> entries) {

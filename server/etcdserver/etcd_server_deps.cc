@@ -210,7 +210,8 @@ DowngradeFiles::Deps EtcdServer::DowngradeFilesDeps() {
           .wal = &state_->wal_progress(),
           .snapshots = &snapshots_,
           .save = [this](WalStage::LocalSnapshot own) { wal_.Push(std::move(own)); },
-          .request_commit = [this] { apply_.RequestCommit(); }};
+          .request_commit = [this] { apply_.RequestCommit(); },
+          .committed = [this] { return raft_.committed(); }};
 }
 
 WalPurger::Deps EtcdServer::WalPurgerDeps() {

@@ -46,6 +46,7 @@ bool DowngradeFiles::whole() const {
 
 TimePoint DowngradeFiles::Step(TimePoint now) {
   if (!deps_.membership->at_former_release()) return End(now);
+  raised_by_.reset();
   if (writer_ == nullptr && !BeginNext()) {
     TryAgain(now);
     return now + kCheckInterval;
@@ -132,6 +133,9 @@ TimePoint DowngradeFiles::End(TimePoint now) {
   Forget();
   deps_.snapshots->SetMinBytes(0);
   if (!may_be_there_) return TimePoint::max();
+  // Until the WAL has the new version, a crash returns the directory to the former one.
+  if (!raised_by_) raised_by_ = deps_.committed();
+  if (!deps_.wal->Covers(*raised_by_)) return now + kWalCheckInterval;
   const Status removed = RemoveEtcdDatabase(*deps_.env, deps_.paths);
   if (!removed.ok()) {
     LOG_WARN("failed to remove an obsolete bbolt file; will retry", {"error", removed});

@@ -67,6 +67,7 @@ class DowngradeFiles final : public Job {
     std::function<void(WalStage::LocalSnapshot)> save;
     // Makes the apply stage commit, which also takes any requested snapshot.
     std::function<void()> request_commit;
+    std::function<Index()> committed;
   };
   explicit DowngradeFiles(Deps deps) : deps_(std::move(deps)) {}
 
@@ -100,7 +101,8 @@ class DowngradeFiles final : public Job {
   std::unique_ptr<EtcdDatabaseWriter> writer_;  // Null unless an export is running.
   WalStage::LocalSnapshot current_;             // The snapshot that waits for the export.
   std::optional<TimePoint> retry_at_;
-  bool may_be_there_ = true;  // True if a bbolt file may exist.
+  std::optional<Index> raised_by_;  // The entries up to this index have raised the cluster version.
+  bool may_be_there_ = true;        // True if a bbolt file may exist.
 
   mutable absl::Mutex mutex_;
   std::optional<WalStage::LocalSnapshot> next_ ABSL_GUARDED_BY(mutex_);

@@ -44,6 +44,15 @@ void DiskSpaceGuard::RefreshAll() {
   usage_.MeasureFree();
 }
 
+uint64_t DiskSpaceGuard::AssuredWalBytes() const {
+  const WalStage& log = *options_.log;
+  const bool tight = !wal_disk_has_space_.load(std::memory_order_relaxed);
+  if (log.waits_for_space() || (tight && log.writes_need_space())) return 0;
+  // ReclaimSpace may take the spare segment. Half of the rest is left for the records' overhead.
+  const uint64_t excluded = kReservedWalBytes + (tight ? log.spare_bytes() : 0);
+  return (std::max(log.free_bytes(), excluded) - excluded) / 2;
+}
+
 void DiskSpaceGuard::ReclaimSpace() {
   if (wal_shares_disk_) options_.log->YieldSpareBytes();
 }
@@ -91,6 +100,9 @@ void DiskSpaceGuard::Update() {
   const StatusOr<int64_t> left = (*options_.store)->backend().BytesLeft();
   if (!left.ok()) return;
   if (*left < 0) ReclaimSpace();  // The memtables would not fit.
+  wal_disk_has_space_ = wal_shares_disk_ ? *left >= int64_t{wal::kSegmentBytes}
+                                         : !options_.log->writes_need_space() ||
+                                               SegmentFits(*options_.env, options_.paths.wal);
   Deficit lack = Measure(*left);
   if (lack.low && lack.free_bytes >= lack.needed_bytes) {
     const std::optional<uint64_t> inodes =

@@ -60,6 +60,9 @@ class DiskSpaceGuard {
   // Returns a message with the free and the required space, or "" if requests are being accepted.
   // Thread-safe.
   std::string Shortage() const;
+  // Returns the size of the entries that the WAL can store even if its disk now fills up. Does no
+  // I/O. Thread-safe.
+  uint64_t AssuredWalBytes() const;
   // Makes the WAL release its spare segment if it shares the store's disk. Thread-safe.
   void ReclaimSpace();
   // The periodic job that checks the disk for the server log and for metrics. It may block.
@@ -98,6 +101,7 @@ class DiskSpaceGuard {
   std::atomic<int64_t> next_check_ = 0;            // Earliest time of the next periodic check.
   std::atomic<int64_t> admitted_since_check_ = 0;  // Bytes admitted since the last check.
   std::atomic<bool> low_ = false;
+  std::atomic<bool> wal_disk_has_space_ = false;  // Whether another segment would fit.
   std::atomic<bool> checking_ = false;
   mutable absl::Mutex mutex_;
   Deficit lack_ ABSL_GUARDED_BY(mutex_);

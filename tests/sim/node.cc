@@ -311,9 +311,7 @@ void Node::Terminate() {
   if (std::exchange(stopping_, true)) return;
   process_->Post("main", [this] {
     server_->Stop();
-    if (has_gap() && !disk_.was_full()) {
-      scheduler_.Fail(StrCat("persistence: ", name(), " stopped without syncing what it applied"));
-    }
+    if (!disk_.was_full()) applied_at_stop_ = applied();
     if (upgrade_guard_ != nullptr && !retired_) upgrade_guard_->RecordStop();
     clean_shutdown.Hit();
     if (was_removed_) {  // After a failure, the next start learns of the removal again.
@@ -356,8 +354,12 @@ void Node::End(Ending ending, std::string_view reason) {
 void Node::ReportSurvivingWal() {
   disk_.WithoutFaults([this](Env& env) {
     const StatusOr<wal::Inspection> log = wal::Inspect(env, server::DataPaths::Of(config_).wal);
+    const Index applied = std::exchange(applied_at_stop_, Index(0));
     if (!log.ok()) return;
     const wal::Replay& replay = log->replay;
+    if (!damage_ && !replay.entries.empty() && replay.entries.back().index < applied) {
+      scheduler_.Fail(StrCat("persistence: ", name(), " stopped without writing what it applied"));
+    }
     deps_.observer->OnWalSurvived(replay.metadata.node, replay.hard_state.commit, replay.entries);
   });
 }

@@ -188,6 +188,7 @@ class Node {
   std::optional<FileDamage> damage_;
   bool damage_reported_ = false;  // True if the member has ended because of `damage_`.
   bool blocked_by_copy_ = false;  // True if an earlier damaged copy has stopped the member.
+  Index applied_at_stop_;  // Set during a clean stop, after which the WAL must have this entry.
   bool has_started_raft_ = false;
   uint64_t volumes_lost_ = 0;
   std::string last_ending_;

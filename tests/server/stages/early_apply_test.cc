@@ -90,10 +90,13 @@ TEST_P(EarlyApplyTest, AMembershipChangeAwaitsTheLocalSync) {
   ExpectPutAwaitsTheDisk();
 }
 
-TEST_P(EarlyApplyTest, AFlushCompletesAfterTheSync) {
+TEST_P(EarlyApplyTest, FlushesAwaitTheSyncWithoutBlockingWrites) {
   OpenAndStall();
-  ASSERT_EQ(cluster_.Put(slow_, "a", "1"), Error::kOk);
-  ASSERT_OK(backend().RequestFlush());
+  for (int i = 0; i < 8; ++i) {  // There are more requests than memtables.
+    ASSERT_EQ(cluster_.Put(slow_, "a", "1"), Error::kOk);
+    ASSERT_OK(backend().RequestFlush());
+    EXPECT_LE(backend().FlushedIndex().value(), slow().raft_node().stable_index());
+  }
   cluster_.RepairDisk(slow_);
   cluster_.StepFor(kMoment);
   ASSERT_OK(backend().Flush());

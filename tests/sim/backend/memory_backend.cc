@@ -106,7 +106,8 @@ struct Tables {
   Status Write(std::shared_ptr<const Rows> rows) {
     const uint64_t number = ++last_number;
     ++writes_running;
-    const Status status = barrier && !barrier(AppliedIndexOf(*rows))
+    // Only a flush passes the barrier, and not a purge.
+    const Status status = rows == committed && barrier && !barrier(AppliedIndexOf(*rows))
                               ? absl::ResourceExhaustedError("the barrier has refused the flush")
                               : WriteRowFile(*env, directory, number, *rows);
     --writes_running;
