@@ -7,6 +7,9 @@ namespace kvorum::mvcc {
 
 namespace {
 
+// The buffer of a larger batch, such as that of a large deletion, is freed instead of reused.
+constexpr size_t kMaxReusedBatchBytes = 8 << 20;
+
 // Returns true if the batch tracks the bucket's rows for reads and sizes. It does not track `key`,
 // which the store's index covers, or kLocal.
 bool KeptHere(Bucket bucket) { return bucket != Bucket::kKey && bucket != Bucket::kLocal; }
@@ -88,6 +91,7 @@ Status RocksDbBatch::Write(const CommitPosition& position, const Counters& count
     batch_.RollbackToSavePoint();
     return FromRocksDb(written);
   }
+  if (batch_.GetDataSize() > kMaxReusedBatchBytes) batch_ = rocksdb::WriteBatch();
   batch_.Clear();
   overlay_.clear();
   written_counters_ = std::move(encoded_counters);

@@ -1,5 +1,7 @@
 #include "mvcc/store/store_txn.h"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/check.h"
@@ -14,18 +16,20 @@ RowRevision WriteTxn::NextRevision() const {
 }
 
 const WriteTxn::Change* WriteTxn::FindChange(std::string_view key) const {
-  // Most transactions change one key, so the map is not built for them.
-  if (latest_.empty()) {
-    return !changes_.empty() && changes_.front().key == key ? &changes_.front() : nullptr;
-  }
-  const auto it = latest_.find(key);
-  return it == latest_.end() ? nullptr : &changes_[it->second];
+  if (const auto it = latest_.find(key); it != latest_.end()) return &changes_[it->second];
+  const std::span<const Change> sorted(changes_.data(), ascending_);
+  if (sorted.empty() || sorted.back().key < key) return nullptr;
+  const Change& found = *std::ranges::lower_bound(sorted, key, std::less<>(), &Change::key);
+  return found.key == key ? &found : nullptr;
 }
 
 void WriteTxn::Remember(Change change) {
+  if (latest_.empty() && (changes_.empty() || changes_.back().key < change.key)) {
+    ++ascending_;
+  } else {
+    latest_.insert_or_assign(change.key, changes_.size());
+  }
   changes_.push_back(std::move(change));
-  if (changes_.size() == 2) latest_.insert_or_assign(changes_.front().key, 0);
-  if (changes_.size() >= 2) latest_.insert_or_assign(changes_.back().key, changes_.size() - 1);
 }
 
 std::optional<KeyMeta> WriteTxn::Find(std::string_view key) {
@@ -154,7 +158,8 @@ StatusOr<int64_t> WriteTxn::DeleteRange(const KeyRange& range, std::vector<Row>*
   }
   if (previous != nullptr) ++counts_.ranges;
   ASSIGN_OR_RETURN(RangeResult found, Read(range, {.keys_only = previous == nullptr}));
-  for (const Row& row : found.rows) {
+  if (changes_.empty()) changes_.reserve(found.rows.size());
+  for (Row& row : found.rows) {
     const std::optional<KeyValueView> kv = KeyValueView::Parse(row.bytes.view());
     if (!kv)
       return absl::DataLossError("the record at revision " + RevisionText(row.revision) +
@@ -162,6 +167,7 @@ StatusOr<int64_t> WriteTxn::DeleteRange(const KeyRange& range, std::vector<Row>*
     const std::optional<KeyMeta> meta = Lookup(kv->key);
     CHECK(meta) << kv->key;
     Delete(kv->key, *meta);
+    if (previous == nullptr) row.bytes = SharedBytes();  // The next tombstone reuses its memory.
   }
   const auto deleted = static_cast<int64_t>(found.rows.size());
   if (previous != nullptr) {
@@ -174,6 +180,7 @@ Revision WriteTxn::End() {
   const Revision end = revision();
   if (changed()) store_->Publish(*this);
   changes_.clear();
+  ascending_ = 0;
   latest_.clear();
   counts_.AddToTotals();
   base_ = end;

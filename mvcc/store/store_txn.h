@@ -88,7 +88,10 @@ class WriteTxn {
   Store* store_;
   Revision base_;
   std::vector<Change> changes_;
-  // Maps each key to its latest change, for later reads. Empty until the second change.
+  // The number of leading changes whose keys ascend. These are all changes of a single write, a
+  // range deletion or a lease revocation, and are found by binary search.
+  size_t ascending_ = 0;
+  // Maps the key of each other change to its latest change.
   std::map<std::string, size_t, std::less<>> latest_;
   OperationCounts counts_;
 };

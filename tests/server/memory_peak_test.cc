@@ -96,6 +96,23 @@ TEST_F(StorePeakTest, OpenNeedsTheEstimatedIndexAndItsBatch) {
   EXPECT_LT(estimate, peak * 3 / 2);
 }
 
+TEST_F(StorePeakTest, DeletionCollectsOnlyAChangeAndATombstonePerKey) {
+  PutKeys(20);
+  mvcc::WriteTxn txn = store_->Begin();
+  EXPECT_LT(PeakOf([&] { EXPECT_OK(txn.DeleteRange({"/", "0"})); }), 20'000 * 400);
+}
+
+TEST_F(StorePeakTest, BufferOfALargeBatchIsFreed) {
+  constexpr int kBytes = 9 << 20;
+  const int64_t before = heap_bytes;
+  store_->backend().batch().Put(mvcc::Bucket::kLocal, "large", std::string(kBytes, 'v'));
+  store_->backend().batch().Delete(mvcc::Bucket::kLocal, "large");
+  Commit();
+  ASSERT_OK(store_->backend().Flush());
+  WaitForRocksDbJobs();
+  EXPECT_LT(heap_bytes - before, kBytes / 2);
+}
+
 TEST_F(StorePeakTest, LeasesAreReplacedWithoutASecondCopy) {
   constexpr int kLeases = 30'000;
   const ManualClock clock;

@@ -140,6 +140,16 @@ TEST_F(StoreTest, TxnReadsItsOwnChanges) {
   EXPECT_EQ(Text(result), "a=1 b=1 c=1");
 }
 
+TEST_F(StoreTest, TxnFindsTheLatestChangeOfKeysInAnyOrder) {
+  WriteTxn txn = store_->Begin();
+  for (const char* key : {"b", "d", "f", "f", "a", "g", "d"}) txn.Put(key, "", {});
+  std::string versions;
+  for (const char* key : {"a", "b", "c", "d", "e", "f", "g", "h"}) {
+    versions += std::to_string(txn.Find(key).value_or(KeyMeta()).version);
+  }
+  EXPECT_EQ(versions, "11020210");
+}
+
 TEST_F(StoreTest, DeleteRangeReturnsTheDeletedKeys) {
   Put("a", "1");
   Put("b", "2");
