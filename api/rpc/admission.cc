@@ -5,6 +5,7 @@
 #include "api/rpc/await_server.h"
 #include "api/rpc/read_size.h"
 #include "api/wire/splice.h"
+#include "base/log/log.h"
 
 namespace kvorum::api {
 
@@ -50,6 +51,11 @@ int64_t PeakBytes(const mvcc::RangeSize& size, Admission::Encoding encoding) {
   int64_t temporary = size.rows * kRowOverheadBytes + (shares_rows ? 0 : size.bytes);
   if (encoding == Encoding::kChunks) temporary = std::min(temporary, kLargestChunkBytes);
   return ResponseBytes(size) + temporary;
+}
+
+void LogOversized(int64_t bytes) {
+  LOG_WARN("rejected a request that exceeds the memory limit; read or delete fewer keys at once",
+           {"required-bytes", bytes});
 }
 
 }  // namespace
@@ -153,7 +159,8 @@ Task<Error> Admission::WaitForMemoryLimit(int64_t bytes) {
       co_await Sleep(loop_, kMemoryCheckInterval);
       if (memory.HasCapacityFor(bytes)) co_return Error::kOk;
     }
-    budgets_.overloaded_until = SystemClock().Now() + kMemoryGracePeriod;
+    const TimePoint now = SystemClock().Now();
+    if (budgets_.overloaded_until.exchange(now + kMemoryGracePeriod) <= now) LogOversized(bytes);
   }
   memory.CountRefusal();
   co_return Error::kTooManyRequests;

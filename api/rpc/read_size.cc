@@ -30,6 +30,17 @@ std::optional<RangeSize> MeasureCompare(server::Server& server, const Compare& c
   return server.MeasureRange(range, options, max_keys);
 }
 
+// Returns the size of a read that needs as much memory as the deletion of `range`. Until that is
+// applied, each key has a change, an event, and a tombstone in the batch and in the memtable.
+std::optional<RangeSize> MeasureTombstones(server::Server& server, const mvcc::KeyRange& range,
+                                           int64_t max_keys) {
+  constexpr int64_t kKeyCopies = 2;
+  constexpr int64_t kBytesPerTombstone = 48;
+  std::optional<RangeSize> size = server.MeasureRange(range, {.keys_only = true}, max_keys);
+  if (size) size->bytes = kKeyCopies * size->bytes + kBytesPerTombstone * size->rows;
+  return size;
+}
+
 std::optional<RangeSize> MeasureOp(server::Server& server, const RequestOp& op, int64_t max_keys) {
   if (op.has_request_range()) return MeasureRead(server, op.request_range(), max_keys);
   if (op.has_request_put()) return MeasureRead(server, op.request_put(), max_keys);
@@ -64,8 +75,14 @@ std::optional<RangeSize> MeasureRead(server::Server& server,
 std::optional<RangeSize> MeasureRead(server::Server& server,
                                      const etcdserverpb::DeleteRangeRequest& request,
                                      int64_t max_keys) {
-  if (!request.prev_kv()) return RangeSize();
-  return server.MeasureRange({.key = request.key(), .end = request.range_end()}, {}, max_keys);
+  const mvcc::KeyRange range{.key = request.key(), .end = request.range_end()};
+  RangeSize total;
+  if (request.prev_kv() && !AddSize(server.MeasureRange(range, {}, max_keys), &total)) {
+    return std::nullopt;
+  }
+  if (range.single() || server.config().memory_limit_bytes == 0) return total;
+  if (!AddSize(MeasureTombstones(server, range, max_keys), &total)) return std::nullopt;
+  return total;
 }
 
 std::optional<RangeSize> MeasureRead(server::Server& server,

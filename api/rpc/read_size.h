@@ -20,7 +20,8 @@ std::optional<mvcc::RangeSize> MeasureRead(server::Server& server,
                                            const etcdserverpb::RangeRequest& request,
                                            int64_t max_keys);
 
-// For a write, only the rows that the response can contain are counted.
+// For a write, the rows that the response can contain are counted. Under a memory limit, so are the
+// tombstones of a range deletion, which every member must hold at once.
 std::optional<mvcc::RangeSize> MeasureRead(server::Server& server,
                                            const etcdserverpb::PutRequest& request,
                                            int64_t max_keys);

@@ -25,7 +25,7 @@ constexpr size_t kLargeValueBytes = 32 << 10;
 // Writes of at least this size wait for their share of the raft loop's queue.
 constexpr size_t kLargeWriteBytes = 16 << 10;
 
-// Measures the rows that the response to a Put, DeleteRange or Txn can contain.
+// Measures the rows that a Put, DeleteRange or Txn can hold in memory.
 std::optional<mvcc::RangeSize> MeasureWrite(server::Server& server,
                                             const etcdserverpb::InternalRaftRequest& request,
                                             int64_t max_keys) {

@@ -196,7 +196,7 @@ std::optional<mvcc::RangeSize> FakeServer::MeasureRange(const mvcc::KeyRange& ra
     if (!range.Contains(key)) continue;
     if (++size.keys_visited > max_keys) return std::nullopt;
     ++size.rows;
-    size.bytes += static_cast<int64_t>(kv.ByteSizeLong());
+    size.bytes += static_cast<int64_t>(options.keys_only ? key.size() : kv.ByteSizeLong());
   }
   return size;
 }

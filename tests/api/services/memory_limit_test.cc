@@ -23,6 +23,7 @@ class FrontEndMemoryTest : public FrontEndTest {
  protected:
   void SetUp() override {
     options_.memory = &limit_;
+    server_.settings.memory_limit_bytes = kLimitBytes;
     server_.wants_pool = true;  // No read is served inline from memory.
     FrontEndTest::SetUp();
     kv_ = etcdserverpb::KV::NewStub(NewChannel());
@@ -98,6 +99,32 @@ TEST_F(FrontEndMemoryTest, RejectsRequestsOverTheLimitBeforeReadingAnyRecord) {
   deletion.set_prev_kv(false);
   grpc::ClientContext without_values;
   EXPECT_TRUE(kv_->DeleteRange(&without_values, deletion, &deleted).ok());
+}
+
+TEST_F(FrontEndMemoryTest, RejectsOnlyLargeDeletionsThatDoNotFit) {
+  for (int i = 0; i < 30; ++i) {
+    ASSERT_TRUE(Put("long" + std::to_string(i) + std::string(100'000, 'k'), 0).ok());
+  }
+  etcdserverpb::TxnRequest txn;
+  etcdserverpb::DeleteRangeRequest& deletion = *txn.add_failure()->mutable_request_delete_range();
+  const auto delete_up_to = [&](const std::string& end) {
+    deletion.set_key("long");
+    deletion.set_range_end(end);
+    etcdserverpb::DeleteRangeResponse response;
+    grpc::ClientContext context;
+    return kv_->DeleteRange(&context, deletion, &response);
+  };
+  resident_ = kLimitBytes - (8 << 20);
+  const size_t proposals = server_.proposals().size();
+  EXPECT_STATUS(delete_up_to("m"), StatusCode::UNKNOWN, kTooManyRequests);
+  etcdserverpb::TxnResponse response;
+  grpc::ClientContext context;
+  EXPECT_STATUS(kv_->Txn(&context, txn, &response), StatusCode::UNKNOWN, kTooManyRequests);
+  EXPECT_EQ(server_.proposals().size(), proposals);
+
+  EXPECT_TRUE(delete_up_to("long1").ok());
+  resident_ = 0;
+  EXPECT_TRUE(delete_up_to("m").ok());
 }
 
 TEST_F(FrontEndMemoryTest, StreamedRangeReadContinues) {
