@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -36,8 +37,8 @@ func (s *Server) logIn(config *clientv3.Config) {
 	}
 }
 
-// enableAuth makes the users and turns authentication on.
-func (c Cluster) enableAuth(ctx context.Context) error {
+// enableAuth makes the users and turns authentication on. The bench user also gets the given roles.
+func (c Cluster) enableAuth(ctx context.Context, roles ...string) error {
 	client, err := c[0].Connect(ctx)
 	if err != nil {
 		return err
@@ -53,7 +54,12 @@ func (c Cluster) enableAuth(ctx context.Context) error {
 			_, err := client.RoleGrantPermission(ctx, benchUser, "\x00", "\x00", everything)
 			return err
 		},
-		func() error { _, err := client.UserGrantRole(ctx, benchUser, benchUser); return err },
+		func() (err error) {
+			for _, role := range append(roles, benchUser) {
+				err = errors.Join(err, errorOf(client.UserGrantRole(ctx, benchUser, role)))
+			}
+			return err
+		},
 		func() error { _, err := client.AuthEnable(ctx); return err },
 	} {
 		if err := step(); err != nil {

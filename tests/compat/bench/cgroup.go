@@ -73,3 +73,16 @@ func (g memoryCgroup) remove() error {
 	}
 	return errors.Join(g.set("memory.force_empty", 0), os.Remove(string(g)))
 }
+
+// oomKills returns the number of processes that the kernel has killed for exceeding the limit.
+func (g memoryCgroup) oomKills() (float64, error) {
+	if g == "" {
+		return 0, nil
+	}
+	file, err := os.Open(filepath.Join(string(g), "memory.oom_control"))
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	return parseGauge(file, "oom_kill")
+}

@@ -35,7 +35,7 @@ func largeSession(sizes Sizes) Session {
 		s.quotaBytes, s.slowStart = max(usualQuota, 4*sizes.LargeBytes), largeTimeout
 		snapshotsWithin(sizes.largePods())(s)
 	}
-	return phasedSession(Workload{keyword: largeKeyword, configure: configure, prepare: prepareLarge, kvorumByDefault: true},
+	return phasedSession(Workload{keyword: largeKeyword, configure: configure, resumable: true, prepare: prepareLarge, kvorumByDefault: true},
 		Workload{Name: "fill", Run: largeFill},
 		Workload{Name: "traffic", Run: largePhase(largeTraffic)},
 		Workload{Name: "list", Run: largePhase(largeList)},

@@ -82,9 +82,9 @@ func parseFlags(args []string) (Plan, string, error) {
 		"would take the total time beyond "+quickBudget.String())
 	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
 	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
-		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"k8s\" and \"growth\" (draws a plot)\n"+
+		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"k8s\" and \"growth\" (a plot, and the sweep \"growth-shape\")\n"+
 		"run only if it contains that word")
-	phases := flags.String("phases", "", "comma-separated phases of \"deployed\" or \"large\" to run, such as \"update\" (default all);\n"+
+	phases := flags.String("phases", "", "comma-separated phases of \"deployed\", \"large\" or \"growth-shape\" to run, such as \"update\" (default all);\n"+
 		"the first phase, which stores the objects, always runs")
 	servers := flags.String("servers", "", "comma-separated servers to measure: \"kvorum\", \"etcd\" or both\n"+
 		"(default both, but only kvorum for \"large\")")
@@ -97,7 +97,9 @@ func parseFlags(args []string) (Plan, string, error) {
 	largeGB := flags.Float64("large-gb", float64(fullSizes.LargeBytes)/1e9, "logical size of the \"large\" cluster, in GB")
 	nodes := flags.Int("nodes", fullSizes.LargeNodes, "number of Kubernetes nodes whose traffic the \"large\" cluster receives")
 	memberMiB := flags.Int64("member-mib", fullSizes.MemberBytes>>20, "memory limit of each member in \"large\", in MiB;\n"+
-		"it requires root and cgroup v1, and 0 is unlimited")
+		"if given, it also replaces the 1024 of \"growth-shape\"; it requires root and cgroup v1, and 0 is unlimited")
+	volumeMiB := flags.Uint("volume-mib", uint(fullSizes.SweepVolumeBytes>>20), "size of each member's volume in \"growth-shape\", in MiB;\n"+
+		"it requires root and loop devices, and 0 uses --dir directly")
 	keep := flags.String("keep", "", "directory in which \"large\" keeps its data, so that a later run can resume with other --phases")
 	bigGiB := flags.Int64("big-gib", fullSizes.BigBytes>>30, "total size of the values in the \"big\" workloads, in GiB")
 	kvorum := flags.String("kvorum", filepath.Join(build, "release", "kvorum"), "path of the kvorum binary to measure")
@@ -140,7 +142,11 @@ func parseFlags(args []string) (Plan, string, error) {
 		if given.Name == "rounds" {
 			plan.Budget = 0
 		}
+		if given.Name == "member-mib" {
+			plan.Sizes.SweepMemoryBytes = *memberMiB << 20
+		}
 	})
+	plan.Sizes.SweepVolumeBytes = int64(*volumeMiB) << 20
 	plan.Sizes.BigBytes = *bigGiB << 30
 	if *pods < 0 || *window < 0 || *rate < 4 || *rate > 100_000 {
 		return Plan{}, "", fmt.Errorf("expected no negative --pods or --window, and --rate from 4 to 100000, got %d, %v and %d",

@@ -2,6 +2,7 @@ package main
 
 // The workloads of the "deployed" and "large" sessions are phases. They can be selected with --phases,
 // and they announce their measured part with the members' PIDs, so that a profiler can attach.
+// The phases of the sweep can be selected in the same way.
 
 import (
 	"context"
@@ -30,7 +31,7 @@ func (p Plan) checkPhases() error {
 	p.Phases = nil
 	var known []string
 	for _, workload := range slices.Concat(p.selected()...) {
-		if workload.phase != "" {
+		if workload.phase != "" && !slices.Contains(known, workload.phase) {
 			known = append(known, workload.phase)
 		}
 	}

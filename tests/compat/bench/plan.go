@@ -130,7 +130,7 @@ func (p Plan) runSession(ctx context.Context, session Session, side side, report
 		}
 		bed.announce = func(event string) { p.progress("  phase %s %s %s", workload.Name, side.name, event) }
 		sample, err := workload.Run(ctx, bed)
-		if err != nil && i == 0 {
+		if err != nil && i == 0 && workload.phase == "" {
 			failAll(err)
 			return
 		}
@@ -147,13 +147,14 @@ func (p Plan) runSession(ctx context.Context, session Session, side side, report
 	}
 }
 
-func (p Plan) keeps(session Session) bool { return p.Keep != "" && session[0].prepare != nil }
+func (p Plan) keeps(session Session) bool { return p.Keep != "" && session[0].resumable }
 
-// cleanUp stops the members, and removes their cgroups and, unless they are kept, their directories.
+// cleanUp stops the members, and removes their cgroups, their volumes and, unless they are kept, their directories.
 func (p Plan) cleanUp(session Session, bed *Bed) error {
+	bed.sweep.close()
 	err := bed.Cluster.Stop()
 	for _, member := range bed.Cluster {
-		err = errors.Join(err, member.cgroup.remove())
+		err = errors.Join(err, member.volume.remove(), member.cgroup.remove())
 	}
 	if !p.keeps(session) {
 		err = errors.Join(err, os.RemoveAll(bed.dir))

@@ -26,6 +26,7 @@ type Report struct {
 	Sizes     Sizes     `json:"sizes"`
 	Workloads []*Line   `json:"workloads"`
 	Goals     []Outcome `json:"goals"`
+	Findings  []string  `json:"findings,omitempty"` // of the sweep
 
 	AgainstKvorum bool `json:"against_kvorum"` // The server that is labeled "etcd" is another kvorum.
 }
@@ -52,7 +53,7 @@ func newReport(p Plan) *Report {
 		Kernel: strings.TrimSpace(string(kernel))}
 	selected := p.selected()
 	if len(selected) > 0 && !slices.ContainsFunc(selected, func(s Session) bool { return s[0].phase == "" }) {
-		report.Members, report.TLS = deployedMembers, true
+		report.Members, report.TLS = deployedMembers, p.usesTLS(selected[0])
 	}
 	for _, session := range selected {
 		for _, workload := range session {
@@ -91,6 +92,7 @@ func (r *Report) summarise() {
 		line.Ratio = ratio(line.Kvorum.Median, line.Etcd.Median)
 	}
 	r.Goals = judge(r)
+	r.Findings = r.sweepFindings()
 }
 
 // FirstFailure returns the first error of a workload, if there was one.
@@ -148,6 +150,9 @@ func (r *Report) WriteTable(w io.Writer) {
 	}
 	table.Flush()
 	r.writeBusiestThreads(w)
+	if len(r.Findings) > 0 {
+		fmt.Fprintf(w, "\nFindings of the sweep:\n  %s\n", strings.Join(r.Findings, "\n  "))
+	}
 	fmt.Fprintln(w, "\nGoals:")
 	for _, outcome := range r.Goals {
 		fmt.Fprintf(w, "  %s\n", outcome)

@@ -33,7 +33,7 @@ const (
 	LivezTLSP99   Metric = "livez_tls_p99_ms"   // on the client port, including the TLS handshake
 	KeepaliveP99  Metric = "keepalive_p99_ms"   // on an established connection
 
-	Anonymous Metric = "anon_mib" // anonymous memory after the workload, averaged over the members
+	Anonymous Metric = "anon_mib" // anonymous memory after the workload, averaged over the members; in the sweep, the highest
 	Sent      Metric = "sent_mib" // from its peers to a member that catches up
 
 	Logical        Metric = "logical_mib" // keys and values of all revisions
@@ -43,6 +43,10 @@ const (
 	ThroughputLoss Metric = "throughput_loss_pct" // of the throughput before the workload
 	ExtraCPU       Metric = "extra_cpu_s"         // of all members, beyond that of the traffic alone
 	LeaderChanges  Metric = "leader_changes"
+
+	CPUTime  Metric = "cpu_s"         // of all members, user and kernel
+	PeakDisk Metric = "peak_disk_mib" // of the member that uses most
+	OOMKills Metric = "oom_kills"
 )
 
 // toFloor names, in a floor's sample, the goal's value by the floor's. It is no column of the report.
@@ -53,6 +57,7 @@ var metrics = []Metric{
 	OpsPerSecond, P50, P99, P999, Slowest, CPUPerOp, Resident, PeakMemory, PeakGrowth, BesideIndex, Took, Pause,
 	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99,
 	Anonymous, Sent, Logical, Disk, DiskShare, Backup, ThroughputLoss, ExtraCPU, LeaderChanges,
+	PeakDisk, CPUTime, OOMKills,
 }
 
 // Sample is what one run of one workload measured. A metric that has no meaning for the workload, or

@@ -34,6 +34,7 @@ type Server struct {
 	slowStart      time.Duration // It replaces startTimeout if it is not 0.
 	launched       func()        // It is called after the process has started, if it is not nil.
 	cgroup         memoryCgroup
+	volume         volume // It holds the data directory, but not the log.
 	quotaBytes     int64
 	ownFlags       []string // further flags; those that etcd lacks only where kvorum runs alone
 	env            []string // the environment, besides GOMAXPROCS
@@ -176,7 +177,7 @@ func (s *Server) Kill() {
 	s.cmd = nil
 }
 
-func (s *Server) dataDir() string { return filepath.Join(s.dir, "data") }
+func (s *Server) dataDir() string { return filepath.Join(cmp.Or(string(s.volume), s.dir), "data") }
 
 func (s *Server) logPath() string { return filepath.Join(s.dir, "log") }
 

@@ -16,13 +16,13 @@ type Workload struct {
 	phase string // the name for --phases, in a session that has phases
 
 	// These fields apply to the whole session, and are read from its first workload.
-	keyword         string        // The session runs only if the --run pattern contains this word.
-	members         int           // If it is not 0, it replaces --members.
-	tls             bool          // The session uses mTLS even without --tls.
-	configure       func(*Server) // It is called for each member before the member starts.
-	kvorumByDefault bool          // The session runs on etcd only if --servers names it.
-	// A session with this function can resume in the directory of --keep. It is called before the members start.
-	prepare func(*Bed) error
+	keyword         string           // The session runs only if the --run pattern contains this word.
+	members         int              // If it is not 0, it replaces --members.
+	tls             bool             // The session uses mTLS even without --tls.
+	configure       func(*Server)    // It is called for each member before the member starts.
+	kvorumByDefault bool             // The session runs on etcd only if --servers names it.
+	prepare         func(*Bed) error // It is called before the members start.
+	resumable       bool             // The session can resume in the directory of --keep.
 }
 
 // Session is a sequence of workloads on one server that starts empty. The later ones count on what the
@@ -42,6 +42,7 @@ type Bed struct {
 	objects  *k8sObjects        // The first phase sets it for the later phases.
 	dir      string             // It holds the directories of the members.
 	large    *largeState
+	sweep    *sweep
 }
 
 // sessions are those for clusters of so many members.
@@ -114,7 +115,7 @@ func oneMemberSessions() []Session {
 		{{Name: "snapshot-1g", Run: snapshot}},
 		reconnectSession(),
 		bigSession(),
-	}, growthSessions(), coresSessions(), k8sSessions())
+	}, growthSessions(), sweepSessions(), coresSessions(), k8sSessions())
 }
 
 // The load generator's connections go to all members in turn, so most calls are made at followers.

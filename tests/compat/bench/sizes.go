@@ -44,6 +44,9 @@ type Sizes struct {
 	LargeWindow time.Duration // of its traffic, and of the baseline of its compaction
 	MemberBytes int64         // the memory limit of each of its members; 0: unlimited
 
+	SweepMemoryBytes int64 // the memory limit of each member in the sweep; 0: unlimited
+	SweepVolumeBytes int64 // the size of its volume; 0: it has none
+
 	Fraction int // of clients, watches and objects, of which there are fixed numbers; 0: all
 }
 
@@ -61,6 +64,7 @@ var fullSizes = Sizes{
 	Kills: 10, K8sWindow: 2 * time.Minute,
 	DeployedPods: 30_000, DeployedRate: 600, DeployedWindow: time.Minute,
 	LargeBytes: 30e9, LargeNodes: 5000, LargeWindow: 2 * time.Minute, MemberBytes: 4 << 30,
+	SweepMemoryBytes: 1 << 30, SweepVolumeBytes: 1 << 30,
 }
 
 var quickSizes = Sizes{
@@ -74,4 +78,5 @@ var quickSizes = Sizes{
 	Kills: 5, K8sWindow: 30 * time.Second,
 	DeployedPods: writesForSnapshot, DeployedRate: 600, DeployedWindow: 5 * time.Second,
 	LargeBytes: 30e9, LargeNodes: 5000, LargeWindow: 30 * time.Second, MemberBytes: 4 << 30,
+	SweepMemoryBytes: 1 << 30, SweepVolumeBytes: 1 << 30,
 }
