@@ -134,6 +134,7 @@ void RaftCore::Reset(Term term) {
   if (term_ != term) {
     term_ = term;
     vote_ = kNone;
+    transfer_ticks_ = 0;
   }
   election_elapsed_ = 0;
   heartbeat_elapsed_ = 0;
@@ -194,6 +195,7 @@ void RaftCore::SetMayCampaign(bool may) {
 // ---- Time ----
 
 void RaftCore::Tick() {
+  if (transfer_ticks_ > 0) --transfer_ticks_;
   if (IsLeader()) {
     TickLeader();
   } else {

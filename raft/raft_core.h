@@ -96,6 +96,7 @@ class RaftCore {
   MemberId leader() const;
   Role role() const;
   MemberId transferee() const { return IsLeader() ? lead().transferee : kNone; }
+  bool TermBeganByTransfer() const { return transfer_ticks_ > 0; }
   uint64_t uncommitted_bytes() const { return IsLeader() ? lead().uncommitted_bytes : 0; }
   const RaftLog& log() const { return log_; }
   const std::optional<LostLog>& lost_log() const { return lost_log_; }
@@ -130,6 +131,7 @@ class RaftCore {
   // ---- step.cc ----
   // Handles a message with a higher term. Returns false if the message must be dropped.
   bool AdmitHigherTerm(const Message& m);
+  bool RevealsTransfer(const Message& m) const;
   void RespondToLowerTerm(const Message& m);
   void HandleVoteRequest(const Message& m);
 
@@ -227,6 +229,7 @@ class RaftCore {
   int election_elapsed_ = 0;
   int heartbeat_elapsed_ = 0;  // Ticks since the last heartbeat, on a leader.
   int randomized_election_timeout_ = 0;
+  int transfer_ticks_ = 0;  // Counts down from the start of a term that a transfer began.
   bool may_campaign_ = true;
   std::optional<LostLog> lost_log_;
 

@@ -196,6 +196,7 @@ Index RawNode::stable_index() const { return core_->log().stable(); }
 Index RawNode::appliable_index() const { return core_->log().MaxAppliable(); }
 uint64_t RawNode::uncommitted_bytes() const { return core_->uncommitted_bytes(); }
 MemberId RawNode::transferee() const { return core_->transferee(); }
+bool RawNode::TermBeganByTransfer() const { return core_->TermBeganByTransfer(); }
 MemberId RawNode::BestTransferee(std::span<const MemberId> but) const {
   return core_->BestTransferee(but);
 }

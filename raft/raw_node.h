@@ -154,6 +154,9 @@ class RawNode {
   // Config::max_uncommitted_bytes.
   uint64_t uncommitted_bytes() const;
   MemberId transferee() const;
+  // Returns true for one election timeout after a leadership transfer has begun the current term.
+  // This is a hint, on which safety must not depend.
+  bool TermBeganByTransfer() const;
   // Returns the commit index if this member is the leader and only voter, and has committed an
   // entry in its term. A read is then linearizable as soon as that index is applied.
   std::optional<Index> SoleVoterReadIndex() const;

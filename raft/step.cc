@@ -58,8 +58,20 @@ bool RaftCore::AdmitHigherTerm(const Message& m) {
   if (m.type == MessageType::kPreVoteResp && !m.reject) return true;
   Trace(TraceLevel::kInfo, " [term: ", term_.value(), "] received a ", Name(m.type),
         " message with higher term from ", HexId(m.from), " [term: ", m.term.value(), "]");
+  const bool transfer = RevealsTransfer(m);
   BecomeFollower(m.term, IsFromLeader(m) ? m.from : kNone);
+  if (transfer) transfer_ticks_ = config_.election_timeout_ticks;
   return true;
+}
+
+// Returns true if `m`, the first message of a higher term, shows that a transfer began the term.
+bool RaftCore::RevealsTransfer(const Message& m) const {
+  if (m.type == MessageType::kVote) return m.context.view() == kCampaignTransfer;
+  if (m.term != term_ + 1) return false;
+  if (IsLeader()) return lead().transferee != kNone;
+  // A learner receives no vote request, and an append can overtake one. But only a transfer, or a
+  // partial partition, replaces a leader that was still active.
+  return IsFromLeader(m) && leader() != kNone && election_elapsed_ < config_.election_timeout_ticks;
 }
 
 void RaftCore::RespondToLowerTerm(const Message& m) {

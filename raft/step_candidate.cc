@@ -31,6 +31,7 @@ void RaftCore::StartCampaign(Campaign kind) {
   } else {
     BecomeCandidate();
   }
+  if (kind == Campaign::kTransfer) transfer_ticks_ = config_.election_timeout_ticks;
   const Term term = pre ? term_ + 1 : term_;
   const EntryId last = log_.LastEntryId();
   for (MemberId id : membership_.voters.Ids()) {

@@ -313,6 +313,7 @@ class Server {
   virtual ClusterId cluster_id() const = 0;
   virtual Term term() const = 0;          // Term of the last applied entry, for response headers.
   virtual Revision revision() const = 0;  // The store's current revision.
+  // Stays true during a leadership transfer, so that requests that require a leader wait for it.
   virtual bool has_leader() const = 0;
   virtual bool is_learner() const = 0;
   // Returns a version such as "3.7.0", or "" if the cluster has not agreed on one yet.

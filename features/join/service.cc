@@ -126,6 +126,9 @@ void Service::OnRequest(const std::string& bytes, const JoinPort::Done& respond)
   // The read index proves that this member still leads a quorum and knows the current membership.
   deps_.server->ReadIndex(
       Deadline(), server::NewInternalWait([this, request = *request, reply](server::Error error) {
+        if (error == server::Error::kOk && !deps_.raft->is_leader()) {
+          error = server::Error::kLeaderChanged;  // The read was repeated after a transfer.
+        }
         if (error != server::Error::kOk) {
           return reply({.reason = Reason::kNoLeader, .detail = std::string(server::TextOf(error))});
         }

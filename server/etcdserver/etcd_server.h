@@ -171,7 +171,7 @@ class EtcdServer final : public Server {
   Term term() const override { return apply_.term(); }
   Revision revision() const override { return state_->store()->current_revision(); }
   // A fenced member soon stops receiving entries, so watches that require a leader must end.
-  bool has_leader() const override { return raft_.leader() != raft::kNone && !raft_.fenced(); }
+  bool has_leader() const override { return raft_.has_leader_or_successor() && !raft_.fenced(); }
   bool is_learner() const override { return state_->membership().IsLearner(identity_.member); }
   std::string cluster_version() const override { return state_->membership().cluster_version(); }
   const Config& config() const override { return config_; }

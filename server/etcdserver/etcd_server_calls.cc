@@ -211,7 +211,9 @@ ServerStatus EtcdServer::status() {
   status.raft_applied_index = apply_.applied();
   status.raft_term = apply_.term();
   status.is_learner = is_learner();
-  if (!has_leader()) status.errors.push_back("etcdserver: no leader");
+  if (status.leader == raft::kNone || raft_.fenced()) {
+    status.errors.push_back("etcdserver: no leader");
+  }
   for (const etcdserverpb::AlarmMember& alarm : Alarms()) {
     status.errors.push_back(DescribeAlarm(alarm));
   }

@@ -464,10 +464,15 @@ void RaftLoop::FlushDeferred() {
 
 void RaftLoop::OnSoftState(const raft::SoftState& state) {
   const MemberId old_leader = leader();
-  leader_.store(state.leader.value(), std::memory_order_relaxed);
+  leader_.store(state.leader.value(), std::memory_order_release);
   if (state.leader != raft::kNone && state.leader != old_leader) {
     leader_changes_total.Add();
-    deps_.read_index->OnLeaderChange();
+    if (node_.TermBeganByTransfer()) {
+      deps_.read_index->OnLeaderTransfer();
+      RequestReadIndex(options_.clock->Now());
+    } else {
+      deps_.read_index->OnLeaderChange();
+    }
   }
   const bool leads = state.role == raft::Role::kLeader;
   if (leads != was_leader_) output_.on_leadership(leads);
@@ -536,6 +541,7 @@ void RaftLoop::Send(std::vector<raft::Message> messages) {
 
 void RaftLoop::Publish() {
   log_memory_bytes.Set(static_cast<int64_t>(storage_.memory_bytes()));
+  transferred_.store(node_.TermBeganByTransfer(), std::memory_order_relaxed);
   term_.store(node_.term().value(), std::memory_order_release);
   committed_.store(node_.committed().value(), std::memory_order_release);
   read_point_.store(ReadPoint().value(), std::memory_order_release);

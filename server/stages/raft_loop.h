@@ -141,7 +141,9 @@ class RaftLoop : public Stage {
   const raft::RawNode& node() const { return node_; }
 
   // ---- Published state ----
-  MemberId leader() const { return MemberId(leader_.load(std::memory_order_relaxed)); }
+  MemberId leader() const { return MemberId(leader_.load(std::memory_order_acquire)); }
+  // Returns true if a leader is known, or a transfer is electing its successor.
+  bool has_leader_or_successor() const { return leader() != raft::kNone || transferred_.load(); }
   bool is_leader() const { return leader() == id_; }
   bool fenced() const { return fence_.raised(); }
   // Tells whether a stalled disk keeps this member from applying committed entries.
@@ -259,6 +261,7 @@ class RaftLoop : public Stage {
 
   // Written by the loop, read by any.
   std::atomic<uint64_t> leader_{0};
+  std::atomic<bool> transferred_{false};  // Set before `leader_` is cleared.
   std::atomic<uint64_t> term_{0};
   std::atomic<uint64_t> committed_{0};
   std::atomic<uint64_t> first_index_{0};

@@ -65,7 +65,7 @@ bool ReadIndexQueue::Abandon(Waiter* waiter) {
 
 bool ReadIndexQueue::StartRound(TimePoint now, uint64_t next_id, bool retry_now) {
   absl::MutexLock lock(&mutex_);
-  if (requested_ids_.empty()) {
+  if (!running_.load()) {
     if (arrived_.load() && arrived_.exchange(false)) CollectArrivals();
     if (next_.empty()) return false;
     running_.store(true);
@@ -105,12 +105,18 @@ void ReadIndexQueue::OnLeaderChange() {
   Finish(failed, Error::kLeaderChanged);
 }
 
+void ReadIndexQueue::OnLeaderTransfer() {
+  absl::MutexLock lock(&mutex_);
+  requested_ids_.clear();
+  retry_at_ = TimePoint::min();
+}
+
 void ReadIndexQueue::Expire(TimePoint now) {
   Batch late;
   Batch timed_out;
   {
     absl::MutexLock lock(&mutex_);
-    if (!requested_ids_.empty() && now >= round_deadline_) {
+    if (running_.load() && now >= round_deadline_) {
       EndRound();
       timed_out.swap(requesting_);
     }

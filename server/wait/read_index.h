@@ -12,9 +12,9 @@
 //   resumed
 //
 // A round without a response is retried with a new ID, and a response to any of its IDs completes
-// it. A leader change fails the round with kLeaderChanged, because the response could come from the
-// old leader. Reads that are only waiting for the apply stage are unaffected, because their index
-// is already confirmed.
+// it. A leader change discards those IDs, because the response could come from the old leader. The
+// round is then repeated if the change was a transfer, and otherwise fails with kLeaderChanged.
+// Reads that are only waiting for the apply stage are unaffected: their index is already confirmed.
 //
 // Add, Abandon and Expire are thread-safe. OnApplied runs on the apply stage, and the rest on the
 // raft loop. Waiters are resumed outside the lock. Follows etcd server/etcdserver/read/read.go.
@@ -70,6 +70,8 @@ class ReadIndexQueue {
   void OnResponse(uint64_t id, Index index);
   // Fails the running round.
   void OnLeaderChange();
+  // Makes the next StartRound repeat the running round, which keeps its deadline.
+  void OnLeaderTransfer();
   // Fails the reads and the rounds whose deadlines have passed.
   void Expire(TimePoint now);
   // Reports that all entries up to `applied` are visible in the store.
@@ -102,13 +104,13 @@ class ReadIndexQueue {
   // True if a read may have arrived since the last round began. Add sets it before it loads
   // `running_`, and the raft loop clears `running_` before it loads this, so no read is overlooked.
   std::atomic<bool> arrived_ = false;
-  std::atomic<bool> running_ = false;  // True while `requested_ids_` is not empty.
+  std::atomic<bool> running_ = false;  // True during a round. Written under `mutex_`.
   std::atomic<bool> closed_ = false;
 
   absl::Mutex mutex_;
   Batch next_ ABSL_GUARDED_BY(mutex_);
   Batch requesting_ ABSL_GUARDED_BY(mutex_);
-  std::vector<uint64_t> requested_ids_ ABSL_GUARDED_BY(mutex_);  // Empty if no round is running.
+  std::vector<uint64_t> requested_ids_ ABSL_GUARDED_BY(mutex_);  // Those of the running round.
   TimePoint retry_at_ ABSL_GUARDED_BY(mutex_);
   TimePoint round_deadline_ ABSL_GUARDED_BY(mutex_);
   // The key is the read index and the deadline of a round. Neither decreases in a later round.

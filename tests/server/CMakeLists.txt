@@ -126,6 +126,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     cluster_members_test.cc
     cluster_quota_test.cc
     cluster_test.cc
+    cluster_transfer_test.cc
     corruption/cluster_corruption_test.cc
     etcdserver/store_exchange_test.cc
     five_members_test.cc

@@ -102,6 +102,32 @@ TEST_F(ReadIndexTest, LeaderChangeFailsTheRoundOnly) {
   EXPECT_EQ(b_.resumed, 1);
 }
 
+TEST_F(ReadIndexTest, TransferRepeatsTheRoundAndDiscardsEarlierResponses) {
+  reads_.OnApplied(Index(5));
+  (void)reads_.Add(Never(), &a_);
+  Start(1);
+  reads_.OnLeaderTransfer();
+  EXPECT_TRUE(Start(2));
+  reads_.OnResponse(1, Index(5));
+  EXPECT_EQ(a_.resumed, 0);
+  reads_.OnResponse(2, Index(5));
+  EXPECT_EQ(a_.resumed, 1);
+  EXPECT_EQ(a_.error, Error::kOk);
+  reads_.OnLeaderTransfer();
+  EXPECT_FALSE(Start(3)) << "no round is running";
+}
+
+TEST_F(ReadIndexTest, RepeatedRoundKeepsItsDeadline) {
+  (void)reads_.Add(Never(), &a_);
+  Start(1);
+  clock_.Advance(std::chrono::seconds(6));
+  reads_.OnLeaderTransfer();
+  Start(2);
+  clock_.Advance(std::chrono::seconds(1));
+  reads_.Expire(clock_.Now());
+  EXPECT_EQ(a_.error, Error::kTimeout);
+}
+
 TEST_F(ReadIndexTest, RoundWithoutAResponseTimesOut) {
   (void)reads_.Add(Never(), &a_);
   Start(1);
