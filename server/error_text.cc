@@ -70,6 +70,8 @@ std::string_view TextOf(Error error) {
       return "raft proposal dropped";
     case Error::kRebuilding:
       return "etcdserver: this member is building its database from a snapshot";
+    case Error::kDiskStalled:
+      return "etcdserver: this member's disk has stalled";
     case Error::kNotRecorded:
       return "etcdserver: the audit log cannot be written";
     default:

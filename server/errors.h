@@ -83,6 +83,8 @@ enum class Error {
   kUnimplemented,
   kDiskFull,    // There is not enough disk space to rewrite a store file.
   kRebuilding,  // The store is unreadable while a snapshot from the leader replaces it.
+  // The request would wait for a stalled disk. A write has not been proposed.
+  kDiskStalled,
   // A WriteCheck has refused the write, and supplies its own status. It has not been proposed.
   kRefused,
   // The ProposalGate could not record the request in time. It has not been proposed.

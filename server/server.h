@@ -96,6 +96,9 @@ struct ProposalWaiter : Waiter {
   // If the member has a ProposalGate, every client's request must set this. Null means the member's
   // own request.
   std::shared_ptr<const Caller> caller;
+  // Set if the request cleans up after a client that has left, so that nobody could repeat it on
+  // another member. It is proposed even if the disk has stalled.
+  bool is_cleanup = false;
 };
 
 // The result of a Range. The records are canonical serialized KeyValues, shared with the store's
@@ -201,8 +204,8 @@ class Server {
   // -- writes ------------------------------------------------------------------------------------
   // Proposes the request to Raft and completes `waiter` when this member has applied it. The server
   // sets the ID in the request header, and the caller sets the user. Fails with kTooManyRequests,
-  // kRequestTooLarge, kNoSpace (quota check), kTimeout* or kStopped. `deadline` is the client's;
-  // the server's request timeout also applies.
+  // kRequestTooLarge, kNoSpace (quota check), kDiskStalled, kTimeout* or kStopped. `deadline` is
+  // the client's; the server's request timeout also applies.
   virtual void Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request,
                        TimePoint deadline, ProposalWaiter* waiter) = 0;
   // Rejects a malformed request that must not be proposed. Completes `waiter` with `malformed`, or
@@ -220,7 +223,8 @@ class Server {
   // and on a single voter that has applied all its committed entries. May return false spuriously.
   virtual bool ReadIndexNow() = 0;
   // Completes `waiter` once everything committed before this call is applied here. The server's
-  // request timeout also applies, and fails it with kTimeout.
+  // request timeout also applies, and fails it with kTimeout. It fails with kDiskStalled while a
+  // stalled disk keeps this member from applying entries.
   virtual void ReadIndex(TimePoint deadline, Waiter* waiter) = 0;
   virtual bool Abandon(Waiter* read_waiter) = 0;
   // Reads the local store on the calling thread. The read is linearizable only after ReadIndex. The
@@ -231,6 +235,9 @@ class Server {
   // run Range on the read pool.
   virtual std::optional<Error> RangeInMemory(const etcdserverpb::RangeRequest& request,
                                              RangeResult* result) = 0;
+  // Returns true if this member cannot apply entries, and the backend's disk has stalled. A read
+  // that the methods for cached data cannot serve should then fail with kDiskStalled.
+  virtual bool RefusesDiskReads() const = 0;
   // Reads one chunk of a long range. Without `with_count` the count stays 0, and the cost is
   // proportional to the data returned. Unlike the two methods above, it updates no metric; see
   // CountRange in server/metrics.h.
@@ -278,6 +285,9 @@ class Server {
 
   // -- watch, lease, cluster ---------------------------------------------------------------------
   virtual mvcc::WatchableStore& watchable_store() = 0;
+  // Returns true if a stalled disk keeps this member from applying entries, while a quorum serves
+  // without it. Watch streams should then end with kDiskStalled, so that they resume elsewhere.
+  virtual bool RefusesWatches() const = 0;
   // Returns a new ID for a LeaseGrant request whose ID is 0.
   virtual LeaseId NewLeaseId() = 0;
   // The leader serves these two requests; other members forward them. They fail with kNoLeader,

@@ -183,6 +183,7 @@ Detached Service::ServeStream(ServiceLoop* home, size_t method,
   TimePoint began;
   if (status.ok()) {
     call.is_finite = served.is_finite;
+    call.is_watch = served.is_watch;
     call.requires_leader = RequiresLeader(call.context);
     const StreamRegistry::Entry entry(&host->registry, &call);
     call.counts = &MetricsOf(served.name, &stream_metrics_[method]);

@@ -1,7 +1,8 @@
 #pragma once
 // StreamRegistry tracks the open streams of one event loop, so that the member can close them. It
 // closes all of them at shutdown, and those that require a leader ("hasleader") after three
-// election timeouts without one. It also notifies streams of auth changes within kTickMax.
+// election timeouts without one. Within kTickMax, it also notifies streams of auth changes, and
+// closes watch streams if the member has stalled while a quorum serves without it.
 //
 // The list belongs to the event loop's thread. StopAll and StartMonitor may be called on any thread
 // and switch to it. Follows the stream side of etcd server/etcdserver/api/v3rpc/interceptor.go

@@ -134,7 +134,8 @@ ElectionService::ElectionService(WaiterQueueState* state)
                      .handle = Handler(method),
                      .shares_state = true,
                      .kind = kind,
-                     .required_role = RequiredRole::kNone});  // Permissions depend on the name.
+                     .required_role = RequiredRole::kNone,  // Permissions depend on the name.
+                     .is_watch = kind == CallKind::kStream});
   };
   add("Campaign", &ElectionService::Campaign, CallKind::kUnary);
   add("Proclaim", &ElectionService::Proclaim, CallKind::kUnary);

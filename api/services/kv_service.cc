@@ -252,6 +252,7 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
   server::RequestMeter meter(server::Operation::kReadonlyTxn);
   etcdserverpb::TxnResponse response;
   std::optional<Error> error = server().ReadOnlyTxnInMemory(request, &response);
+  if (!error && server().RefusesDiskReads()) co_return Error::kDiskStalled;
   Admission admission(&server(), &budgets(), &call);
   const int64_t cached_bytes = error ? static_cast<int64_t>(response.ByteSizeLong()) : 0;
   bool reserved = cached_bytes > kUnreservedBytes;

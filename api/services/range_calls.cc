@@ -126,6 +126,7 @@ Task<Reply> RangeCalls::Range(UnaryCall& call, const RangeRequest& request) {
     if (cached) co_return *std::move(cached);
     result.kvs.clear();  // A request must not pin rows while it waits.
   }
+  if (!error && server_.RefusesDiskReads()) co_return Error::kDiskStalled;
   const bool plain = server::IsPlainList(request);
   const auto form = plain ? server::RangeReader::Form::kChunks : server::RangeReader::Form::kWhole;
   Reply reply = co_await RangeOnPool(call, request, form);
@@ -235,6 +236,7 @@ class RangeCalls::ChunkReader {
   }
   // Returns on any thread.
   Task<grpc::Status> AdmitAndRead() {
+    if (calls_.server_.RefusesDiskReads()) co_return ToStatus(Error::kDiskStalled);
     Admission admission(&calls_.server_, &calls_.budgets_, &call_);
     Error error = co_await ReserveChunk(admission);
     if (error == Error::kOk) error = co_await admission.EnterPool();

@@ -28,7 +28,7 @@ constexpr int64_t kMaxWaiterTxnOps = 2;
 grpc::Status WaiterQueueStatus(Error error) {
   const grpc::Status status = ToStatus(error);
   const bool ended = error == Error::kContextCanceled || error == Error::kDeadlineExceeded;
-  if (status.ok() || ended) return status;
+  if (status.ok() || ended || error == Error::kDiskStalled) return status;
   return {grpc::StatusCode::UNKNOWN, status.error_message()};
 }
 
@@ -72,7 +72,8 @@ bool IsTimeout(Error error) {
 bool IsTransient(Error error) {
   return IsTimeout(error) || error == Error::kTooManyRequests || error == Error::kNoLeader ||
          error == Error::kLeaderChanged || error == Error::kProposalDropped ||
-         error == Error::kRebuilding || error == Error::kNotRecorded;
+         error == Error::kRebuilding || error == Error::kNotRecorded ||
+         error == Error::kDiskStalled;
 }
 
 WaiterQueue::WaiterQueue(StreamCall* call, WaiterQueueState* state, std::string_view name)
@@ -190,6 +191,7 @@ Task<Error> WaiterQueue::ProposeAsRoot(RaftRequest request) {
   }
   WaitFor<server::ProposalWaiter> wait(call_.executor());
   wait.caller = call_.observed.CallerForProposal();
+  wait.is_cleanup = true;
   co_await wait.Until([&] { server_.Propose(std::move(request), TimePoint::max(), &wait); });
   co_return wait.error;
 }
@@ -266,6 +268,7 @@ Task<Error> WaiterQueue::BeginLinearizableRead() {
 Task<Error> WaiterQueue::ReadOnce(const RangeRequest& request, server::RangeResult* result) {
   const std::optional<Error> in_memory = server_.RangeInMemory(request, result);
   if (in_memory) co_return *in_memory;
+  if (server_.RefusesDiskReads()) co_return Error::kDiskStalled;
   const auto enter_pool = request.range_end().empty() ? &EnterShortReadPool : &EnterReadPool;
   const Error entered = co_await enter_pool(server_);
   if (entered != Error::kOk) co_return entered;

@@ -149,7 +149,9 @@ class WatchSession {
     const std::string_view key = create->key.empty() ? first_key : create->key;
     Error error = co_await authenticator_.Identify(call_, &user_);
     // Clients do not retry a refused watch, so it waits until this member can resolve the token.
-    while ((error == Error::kTimeout || error == Error::kLeaderChanged) && !call_.over()) {
+    while (!call_.over() && (error == Error::kTimeout || error == Error::kLeaderChanged ||
+                             error == Error::kDiskStalled)) {
+      if (error == Error::kDiskStalled) co_await Sleep(call_.loop(), kTickMax);
       error = co_await authenticator_.Identify(call_, &user_);
     }
     if (error == Error::kOk) error = auth_.MayRead(user_, key, create->range_end);
@@ -254,7 +256,8 @@ class WatchSession {
 WatchService::WatchService(const ServiceContext& context) : Service(context, "etcdserverpb.Watch") {
   Add(StreamMethod{.name = "Watch",
                    .handle = Handler(&WatchService::Watch),
-                   .required_role = RequiredRole::kNone});  // Each watch is authorized separately.
+                   .required_role = RequiredRole::kNone,  // Each watch is authorized separately.
+                   .is_watch = true});
 }
 
 Task<grpc::Status> WatchService::Watch(StreamCall& call) {

@@ -175,6 +175,9 @@ ErrorEntry DescribeError(server::Error error) {
     case Error::kRebuilding:
       return {StatusCode::UNAVAILABLE,
               "etcdserver: this member is building its database from a snapshot"};
+    case Error::kDiskStalled:
+      // clientv3 retries reads and resumes watches after this code, unless the text is kNoLeader's.
+      return {StatusCode::UNAVAILABLE, "etcdserver: this member's disk has stalled"};
     case Error::kRefused:
       return {StatusCode::RESOURCE_EXHAUSTED, "etcdserver: the write was refused"};
     case Error::kNotRecorded:

@@ -218,6 +218,9 @@ void MemberCalls::PassOnPromotion(const MemberChange& change, ProposalWaiter* wa
 }
 
 void MemberCalls::Change(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter) {
+  if (deps_.raft->blocked() != RaftLoop::Blocked::kNo) {
+    return ResumeOne(waiter, Error::kDiskStalled);
+  }
   Error error = Error::kOk;
   switch (change.kind) {
     case MemberChange::Kind::kAdd:

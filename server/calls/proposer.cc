@@ -67,6 +67,9 @@ void Proposer::Refuse(const etcdserverpb::InternalRaftRequest& request, Error ma
 
 void Proposer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request,
                        TimePoint deadline, ProposalWaiter* waiter) {
+  if (deps_.raft->blocked() != RaftLoop::Blocked::kNo && !waiter->is_cleanup) {
+    return ResumeOne(waiter, Error::kDiskStalled);
+  }
   const RequestKind kind = KindOf(*request);
   const bool exempt = TakeClaimExemption(*request);
   if (!exempt && RefusedForSpace(*request, kind, deadline, waiter)) return;

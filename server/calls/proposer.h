@@ -1,7 +1,8 @@
 #pragma once
 // Proposer performs admission control for writes. It checks, in the order that clients observe:
-// quota, request kind, disk space, apply backlog, memory and request size. An admitted request gets
-// an ID, is serialized once, is registered in the wait list and is queued for the raft loop.
+// a stalled disk, quota, request kind, disk space, apply backlog, memory and request size. An
+// admitted request gets an ID, is serialized once, is registered in the wait list and is queued for
+// the raft loop.
 //
 // With Config::reclaims_space, a Kubernetes compaction claim (server/apply/compaction_claim.h) is
 // exempt from the quota, the NOSPACE alarm, the disk space reserve and the memory limit, like the

@@ -117,6 +117,7 @@ class EtcdServer final : public Server {
   Error Range(const etcdserverpb::RangeRequest& request, RangeResult* result) override;
   std::optional<Error> RangeInMemory(const etcdserverpb::RangeRequest& request,
                                      RangeResult* result) override;
+  bool RefusesDiskReads() const override;
   Error RangeChunk(const etcdserverpb::RangeRequest& request, bool with_count,
                    RangeResult* result) override;
   std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
@@ -146,6 +147,7 @@ class EtcdServer final : public Server {
   bool AbandonMoveLeader(Waiter* waiter) override { return transfers_.Abandon(waiter); }
 
   mvcc::WatchableStore& watchable_store() override { return state_->watches(); }
+  bool RefusesWatches() const override;
   LeaseId NewLeaseId() override { return request_ids_.NextLeaseId(); }
   void LeaseRenew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter) override;
   void LeaseTimeToLive(LeaseId id, bool with_keys, TimePoint deadline,

@@ -53,6 +53,15 @@ bool EtcdServer::Abandon(Waiter* read_waiter) {
   return read_index_.Abandon(read_waiter) || compactions_.Abandon(read_waiter);
 }
 
+bool EtcdServer::RefusesDiskReads() const {
+  return raft_.blocked() != RaftLoop::Blocked::kNo &&
+         conditions_.Has(ConditionType::kDiskStalled, "data");
+}
+
+bool EtcdServer::RefusesWatches() const {
+  return raft_.blocked() == RaftLoop::Blocked::kQuorumServes;
+}
+
 Error EtcdServer::OnReadFault(const Status& status) {
   ExitIfStoreDamaged(status);
   LOG_ERROR("failed to read the backend", {"error", status});

@@ -382,6 +382,7 @@ void RaftLoop::ProposeHeld() {
 }
 
 void RaftLoop::RequestReadIndex(TimePoint now) {
+  if (blocked() != Blocked::kNo) deps_.read_index->OnApplyStalled();
   const uint64_t id = deps_.request_ids->Next();
   if (deps_.read_index->StartRound(now, id, std::exchange(retry_reads_, false))) {
     node_.ReadIndex(ReadContext(id));

@@ -111,6 +111,23 @@ void ReadIndexQueue::OnLeaderTransfer() {
   retry_at_ = TimePoint::min();
 }
 
+void ReadIndexQueue::OnApplyStalled() {
+  Batch failed;
+  {
+    absl::MutexLock lock(&mutex_);
+    CollectArrivals();
+    ForEachBatch([&](Batch& batch) {
+      std::erase_if(batch, [&](const Read& read) {
+        if (read.until == Until::kApplied) failed.push_back(read);
+        return read.until == Until::kApplied;
+      });
+    });
+    if (requesting_.empty()) EndRound();  // The next read must wake the raft loop.
+  }
+  if (!failed.empty()) read_indexes_failed_total.Add();
+  Finish(failed, Error::kDiskStalled);
+}
+
 void ReadIndexQueue::Expire(TimePoint now) {
   Batch late;
   Batch timed_out;

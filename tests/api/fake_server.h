@@ -37,6 +37,7 @@ class FakeServer final : public server::Server {
   // A test write stays pending for this many calls of ProbeDisks, and then counts as stalled.
   std::atomic<int> polls_until_stall{0};
   std::atomic<bool> leader{true};
+  std::atomic<bool> stalled{false};  // The member refuses watches and uncached reads.
   std::atomic<bool> learner{false};
   std::atomic<bool> version_known{true};
   std::atomic<bool> read_index_now{true};
@@ -145,6 +146,8 @@ class FakeServer final : public server::Server {
   ClusterId cluster_id() const override { return ClusterId(9); }
   Term term() const override { return Term(3); }
   Revision revision() const override { return Revision(revision_.load()); }
+  bool RefusesDiskReads() const override { return stalled; }
+  bool RefusesWatches() const override { return stalled; }
   bool has_leader() const override { return leader; }
   bool is_learner() const override { return learner; }
   std::string cluster_version() const override { return version_known ? "3.7.0" : ""; }

@@ -133,6 +133,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     log_catch_up_test.cc
     stages/disk_stall_test.cc
     stages/early_apply_test.cc
+    stalled_member_test.cc
   DEPS kvorum_server kvorum_testing
   TIMEOUT 600
   SLOW_CASES

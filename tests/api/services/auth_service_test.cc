@@ -508,6 +508,20 @@ TEST_F(WatchUnderAuthTest, OutlastsAReadTimeoutWhileItsTokenIsUnknown) {
   EXPECT_THAT(response.cancel_reason(), EndsWith("invalid auth token")) << "it is looked up again";
 }
 
+TEST_F(WatchUnderAuthTest, OutlastsAStalledDiskWhileItsTokenIsUnknown) {
+  Enable();
+  const auto context = With("abcdefghijklmnop.99");
+  server_.read_index_now = false;
+  server_.hold = true;
+  const auto watch = etcdserverpb::Watch::NewStub(channel_)->Watch(context.get());
+  ASSERT_TRUE(watch->Write(Create("key: 'a'")));
+  server_.AwaitHeld(1);
+  server_.Release(Error::kDiskStalled);
+  etcdserverpb::WatchResponse response;
+  ASSERT_TRUE(watch->Read(&response));
+  EXPECT_THAT(response.cancel_reason(), EndsWith("invalid auth token")) << "it is looked up again";
+}
+
 TEST_F(WatchUnderAuthTest, IsCancelledWhenItsRoleIsRevoked) {
   Enable();
   const auto context = With(TokenFor("reader"));

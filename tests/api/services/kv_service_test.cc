@@ -160,6 +160,16 @@ TEST_F(KvServiceTest, LongReadsGoToThePoolWhichMayBeFull) {
                 "etcdserver: too many requests");
 }
 
+TEST_F(KvServiceTest, StalledMemberServesOnlyCachedReads) {
+  server_.stalled = true;
+  RangeResponse response;
+  EXPECT_TRUE(Range(Everything(), &response).ok());
+  server_.wants_pool = true;
+  EXPECT_STATUS(Range(Everything(), &response), StatusCode::UNAVAILABLE,
+                "etcdserver: this member's disk has stalled");
+  EXPECT_EQ(server_.pool_runs(), 0);
+}
+
 TEST_F(KvServiceTest, LargeRangeIsReadInChunksAtOneRevision) {
   server_.wants_pool = true;
   for (int i = 0; i < 300; ++i) ASSERT_TRUE(Put("k" + std::to_string(1000 + i), "v").ok());

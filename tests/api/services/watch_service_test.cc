@@ -232,6 +232,27 @@ TEST_F(WatchServiceTest, UnresponsiveStageDoesNotBlockCancellation) {
   server_.watches.AwaitStreams(0);
 }
 
+TEST_F(WatchServiceTest, StalledMemberEndsAndRefusesStreamsUntilItRecovers) {
+  constexpr char kStalled[] = "etcdserver: this member's disk has stalled";
+  ASSERT_TRUE(Create("k").created());
+  server_.stalled = true;
+  EXPECT_STATUS(stream_->Finish(), StatusCode::UNAVAILABLE, kStalled);
+  for (const bool stalled : {true, false}) {
+    server_.stalled = stalled;
+    grpc::ClientContext context;
+    const auto stream = watch_->Watch(&context);
+    WatchRequest request;
+    request.mutable_create_request()->set_key("k");
+    stream->Write(request);
+    WatchResponse response;
+    ASSERT_EQ(stream->Read(&response), !stalled);
+    if (stalled) {
+      EXPECT_STATUS(stream->Finish(), StatusCode::UNAVAILABLE, kStalled);
+    }
+    context.TryCancel();
+  }
+}
+
 TEST_F(WatchServiceTest, RequireLeaderStreamsFailWithoutALeader) {
   grpc::ClientContext context;
   context.AddMetadata("hasleader", "true");

@@ -128,6 +128,23 @@ TEST_F(ReadIndexTest, RepeatedRoundKeepsItsDeadline) {
   EXPECT_EQ(a_.error, Error::kTimeout);
 }
 
+TEST_F(ReadIndexTest, StallFailsReadsInEveryPhaseButNoConfirmation) {
+  Read confirmed;
+  Read keepalive;
+  (void)reads_.Add(Never(), &confirmed);
+  Start(1);
+  reads_.OnResponse(1, Index(5));
+  (void)reads_.Add(Never(), &a_);
+  (void)reads_.Add(Never(), &keepalive, ReadIndexQueue::Until::kConfirmed);
+  Start(2);
+  (void)reads_.Add(Never(), &b_);
+  reads_.OnApplyStalled();
+  for (const Read* read : {&confirmed, &a_, &b_}) EXPECT_EQ(read->error, Error::kDiskStalled);
+  reads_.OnResponse(2, Index(5));
+  EXPECT_EQ(keepalive.resumed, 1);
+  EXPECT_EQ(keepalive.error, Error::kOk);
+}
+
 TEST_F(ReadIndexTest, RoundWithoutAResponseTimesOut) {
   (void)reads_.Add(Never(), &a_);
   Start(1);

@@ -19,7 +19,8 @@ bool WasRejected(const Operation& operation) {
     case absl::StatusCode::kUnauthenticated:
       return true;
     default:
-      return FailedWith(operation, "too many requests");
+      return FailedWith(operation, "too many requests") ||
+             FailedWith(operation, "disk has stalled");
   }
 }
 
