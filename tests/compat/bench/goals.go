@@ -14,6 +14,7 @@ type Goal struct {
 	Bound    float64 // a ratio, or in the metric's unit
 	Floor    string  // the workload that shows what the machine allows (floors.go)
 	OfFloor  bool    // The bound is for the ratio to kvorum's value in Floor, not to the reference's value.
+	Excess   bool    // With OfFloor, the bound is for the difference instead of the ratio.
 }
 
 // goals are those for clusters of so many members.
@@ -141,6 +142,7 @@ type Outcome struct {
 	Floor    string    `json:"floor,omitempty"`
 	ToFloor  []float64 `json:"to_floor,omitempty"` // kvorum's value by its value there, in each round
 	OfFloor  bool      `json:"of_floor,omitempty"` // Measured and Rounds are ratios to the floor.
+	Excess   bool      `json:"excess,omitempty"`   // They and ToFloor are differences instead.
 }
 
 // judge holds the report's medians against the goals; a goal whose workload did not run is left out.
@@ -170,7 +172,7 @@ func judge(r *Report) []Outcome {
 			met = measured >= goal.Bound
 		}
 		outcomes = append(outcomes, Outcome{goal.Workload, goal.Metric, goal.Own, goal.AtLeast, goal.Bound,
-			measured, met, rounds, goal.Floor, toFloor, goal.OfFloor})
+			measured, met, rounds, goal.Floor, toFloor, goal.OfFloor, goal.Excess})
 	}
 	return outcomes
 }
@@ -187,6 +189,9 @@ func (g Goal) toFloor(r *Report) []float64 {
 		value, ok := sample[g.Metric.toFloor()]
 		if !ok && len(own) == len(floor.Kvorum.Samples) {
 			value, ok = ratio(own[round], sample)[g.Metric]
+			if g.Excess {
+				value = own[round][g.Metric] - sample[g.Metric]
+			}
 		}
 		if ok {
 			values = append(values, value)
@@ -223,7 +228,9 @@ func (o Outcome) String() string {
 		unit = ""
 	}
 	floor := ""
-	if o.OfFloor {
+	if o.Excess {
+		unit, floor = "", " above "+o.Floor
+	} else if o.OfFloor {
 		floor = " of " + o.Floor
 	} else if len(o.ToFloor) > 0 {
 		floor = fmt.Sprintf("; %.2fx%s of %s", middle(o.ToFloor), spread(o.ToFloor), o.Floor)

@@ -55,6 +55,9 @@ func newReport(p Plan) *Report {
 	if len(selected) > 0 && !slices.ContainsFunc(selected, func(s Session) bool { return s[0].phase == "" }) {
 		report.Members, report.TLS = deployedMembers, p.usesTLS(selected[0])
 	}
+	if len(selected) > 0 && selected[0].keyword() == slowDiskKeyword { // These sessions come last.
+		report.Members = selected[0][0].members
+	}
 	for _, session := range selected {
 		for _, workload := range session {
 			report.Workloads = append(report.Workloads, &Line{Name: workload.Name, Point: workload.point})

@@ -47,6 +47,15 @@ const (
 	CPUTime  Metric = "cpu_s"         // of all members, user and kernel
 	PeakDisk Metric = "peak_disk_mib" // of the member that uses most
 	OOMKills Metric = "oom_kills"
+
+	Fastest      Metric = "min_ms"
+	OthersP50    Metric = "others_p50_ms" // of the writes through the members that are not measured
+	Failed       Metric = "failed_pct"    // of the writes
+	ReadP50      Metric = "read_p50_ms"
+	ReadP99      Metric = "read_p99_ms"
+	ReadsFailed  Metric = "read_failed_pct"
+	WatchP50     Metric = "watch_p50_ms"
+	WatchSlowest Metric = "watch_max_ms"
 )
 
 // toFloor names, in a floor's sample, the goal's value by the floor's. It is no column of the report.
@@ -55,7 +64,8 @@ func (m Metric) toFloor() Metric { return m + "_to_floor" }
 // The order of the report's columns.
 var metrics = []Metric{
 	OpsPerSecond, P50, P99, P999, Slowest, CPUPerOp, Resident, PeakMemory, PeakGrowth, BesideIndex, Took, Pause,
-	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99,
+	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, Fastest, OthersP50, Failed,
+	ReadP50, ReadP99, ReadsFailed, WatchP50, WatchP99, WatchSlowest, LivezP99, LivezTLSP99, KeepaliveP99,
 	Anonymous, Sent, Logical, Disk, DiskShare, Backup, ThroughputLoss, ExtraCPU, LeaderChanges,
 	PeakDisk, CPUTime, OOMKills,
 }

@@ -16,6 +16,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+
+	"kvorum/tests/compat/slowdisk"
 )
 
 const (
@@ -45,6 +47,9 @@ type Server struct {
 	authEnabled    bool // by now
 	cmd            *exec.Cmd
 	exited         chan error
+
+	controlsSyncs bool // Each start sets disk.
+	disk          *slowdisk.Disk
 }
 
 func (s *Server) Addr() string { return fmt.Sprintf("127.0.0.1:%d", s.port) }
@@ -97,11 +102,22 @@ func (s *Server) launch() error {
 	}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
+	start, release := (*exec.Cmd).Start, func() {}
+	if s.controlsSyncs {
+		if s.disk, err = slowdisk.New(); err != nil {
+			return err
+		}
+		start, release = s.disk.Start, s.disk.Close
+	}
+	if err := start(cmd); err != nil {
+		release()
 		return err
 	}
 	s.cmd, s.exited = cmd, make(chan error, 1)
-	go func() { s.exited <- cmd.Wait() }()
+	go func() {
+		defer release()
+		s.exited <- cmd.Wait()
+	}()
 	if s.launched != nil {
 		s.launched()
 	}

@@ -184,9 +184,9 @@ func (p Plan) sessions() []Session {
 	}
 	phased := []Session{deployedSession(p.Sizes), largeSession(p.Sizes)}
 	if p.TLS {
-		return append(callSessions(p.Members), phased...)
+		return slices.Concat(callSessions(p.Members), phased, slowDiskSessions())
 	}
-	return append(sessions(p.Members), phased...)
+	return slices.Concat(sessions(p.Members), phased, slowDiskSessions())
 }
 
 // callSessions are what encryption and authentication add to: calls, by few and by many.
@@ -215,7 +215,7 @@ func (r *Report) goals() []Goal {
 	if r.TLS || r.Auth {
 		all = callGoals
 	}
-	all = slices.Concat(all, deployedGoals, largeGoals())
+	all = slices.Concat(all, deployedGoals, largeGoals(), slowDiskGoals())
 	if r.AgainstKvorum {
 		return withRegressionGoals(all)
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"kvorum/tests/compat/slowdisk"
 )
 
 // Program says what a member of a cluster runs.
@@ -88,6 +90,8 @@ type Site struct {
 	Listen    []string // further URLs that clients are served at
 	// This package's clients log in with these, if there are any and the cluster asks for them.
 	User, Password string
+	// Disk controls the member's syncs, if it is not nil.
+	Disk *slowdisk.Disk
 }
 
 // addresses returns where clients connect to, where the member listens for others, and where these

@@ -184,7 +184,11 @@ func (s *Server) launch() {
 	cmd.Stdout, cmd.Stderr = s.logs, s.logs
 	// A test process that dies takes its servers with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
+	start := (*exec.Cmd).Start
+	if s.site.Disk != nil {
+		start = s.site.Disk.Start
+	}
+	if err := start(cmd); err != nil {
 		s.t.Fatalf("starting %s: %v", s.Name, err)
 	}
 	s.starts++
