@@ -80,18 +80,12 @@ void DigestRecorder::OnCommitted(Index index) {
 void DigestRecorder::OnSnapshot(raft::EntryId last) {
   term_ = last.term;
   members_digest_.reset();
-  auth_digest_.reset();
   absl::MutexLock lock(&mutex_);
   levels_ = {};
   terms_ = {last};
 }
 
 peer::DigestCheckpoint DigestRecorder::Capture(Index index) {
-  const AuthStore& auth = state_.auth();
-  const std::pair auth_version(auth.enabled(), auth.revision());
-  if (std::exchange(auth_version_, auth_version) != auth_version || !auth_digest_) {
-    auth_digest_ = auth.Digest();
-  }
   if (!members_digest_) members_digest_ = DigestOfMembers(state_.membership());
   const mvcc::KeyDigest keys = state_.store()->Digest();
 
@@ -103,7 +97,7 @@ peer::DigestCheckpoint DigestRecorder::Capture(Index index) {
   checkpoint[Part::kValues] = keys.values;
   checkpoint[Part::kHistory] = keys.history;
   checkpoint[Part::kLeases] = state_.lessor().digest();
-  checkpoint[Part::kAuth] = auth_digest_;
+  checkpoint[Part::kAuth] = state_.auth().Digest();
   checkpoint[Part::kMembers] = members_digest_;
   return checkpoint;
 }

@@ -17,7 +17,6 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <utility>
 
 #include "base/raft_entry.h"
 #include "base/types.h"
@@ -60,11 +59,9 @@ class DigestRecorder {
 
   ReplicatedState& state_;
 
-  // Used only by the apply stage. The digests are cached until their state changes.
+  // Used only by the apply stage. The digest is cached until the membership changes.
   Term term_;
   std::optional<uint64_t> members_digest_;
-  std::optional<uint64_t> auth_digest_;
-  std::pair<bool, uint64_t> auth_version_;  // Whether auth is enabled, and its revision.
 
   mutable absl::Mutex mutex_;
   std::array<Level, kLevels> levels_ ABSL_GUARDED_BY(mutex_);

@@ -57,12 +57,16 @@ std::optional<int> FindPermissionToUpdate(const authpb::Role& role,
 }
 
 void AuthStore::Put(const authpb::User& user, mvcc::Batch& batch) {
-  users_.insert_or_assign(user.name(), user);
+  const auto [it, is_new] = users_.try_emplace(user.name());
+  users_digest_ += DigestOf(it->first, user) - (is_new ? 0 : DigestOf(it->first, it->second));
+  it->second = user;
   batch.Put(mvcc::Bucket::kAuthUsers, user.name(), SerializeBounded(user));
 }
 
 void AuthStore::Put(const authpb::Role& role, mvcc::Batch& batch) {
-  roles_.insert_or_assign(role.name(), role);
+  const auto [it, is_new] = roles_.try_emplace(role.name());
+  roles_digest_ += DigestOf(it->first, role) - (is_new ? 0 : DigestOf(it->first, it->second));
+  it->second = role;
   batch.Put(mvcc::Bucket::kAuthRoles, role.name(), SerializeBounded(role));
 }
 
@@ -134,7 +138,9 @@ Error AuthStore::DeleteUser(const etcdserverpb::AuthUserDeleteRequest& request,
   if (enabled() && request.name() == kRootName) return Error::kInvalidAuthManagement;
   {
     ShardedWriterLock lock(&mutex_);
-    if (users_.erase(request.name()) == 0) return Error::kUserNotFound;
+    const auto deleted = users_.extract(request.name());
+    if (deleted.empty()) return Error::kUserNotFound;
+    users_digest_ -= DigestOf(deleted.key(), deleted.mapped());
     password_revisions_.erase(request.name());
     batch.Delete(mvcc::Bucket::kAuthUsers, request.name());
     CountChange(batch);
@@ -221,10 +227,15 @@ Error AuthStore::DeleteRole(const etcdserverpb::AuthRoleDeleteRequest& request,
                             mvcc::Batch& batch) {
   if (enabled() && request.role() == kRootName) return Error::kInvalidAuthManagement;
   ShardedWriterLock lock(&mutex_);
-  if (roles_.erase(request.role()) == 0) return Error::kRoleNotFound;
+  const auto deleted = roles_.extract(request.role());
+  if (deleted.empty()) return Error::kRoleNotFound;
+  roles_digest_ -= DigestOf(deleted.key(), deleted.mapped());
   batch.Delete(mvcc::Bucket::kAuthRoles, request.role());
   for (auto& [name, user] : users_) {
-    if (!RemoveRole(request.role(), &user)) continue;
+    if (std::ranges::find(user.roles(), request.role()) == user.roles().end()) continue;
+    users_digest_ -= DigestOf(name, user);
+    RemoveRole(request.role(), &user);
+    users_digest_ += DigestOf(name, user);
     batch.Put(mvcc::Bucket::kAuthUsers, name, SerializeBounded(user));
   }
   CountChange(batch);

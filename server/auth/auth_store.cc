@@ -77,6 +77,9 @@ Status AuthStore::Load(mvcc::Backend& backend) {
   permitted_ = {};
   users_ = std::move(users);
   roles_ = std::move(roles);
+  users_digest_ = roles_digest_ = 0;
+  for (const auto& [name, user] : users_) users_digest_ += DigestOf(name, user);
+  for (const auto& [name, role] : roles_) roles_digest_ += DigestOf(name, role);
   for (const std::string& name : changed) password_revisions_.erase(name);
   for (const auto& [name, unused] : users_) password_revisions_.try_emplace(name, loaded_revision);
   enabled_.store(enabled == kOn, std::memory_order_release);

@@ -123,7 +123,7 @@ class AuthStore {
   std::optional<authpb::User> FindUser(std::string_view name) const;
   std::optional<authpb::Role> FindRole(std::string_view name) const;
 
-  // Returns a digest of the revision, users and roles, in time linear in their size. It omits the
+  // Returns a digest of the revision, users and roles, in constant time. It omits the
   // password hashes: each member of etcd 3.4 and earlier salted them itself, and any peer can read
   // the digest. It also omits the order of a role's permissions, which etcd may sort differently.
   uint64_t Digest() const;
@@ -156,6 +156,9 @@ class AuthStore {
   Permitted& PermittedTo(const std::string& username, const authpb::User& user) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
+  static uint64_t DigestOf(std::string_view name, const authpb::User& user);
+  static uint64_t DigestOf(std::string_view name, const authpb::Role& role);
+
   void Put(const authpb::User& user, mvcc::Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Put(const authpb::Role& role, mvcc::Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Increments the auth revision and clears the permission cache. Called last in each mutation.
@@ -168,6 +171,9 @@ class AuthStore {
   mutable ShardedMutex mutex_;
   std::map<std::string, authpb::User, std::less<>> users_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, authpb::Role, std::less<>> roles_ ABSL_GUARDED_BY(mutex_);
+  // The sums of DigestOf over `users_` and over `roles_`.
+  uint64_t users_digest_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t roles_digest_ ABSL_GUARDED_BY(mutex_) = 0;
   // For each user in `users_`, the oldest revision at which this member knows that the user had the
   // current password. It is not persisted, because the records must stay identical to etcd's.
   std::map<std::string, uint64_t, std::less<>> password_revisions_ ABSL_GUARDED_BY(mutex_);

@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "base/check.h"
+#include "base/crc32c.h"
+#include "base/mix.h"
 #include "base/strings.h"
 #include "server/auth/permissions.h"
 #include "server/auth/simple_tokens.h"
@@ -108,6 +110,24 @@ TEST_F(AuthStoreTest, UsersWithTheSameRolesShareTheirCachedPermissions) {
   EXPECT_EQ(auth_.MayRead(As("v"), "a", ""), Error::kOk);
   EXPECT_EQ(auth_.MayRead(As("w"), "a", ""), Error::kPermissionDenied);
   EXPECT_EQ(auth_.cached_permission_sets(), 2u);
+}
+
+// Members of different releases compare this value.
+TEST_F(AuthStoreTest, DigestDependsOnlyOnTheRemainingRecords) {
+  for (const std::string name : {"a", "b"}) {
+    ASSERT_EQ(AddUser("name: '" + name + "'"), Error::kOk);
+    ASSERT_EQ(AddRole(name), Error::kOk);
+    ASSERT_EQ(Grant(name, "key: 'k'"), Error::kOk);
+    ASSERT_EQ(GrantRole("a", name), Error::kOk);
+  }
+  ASSERT_EQ(auth_.DeleteUser(Make<etcdserverpb::AuthUserDeleteRequest>("name: 'b'"), batch_),
+            Error::kOk);
+  ASSERT_EQ(auth_.DeleteRole(Make<etcdserverpb::AuthRoleDeleteRequest>("role: 'b'"), batch_),
+            Error::kOk);
+  const uint64_t user = Mix(Crc32c(0, "a"), false, Mix(Crc32c(0, "a")));
+  const uint64_t role =
+      Mix(Crc32c(0, "a"), Mix(Crc32c(0, "k"), Crc32c(0, ""), authpb::Permission::READ));
+  EXPECT_EQ(auth_.Digest(), Mix(false, auth_.revision(), user, role));
 }
 
 // As etcd 3.7 writes them, empty options included; tests/compat/cluster compares whole buckets.
