@@ -44,9 +44,8 @@ kvorum_library(kvorum_features
     join/transport_port.cc
     join/waiting_port.cc
     leadership/attach.cc
-    leadership/http_port.cc
+    leadership/starvation_policy.cc
     leadership/transfer_policy.cc
-    leadership/voter_reports.cc
     maintenance/attach.cc
     maintenance/auto_maintenance.cc
     maintenance/maintenance_policy.cc

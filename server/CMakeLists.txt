@@ -98,6 +98,7 @@ kvorum_library(kvorum_server
     etcdserver/etcd_server_fence.cc
     etcdserver/etcd_server_jobs.cc
     etcdserver/etcd_server_metrics.cc
+    etcdserver/etcd_server_peers.cc
     etcdserver/store_exchange.cc
     extension/extensions.cc
     jobs/auto_compactor.cc

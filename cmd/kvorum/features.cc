@@ -69,7 +69,7 @@ bool IsFinalRemoval(const Status& status) { return join::IsRemovalByOperator(sta
 
 Features::Features(const flags::Outcome& flags, server::peer::Transport* peers,
                    health::CertificateSource certificates)
-    : flags_(flags), certificates_(std::move(certificates)), relay_(peers), priority_port_(peers) {
+    : flags_(flags), certificates_(std::move(certificates)), relay_(peers) {
   if (flags.join.enabled) join_port_.emplace(peers);
 }
 
@@ -141,7 +141,7 @@ Status Features::Attach(const server::ExtensionHost& host) {
   });
   server::AttachSetAsideReport(host, join_port_ ? join::kJoinFiles : server::DataFiles());
   maintenance::Attach(host);
-  leadership::Attach(host, flags_.leadership, &priority_port_);
+  leadership::Attach(host, flags_.leadership);
   if (!flags_.prefix_quotas.empty()) {
     prefix_quotas_ = &host.extensions.Add(
         std::make_unique<prefix_quota::PrefixQuotas>(flags_.prefix_quotas, host.state.store()));

@@ -12,7 +12,6 @@
 #include "features/backup/target.h"
 #include "features/health/diagnostics_service.h"
 #include "features/join/transport_port.h"
-#include "features/leadership/http_port.h"
 #include "features/prefix_quota/prefix_quotas.h"
 #include "features/relay/relay.h"
 #include "server/etcdserver/etcd_server.h"
@@ -68,7 +67,6 @@ class Features {
   const flags::Outcome& flags_;
   const health::CertificateSource certificates_;
   relay::Relay relay_;
-  leadership::HttpPort priority_port_;
   std::optional<join::TransportPort> join_port_;   // Empty without --auto-join.
   std::unique_ptr<backup::Target> backup_target_;  // Null without --backup-url.
 

@@ -217,6 +217,7 @@ void DiagnoseProgress(const ClusterView& view, const Member& member, Findings* f
     } else if (state.auto_join) {
       finding.remedy += " If it joined by itself, it is promoted automatically.";
     }
+    if (state.auto_join) finding.remedy += " A fault or a nearly full disk postpones that.";
     findings->push_back(finding);
   }
 }

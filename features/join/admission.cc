@@ -201,7 +201,7 @@ std::optional<server::MemberInfo> NextPromotion(const LeaderView& view) {
   for (const auto& [id, member] : view.table.members) {
     // A learner publishes its name once it knows the leader and can propose.
     if (member.is_learner && IsPromotable(id) && !member.name.empty() && view.health.IsStable(id) &&
-        KeepsQuorum(view, id)) {
+        view.health.PromotionObstacle(id).empty() && KeepsQuorum(view, id)) {
       return member;
     }
   }

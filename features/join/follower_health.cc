@@ -15,17 +15,13 @@ constexpr int kStableSamples =
 }  // namespace
 
 void FollowerHealth::Add(const Sample& sample) {
-  if (std::exchange(term_, sample.term) != sample.term) {
-    commits_.clear();
-    followers_.clear();
-  }
-  commits_.push_back(sample.commit);
-  if (commits_.size() > kSamplesPerTimeout + 1) commits_.pop_front();
+  if (std::exchange(term_, sample.term) != sample.term) followers_.clear();
+  timeout_ = sample.election_timeout;
   std::map<MemberId, History> next;
   for (const auto& [id, now] : sample.followers) {
     const History before = Of(id);
-    const bool silent = !now.connected && !now.responded;
-    const bool stable = now.connected && now.responded && now.match >= commits_.front();
+    const bool silent = !now.connected() && !now.responded;
+    const bool stable = now.KeepsUp(timeout_);
     next[id] = {.last = now,
                 .silent_samples = silent ? before.silent_samples + 1 : 0,
                 .stable_samples = stable ? std::min(before.stable_samples + 1, kStableSamples) : 0};
@@ -40,9 +36,11 @@ FollowerHealth::History FollowerHealth::Of(MemberId id) const {
 
 bool FollowerHealth::IsSilent(MemberId id) const { return SilentSamples(id) >= kSilentSamples; }
 
-bool FollowerHealth::IsHealthy(MemberId id) const {
-  const Sample::Follower last = Of(id).last;
-  return last.connected && last.responded;
+bool FollowerHealth::IsHealthy(MemberId id) const { return Of(id).last.responds(); }
+
+std::string FollowerHealth::PromotionObstacle(MemberId id) const {
+  const server::PeerFacts learner = Of(id).last;
+  return server::Explain(server::UnfitToVote(learner, timeout_), learner);
 }
 
 bool FollowerHealth::IsStable(MemberId id) const { return Of(id).stable_samples == kStableSamples; }

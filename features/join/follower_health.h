@@ -6,10 +6,11 @@
 // Not thread-safe.
 
 #include <cstdint>
-#include <deque>
 #include <map>
+#include <string>
 
 #include "base/types.h"
+#include "server/health/peer_facts.h"
 
 namespace kvorum::join {
 
@@ -22,14 +23,9 @@ class FollowerHealth {
   static constexpr int kStableTimeouts = 5;
 
   struct Sample {
-    struct Follower {
-      bool connected = false;  // According to the transport.
-      bool responded = false;  // To Raft, within the last election timeout.
-      Index match;
-    };
     Term term;
-    Index commit;
-    std::map<MemberId, Follower> followers;  // Empty unless this member is the leader.
+    Duration election_timeout{0};
+    server::PeerMap followers;  // Empty unless this member is the leader.
   };
   void Add(const Sample& sample);
 
@@ -42,19 +38,21 @@ class FollowerHealth {
   // Returns true if, for kStableTimeouts, the member has been healthy and has had all entries that
   // were committed an election timeout earlier.
   bool IsStable(MemberId id) const;
+  // Returns why the last sample forbids the promotion of the member, or an empty string.
+  std::string PromotionObstacle(MemberId id) const;
   // Returns true if the member has acknowledged no entry in this term.
   bool HasNoEntries(MemberId id) const;
 
  private:
   struct History {
-    Sample::Follower last;
+    server::PeerFacts last;
     int64_t silent_samples = 0;
     int stable_samples = 0;
   };
   History Of(MemberId id) const;
 
   Term term_;
-  std::deque<Index> commits_;  // The commit indexes sampled in the last election timeout.
+  Duration timeout_{0};
   std::map<MemberId, History> followers_;
 };
 

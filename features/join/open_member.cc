@@ -31,7 +31,7 @@ void Attach(const server::ExtensionHost& host, const Options& options, JoinPort*
       Service::Deps{.clock = host.deps.clock,
                     .membership = &host.state.membership(),
                     .raft = &host.raft,
-                    .peers = host.deps.peers,
+                    .peers = &host.peer_view,
                     .port = port,
                     .server = &host.server,
                     .has_data = outcome.has_data,

@@ -6,6 +6,7 @@
 #include "base/metrics/metrics.h"
 #include "base/sha256.h"
 #include "features/join/decision.h"
+#include "features/join/members.h"
 #include "features/join/replacement.h"
 #include "server/fatal.h"
 #include "server/membership/initial_cluster.h"
@@ -259,18 +260,28 @@ void Service::CheckForReplacement() {
 }
 
 void Service::TakeSample(const raft::RawNode& node) {
-  const raft::NodeStatus status = node.GetStatus();
+  const raft::BasicStatus status = node.GetBasicStatus();
   if (status.last_index != initial_last_index_ || node.leader() != raft::kNone) has_data_ = true;
   if (node.applied() >= initial_commit_) replaying_ = false;
-  FollowerHealth::Sample sample{.term = status.hard_state.term, .commit = status.hard_state.commit};
-  for (const auto& [id, progress] : status.progress) {
-    if (id == status.id) continue;
-    sample.followers[id] = {.connected = deps_.peers->ActiveSince(id).has_value(),
-                            .responded = progress.recent_active() || progress.was_active(),
-                            .match = progress.match()};
-  }
+  FollowerHealth::Sample sample{.term = node.term(), .election_timeout = ElectionTimeout(config_)};
+  if (node.role() == raft::Role::kLeader) sample.followers = deps_.peers->WithProgress(node);
   absl::MutexLock lock(&mutex_);
   health_.Add(sample);
+}
+
+void Service::PollLearners(const LeaderView& view) {
+  std::map<MemberId, std::string> obstacles;
+  for (const auto& [id, member] : view.table.members) {
+    if (!member.is_learner || !IsPromotable(id) || OpenPlaces(view) == 0) continue;
+    deps_.peers->Poll(id, SampleInterval(config_));
+    if (!view.health.IsStable(id)) continue;
+    const std::string& obstacle = obstacles[id] = view.health.PromotionObstacle(id);
+    if (obstacle.empty() || obstacle == logged_obstacles_[id]) continue;
+    LOG_WARN("auto-join postpones the promotion of a learner", {"member-id", HexId(id)},
+             {"reason", "the learner " + obstacle},
+             {"advice", "if this persists, repair it or run `etcdctl member promote`"});
+  }
+  logged_obstacles_ = std::move(obstacles);
 }
 
 // A change that fails is logged where it is rejected, and is retried after the next sample.
@@ -278,6 +289,7 @@ void Service::MaybePromoteOrRemove() {
   if (!deps_.raft->is_leader()) return;
   if (deps_.options.size == 0 && deps_.membership->conf_state().learners_size() == 0) return;
   const LeaderView view = View();
+  PollLearners(view);
   if (const std::optional<server::MemberInfo> dead = NextRemoval(view)) {
     return Change(ChangeKind::kRemoveDead, *dead, view, [](server::Error) {});
   }

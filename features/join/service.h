@@ -15,6 +15,7 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -23,8 +24,8 @@
 #include "features/join/options.h"
 #include "features/join/replaced_members.h"
 #include "features/join/replacement_status.h"
+#include "server/health/peer_view.h"
 #include "server/membership/membership.h"
-#include "server/peer/peers.h"
 #include "server/server.h"
 #include "server/stages/job_stage.h"
 #include "server/stages/raft_loop.h"
@@ -44,7 +45,7 @@ class Service final : public server::Job {
     const Clock* clock = nullptr;
     const server::Membership* membership = nullptr;
     server::RaftLoop* raft = nullptr;
-    server::Peers* peers = nullptr;
+    server::PeerView* peers = nullptr;
     JoinPort* port = nullptr;
     server::Server* server = nullptr;
     bool has_data = true;  // See State::has_data.
@@ -71,6 +72,7 @@ class Service final : public server::Job {
   void Carry(const Admission& admission, const LeaderView& view, const Reply& reply);
 
   void TakeSample(const raft::RawNode& node);
+  void PollLearners(const LeaderView& view);
   void MaybePromoteOrRemove();
   void CheckForReplacement();
   // Proposes a change that was decided on `view`.
@@ -90,6 +92,7 @@ class Service final : public server::Job {
   std::atomic<bool> empty_peer_seen_ = false;  // Since the last Step.
   int steps_without_data_ = 0;                 // Used only by Step, as is the next.
   int steps_without_leader_ = 0;
+  std::map<MemberId, std::string> logged_obstacles_;  // Used only on the Raft loop.
 
   mutable absl::Mutex mutex_;
   FollowerHealth health_ ABSL_GUARDED_BY(mutex_);

@@ -5,99 +5,88 @@
 
 #include <algorithm>
 #include <atomic>
-#include <functional>
 #include <memory>
 
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "base/utf8.h"
-#include "features/leadership/voter_reports.h"
+#include "features/leadership/starvation_policy.h"
+#include "features/leadership/transfer_policy.h"
 #include "proto/kvorum.pb.h"
 #include "server/bootstrap/replicated_state.h"
-#include "server/peer/peers.h"
-#include "server/stages/apply_stage.h"
-#include "server/stages/job_stage.h"
+#include "server/calls/peer_service.h"
+#include "server/health/peer_view.h"
 #include "server/stages/raft_loop.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::leadership {
 namespace {
 
-// Returns true if a leader with the condition would serve its cluster badly.
-bool UnfitsToLead(const server::Condition& condition, MemberId self) {
-  using Type = server::ConditionType;
-  if (condition.type == Type::kStateDiverged || condition.type == Type::kDuplicateMember) {
-    return std::ranges::find(condition.members, self) != condition.members.end();
-  }
-  return condition.type == Type::kDirectoryLost || condition.type == Type::kDiskStalled ||
-         condition.type == Type::kDiskFailing;
-}
+using server::peer::Report;
 
-// Step runs on the `timers` thread, and Lead on the Raft loop.
-class PriorityService final : public server::Extension,
-                              public server::ApplyObserver,
-                              public server::Job {
+constexpr char kStarvedLeaderSubject[] = "leadership";
+
+// OnPeerViewStep runs on the `timers` thread, and Lead on the Raft loop.
+class LeadershipService final : public server::Extension {
  public:
-  PriorityService(const server::ExtensionHost& host, const Options& options, PriorityPort* port)
+  LeadershipService(const server::ExtensionHost& host, const Options& options)
       : host_(host),
         clock_(*host.deps.clock),
         self_(host.server.member_id()),
         priority_(options.priority),
         timeout_(std::chrono::milliseconds(host.server.config().election_timeout_ms)),
-        reports_({.self = self_,
-                  .priority = priority_,
-                  .election_timeout = timeout_,
-                  .clock = &clock_,
-                  .active_since = std::bind_front(&server::Peers::ActiveSince, host.deps.peers),
-                  .conditions = &host.conditions,
-                  .port = port,
-                  .on_first_report = [this] { RunSoon(); }}),
-        policy_(self_, priority_, timeout_) {
-    port->ServeReports([this] { return OwnReport(); });
-  }
-
-  void OnElected() override { RunSoon(); }
+        policy_(self_, priority_, timeout_),
+        starvation_(self_, timeout_) {}
 
   void OnTransferRequested(MemberId target, Term term) override {
     absl::MutexLock lock(&mutex_);
     choice_ = {.leader = target, .term = term + 1, .until = clock_.Now() + kChoiceLifetime};
   }
 
-  // A voter that has only just connected may be far behind.
-  int64_t RankSuccessor(MemberId voter) const override {
-    const std::optional<TimePoint> since = host_.deps.peers->ActiveSince(voter);
-    if (!since || clock_.Now() - *since < timeout_) return -1;
-    absl::MutexLock lock(&mutex_);
-    return policy_.RankSuccessor(voter, voters_);
+  int64_t RankSuccessor(const server::PeerFacts& voter) const override {
+    return TransferPolicy::RankSuccessor(voter);
   }
 
-  using Extension::Step;
-  TimePoint Step(TimePoint now) override {
+  void AddToReport(Report* report) const override {
+    report->priority = priority_;
+    absl::MutexLock lock(&mutex_);
+    const TimePoint now = clock_.Now();
+    starvation_.AddToReport(now, report);
+    if (now >= choice_.until) return;
+    report->chosen_leader = choice_.leader;
+    report->chosen_term = choice_.term;
+  }
+
+  void OnPeerViewStep() override {
     const Term term = host_.raft.term();
     const MemberId leader = host_.raft.leader();
-    TransferPolicy::Voters voters = reports_.Update(host_.state.membership().Members(), term);
-    if (voters.empty()) return now + timeout_;
+    const server::PeerMap voters = server::VotersAmong(host_.peer_view.Current());
+    const bool starved =
+        leader == self_ && host_.conditions.Has(server::ConditionType::kMemberSlow, "cpu");
+    if (!starved) host_.conditions.Clear(server::ConditionType::kMemberSlow, kStarvedLeaderSubject);
     const bool has_candidate = std::ranges::any_of(
         voters, [this](const auto& entry) { return entry.second.priority > priority_; });
     {
       absl::MutexLock lock(&mutex_);
-      policy_.Observe(now, leader, voters);
-      voters_ = voters;
+      policy_.Observe(clock_.Now(), leader, voters);
+      starvation_.Observe(clock_.Now(), voters);
       if (leader != self_ || !has_candidate) decision_ = {};
     }
     if (leader == self_) {
-      for (const auto& [id, voter] : voters) reports_.Poll(id);
-      if (has_candidate && !busy_.exchange(true)) {
-        host_.raft.Run([this, term, voters](raft::RawNode& node) { Lead(node, term, voters); });
+      // These reports can lead to a transfer or delay one. A starved member polls all peers anyway.
+      for (const auto& [id, voter] : voters) {
+        if (voter.priority > priority_ || (voter.report && voter.report->chosen_leader == self_)) {
+          host_.peer_view.Poll(id, timeout_ / 4);
+        }
       }
-    } else if (!host_.state.membership().IsLearner(self_)) {
-      reports_.PollAsFollower(leader, voters);
-      if (priority_ > kDefaultPriority && voters.contains(leader) &&
-          voters.at(leader).lacks_reports && !busy_.exchange(true)) {
-        Follow(leader, term, voters);
+      if ((has_candidate || starved) && !busy_.exchange(true)) {
+        host_.raft.Run([this, term, starved](raft::RawNode& node) { Lead(node, term, starved); });
       }
+    } else if (priority_ > kDefaultPriority && voters.contains(leader) &&
+               voters.at(leader).lacks_reports && !host_.state.membership().IsLearner(self_) &&
+               !busy_.exchange(true)) {
+      Follow(leader, term, voters);
     }
-    return now + timeout_ / TransferPolicy::kSamplesPerTimeout;
   }
 
   void CollectMetrics(metrics::Samples* samples) const override {
@@ -107,6 +96,10 @@ class PriorityService final : public server::Extension,
         "The number of leadership transfers that this member has started because of "
         "--leader-priority.",
         static_cast<double>(transfers_.load()));
+    samples->AddCounter(
+        "kvorum_leader_starvation_transfers_total",
+        "The number of leadership transfers that this member has started for lack of CPU time.",
+        static_cast<double>(yields_.load()));
   }
 
   void Describe(kvorumpb::DescribeResponse* response) const override {
@@ -130,57 +123,48 @@ class PriorityService final : public server::Extension,
     TimePoint until;
   };
 
-  std::string OwnFault() const {
-    for (const server::Condition& condition : host_.conditions.Active()) {
-      if (UnfitsToLead(condition, self_)) return server::ConditionName(condition.type);
+  // Returns true if this starved leader has started a transfer.
+  bool Yield(raft::RawNode& node, const server::PeerMap& voters) {
+    const Report own = host_.peers.GetReport();
+    StarvationPolicy::Decision decision;
+    {
+      absl::MutexLock lock(&mutex_);
+      decision = starvation_.Decide(clock_.Now(), node.term(), own, voters);
     }
-    for (const auto& alarm : host_.state.alarms().Get(etcdserverpb::CORRUPT)) {
-      if (MemberId(alarm.memberid()) == self_) return "corrupt";
+    if (decision.target == raft::kNone) {
+      host_.conditions.Raise(
+          {.type = server::ConditionType::kMemberSlow,
+           .subject = kStarvedLeaderSubject,
+           .members = {self_},
+           .detail = StrCat("It keeps the leadership, because ", decision.obstacle, ".")});
+      return false;
     }
-    if (host_.lacks_space()) return "disk_full";
-    return host_.ready() && !host_.raft.fenced() ? "" : "not_ready";
+    LOG_WARN("transferring leadership because this member lacks CPU time",
+             {"local-member-id", HexId(self_)}, {"transferee-member-id", HexId(decision.target)});
+    ++yields_;
+    node.TransferLeader(decision.target);
+    return true;
   }
 
-  Report OwnReport() const {
-    Report report{.id = self_,
-                  .priority = priority_,
-                  .fault = OwnFault(),
-                  .applied = host_.apply.applied(),
-                  .connected_voters = 1};
-    for (const server::MemberInfo& member : host_.state.membership().Members()) {
-      if (member.is_learner || member.id == self_) continue;
-      if (host_.deps.peers->ActiveSince(member.id)) ++report.connected_voters;
-    }
-    absl::MutexLock lock(&mutex_);
-    if (clock_.Now() < choice_.until) {
-      report.chosen_leader = choice_.leader;
-      report.chosen_term = choice_.term;
-    }
-    return report;
-  }
-
-  void Lead(raft::RawNode& node, Term term, TransferPolicy::Voters voters) {
+  void Lead(raft::RawNode& node, Term term, bool starved) {
     busy_ = false;
     if (node.role() != raft::Role::kLeader || node.term() != term ||
         node.transferee() != raft::kNone) {
       return;
     }
-    for (const auto& [id, progress] : node.GetStatus().progress) {
-      if (!voters.contains(id) || progress.is_learner()) continue;
-      voters[id].responded = progress.recent_active() || progress.was_active();
-      voters[id].match = progress.match();
-    }
+    const server::PeerMap voters = server::VotersAmong(host_.peer_view.WithProgress(node));
+    if (starved && Yield(node, voters)) return;
     MemberId target;
     {
       absl::MutexLock lock(&mutex_);
-      decision_ = policy_.Decide(clock_.Now(), term, node.committed(), voters);
+      decision_ = policy_.Decide(clock_.Now(), term, voters);
       target = decision_.target;
     }
     if (target == raft::kNone) return;
     LOG_INFO("transferring leadership to a member with a higher priority",
              {"local-member-id", HexId(self_)}, {"local-priority", priority_},
              {"transferee-member-id", HexId(target)},
-             {"transferee-priority", voters[target].priority});
+             {"transferee-priority", voters.at(target).priority});
     ++transfers_;
     node.TransferLeader(target);
   }
@@ -189,7 +173,7 @@ class PriorityService final : public server::Extension,
   // cannot see its own lag, but a linearizable read completes only once it has caught up.
   void Follow(MemberId leader, Term term, const TransferPolicy::Voters& voters) {
     const auto claim = [this, leader, term, voters](server::Error error) {
-      const Report own = OwnReport();
+      const Report own = host_.peers.GetReport();
       const bool is_chosen = own.chosen_leader == leader && own.chosen_term == term;
       bool claims = false;
       if (!is_chosen) {
@@ -214,23 +198,21 @@ class PriorityService final : public server::Extension,
   const MemberId self_;
   const uint32_t priority_;
   const Duration timeout_;
-  VoterReports reports_;
   std::atomic<bool> busy_ = false;  // True while Lead or Follow is pending.
   std::atomic<uint64_t> transfers_ = 0;
+  std::atomic<uint64_t> yields_ = 0;
 
   mutable absl::Mutex mutex_;
   TransferPolicy policy_ ABSL_GUARDED_BY(mutex_);
   TransferPolicy::Decision decision_ ABSL_GUARDED_BY(mutex_);
-  TransferPolicy::Voters voters_ ABSL_GUARDED_BY(mutex_);  // As the last Step saw them.
+  StarvationPolicy starvation_ ABSL_GUARDED_BY(mutex_);
   Choice choice_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace
 
-void Attach(const server::ExtensionHost& host, const Options& options, PriorityPort* port) {
-  auto& service = host.extensions.Add(std::make_unique<PriorityService>(host, options, port));
-  host.extensions.Observe(&service);
-  host.timers.Add(service);
+void Attach(const server::ExtensionHost& host, const Options& options) {
+  host.extensions.Add(std::make_unique<LeadershipService>(host, options));
 }
 
 }  // namespace kvorum::leadership

@@ -4,6 +4,7 @@
 #include <functional>
 #include <iterator>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/go/go_duration.h"
@@ -28,7 +29,7 @@ uint64_t QuorumWith(const TransferPolicy::Voters& others) { return (others.size(
 
 // Returns true if a failure of the voter stops the writes, whoever leads.
 bool QuorumDependsOn(MemberId id, const TransferPolicy::Voters& others) {
-  return others.contains(id) && others.at(id).connected &&
+  return others.contains(id) && others.at(id).connected() &&
          CountVotersThat(others, &Voter::connected) <= QuorumWith(others);
 }
 
@@ -38,7 +39,7 @@ bool QuorumDependsOn(MemberId id, const TransferPolicy::Voters& others) {
 
 void TransferPolicy::Observe(TimePoint now, MemberId leader, const Voters& voters) {
   for (const auto& [id, voter] : voters) {
-    if (!voter.connected) NoteTrouble(now, id);
+    if (!voter.connected()) NoteTrouble(now, id);
   }
   std::erase_if(setbacks_, [&](const auto& entry) {
     return now - entry.second.last_trouble > kCalmTimeouts * timeout_ ||
@@ -93,34 +94,8 @@ Duration TransferPolicy::RequiredHealthyTime(MemberId id, const Voters& voters) 
 
 // ---- The leader ----
 
-Index TransferPolicy::CommitAt(TimePoint time) const {
-  Index commit = commits_.front().second;
-  for (const auto& [sampled, index] : commits_) {
-    if (sampled <= time) commit = index;
-  }
-  return commit;
-}
-
-std::string TransferPolicy::IllnessOf(TimePoint now, const Voter& voter,
-                                      const Voters& voters) const {
-  if (!voter.connected || !voter.responded) return "does not respond to the leader";
-  if (!voter.report) return "has not responded to the leader's request for /kvorum/priority";
-  if (!voter.report->fault.empty()) return "reports the fault " + voter.report->fault;
-  if (voter.match == Index(0) || voter.match < CommitAt(now - timeout_) ||
-      voter.report->applied < CommitAt(now - 2 * timeout_)) {
-    return "has not caught up";
-  }
-  // The voters that only this leader reaches would lose their leader.
-  const uint64_t reached = CountVotersThat(
-      voters, [](const Voter& other) { return other.connected && other.responded; });
-  if (voter.report->connected_voters < std::max(QuorumWith(voters), priority_ == 0 ? 0 : reached)) {
-    return "is connected to fewer voters than the leader";
-  }
-  return "";
-}
-
 bool TransferPolicy::AwaitsReportOf(TimePoint now, const Voter& voter) const {
-  if (!voter.connected) return false;
+  if (!voter.connected()) return false;
   const Duration leading = now - leading_since_;
   // A voter that has not acknowledged an entry is either dead or farther away than the others.
   if (voter.match == Index(0) && leading >= timeout_ / 2) return false;
@@ -131,14 +106,16 @@ bool TransferPolicy::AwaitsReportOf(TimePoint now, const Voter& voter) const {
 
 std::string TransferPolicy::ObstacleOf(TimePoint now, MemberId id, const Voters& voters) {
   const Voter& voter = voters.at(id);
-  if (std::string illness = IllnessOf(now, voter, voters); !illness.empty()) {
+  const server::Reach reach = priority_ == 0 ? server::Reach::kQuorum : server::Reach::kSameVoters;
+  const server::Unfit unfit = server::UnfitToLead(voter, voters, timeout_, reach);
+  if (unfit != server::Unfit::kNo) {
     healthy_since_.erase(id);
     NoteTrouble(now, id);
-    return illness;
+    return server::Explain(unfit, voter);
   }
   const Duration healthy = now - healthy_since_.try_emplace(id, now).first->second;
   for (const auto& [other_id, other] : voters) {
-    if (other.connected && other.report && other.report->chosen_leader == self_ &&
+    if (other.connected() && other.report && other.report->chosen_leader == self_ &&
         other.report->chosen_term == term_) {
       return "must wait, because `etcdctl move-leader` has recently chosen the leader";
     }
@@ -154,17 +131,15 @@ std::string TransferPolicy::ObstacleOf(TimePoint now, MemberId id, const Voters&
                                         setbacks, " times"));
   }
   // Writes wait during a transfer until the target has all entries.
-  if (voter.match < CommitAt(now - timeout_ / kSamplesPerTimeout)) return "has not caught up";
+  if (!voter.KeepsUp(timeout_ / 5)) return "has not caught up";
   return now < pause_until_ ? "must wait, because a transfer has just failed" : "";
 }
 
-TransferPolicy::Decision TransferPolicy::Decide(TimePoint now, Term term, Index commit,
-                                                const Voters& voters) {
+TransferPolicy::Decision TransferPolicy::Decide(TimePoint now, Term term, const Voters& voters) {
   Observe(now, self_, voters);
   if (std::exchange(term_, term) != term) {
     leading_since_ = now;
     transfer_has_failed_ = false;
-    commits_.clear();
     healthy_since_.clear();
   }
   if (const MemberId failed = std::exchange(transferee_, MemberId(0)); failed != MemberId(0)) {
@@ -173,8 +148,6 @@ TransferPolicy::Decision TransferPolicy::Decide(TimePoint now, Term term, Index 
     healthy_since_.erase(failed);
     pause_until_ = now + kPauseTimeouts * timeout_;
   }
-  commits_.emplace_back(now, commit);
-  while (commits_.size() > 1 && commits_[1].first <= now - 2 * timeout_) commits_.pop_front();
 
   std::vector<MemberId> candidates;
   for (const auto& [id, voter] : voters) {
@@ -192,14 +165,9 @@ TransferPolicy::Decision TransferPolicy::Decide(TimePoint now, Term term, Index 
   return decision;
 }
 
-// A voter with a higher priority than the leader's may be waiting because it is ill.
-int64_t TransferPolicy::RankSuccessor(MemberId id, const Voters& voters) const {
-  const uint32_t priority = PriorityOf(id, voters);
-  if (priority > priority_ && !healthy_since_.contains(id)) return -1;
+int64_t TransferPolicy::RankSuccessor(const Voter& voter) {
   // If the request for its report has failed, its priority could be 0. It ranks between 0 and 1.
-  const bool is_unknown =
-      voters.contains(id) && voters.at(id).has_been_polled && !voters.at(id).report;
-  return is_unknown && priority > 0 ? 1 : 2 * int64_t{priority};
+  return !voter.report && voter.priority > 0 ? 1 : 2 * int64_t{voter.priority};
 }
 
 // ---- A follower of etcd or of an earlier release ----

@@ -9,13 +9,11 @@
 // Not thread-safe.
 
 #include <cstdint>
-#include <deque>
 #include <map>
-#include <optional>
 #include <string>
-#include <utility>
 
-#include "features/leadership/priority_port.h"
+#include "features/leadership/options.h"
+#include "server/health/peer_facts.h"
 
 namespace kvorum::leadership {
 
@@ -27,23 +25,9 @@ class TransferPolicy {
   static constexpr int kCalmTimeouts = 600;
   // The minimum healthy time of a claim, which must do without the setbacks before a restart.
   static constexpr int kClaimTimeouts = 10;
-  // Observe and Decide should be called this often.
-  static constexpr int kSamplesPerTimeout = 5;
 
-  // The state of another voter, as far as this member knows it.
-  struct Voter {
-    bool connected = false;
-    // The latest report. A failed request discards it, unless it holds an operator's choice.
-    std::optional<Report> report;
-    bool lacks_reports = false;    // True for etcd and earlier releases.
-    bool has_been_polled = false;  // True once a request has ended in this term.
-    // The priority in the last report, however old.
-    uint32_t priority = kDefaultPriority;
-    // Only Decide reads these, which come from Raft.
-    bool responded = false;
-    Index match;
-  };
-  using Voters = std::map<MemberId, Voter>;
+  using Voter = server::PeerFacts;
+  using Voters = server::PeerMap;
 
   struct Decision {
     MemberId target;  // The member that should receive the leadership now, or 0.
@@ -59,12 +43,12 @@ class TransferPolicy {
   void Observe(TimePoint now, MemberId leader, const Voters& voters);
   // Called on the leader while no transfer is in progress. The caller must start the transfer that
   // it returns.
-  Decision Decide(TimePoint now, Term term, Index commit, const Voters& voters);
+  Decision Decide(TimePoint now, Term term, const Voters& voters);
   // Called on a follower whose leader knows no priorities. `is_healthy` says that it has no fault
   // and has caught up. Returns true if it must request the leadership for itself.
   bool Claims(TimePoint now, bool is_healthy, const Voters& voters);
   // Returns how suitable the voter is to follow this leader when it stops.
-  int64_t RankSuccessor(MemberId id, const Voters& voters) const;
+  static int64_t RankSuccessor(const Voter& voter);
 
  private:
   struct Setbacks {
@@ -77,10 +61,8 @@ class TransferPolicy {
   uint32_t PriorityOf(MemberId id, const Voters& voters) const;
   int SetbacksOf(MemberId id, const Voters& voters) const;
   Duration RequiredHealthyTime(MemberId id, const Voters& voters) const;
-  Index CommitAt(TimePoint time) const;
   bool AwaitsReportOf(TimePoint now, const Voter& voter) const;
-  // These return an empty string if there is no obstacle.
-  std::string IllnessOf(TimePoint now, const Voter& voter, const Voters& voters) const;
+  // Returns an empty string if there is no obstacle.
   std::string ObstacleOf(TimePoint now, MemberId id, const Voters& voters);
 
   const MemberId self_;
@@ -95,8 +77,6 @@ class TransferPolicy {
   Term term_;
   TimePoint leading_since_;
   bool transfer_has_failed_ = false;
-  // Samples of the commit index from the last two election timeouts.
-  std::deque<std::pair<TimePoint, Index>> commits_;
   std::map<MemberId, TimePoint> healthy_since_;
 };
 

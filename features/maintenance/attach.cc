@@ -30,7 +30,7 @@ void Attach(const server::ExtensionHost& host) {
       .membership = &host.state.membership(),
       .alarms = &host.state.alarms(),
       .compactor = host.compactor,
-      .peers = host.deps.peers,
+      .peers = &host.peer_view,
       .ready = host.ready,
       .leads = [&raft = host.raft] { return raft.is_leader(); },
       .lacks_space = host.lacks_space,

@@ -186,7 +186,7 @@ void AutoMaintenance::StepDisarm(const SpaceState& space, TimePoint now) {
   FinishDisarm();
   if (!space.alarm) {
     alarm_index_.reset();
-    queries_.clear();
+    query_ = {};
     return;
   }
   if (!disarms_.empty()) return;
@@ -194,8 +194,8 @@ void AutoMaintenance::StepDisarm(const SpaceState& space, TimePoint now) {
     alarm_index_ = deps_.applied();
     next_report_ = now + kFirstReportDelay;
   }
-  if (queries_.empty() && now >= next_poll_) PollMembers(space);
-  const std::optional<std::vector<MemberSpace>> members = TakeResponses();
+  if (now < next_poll_) return;
+  const std::optional<std::vector<MemberSpace>> members = PollMembers(space);
   if (!members) return;
   next_poll_ = now + kPollInterval;
   const DisarmVerdict verdict = DecideDisarm(*members, *alarm_index_);
@@ -209,38 +209,22 @@ void AutoMaintenance::StepDisarm(const SpaceState& space, TimePoint now) {
   }
 }
 
-void AutoMaintenance::PollMembers(const SpaceState& space) {
-  using Response = server::peer::Response<server::peer::SpaceReport>;
-  for (const server::MemberInfo& member : deps_.membership->Members()) {
-    const auto response = std::make_shared<Pending<Response>>();
-    queries_.push_back(
-        {.member = member.id, .has_started = !member.client_urls.empty(), .response = response});
-    if (member.id == deps_.membership->self()) {
-      response->Set({.value = {.size_bytes = space.size_bytes,
-                               .in_use_bytes = space.in_use_bytes,
-                               .quota_bytes = space.quota_bytes,
-                               .applied = deps_.applied(),
-                               .reclaims_space = true}});
-    } else if (deps_.peers == nullptr) {
-      response->Set({.error = server::Error::kNoLeader});
-    } else {
-      deps_.peers->QuerySpace(member.peer_urls,
-                              [response](const Response& arrived) { response->Set(arrived); });
-    }
-  }
-}
-
-std::optional<std::vector<MemberSpace>> AutoMaintenance::TakeResponses() {
-  if (queries_.empty()) return std::nullopt;
+std::optional<std::vector<MemberSpace>> AutoMaintenance::PollMembers(const SpaceState& space) {
+  std::optional<server::PeerMap> facts =
+      query_.Poll(*deps_.peers, server::peer::Topic::kSpace, deps_.config->request_timeout());
+  if (!facts) return std::nullopt;
+  (*facts)[deps_.membership->self()].space = {.value = {.size_bytes = space.size_bytes,
+                                                        .in_use_bytes = space.in_use_bytes,
+                                                        .quota_bytes = space.quota_bytes,
+                                                        .applied = deps_.applied(),
+                                                        .reclaims_space = true}};
   std::vector<MemberSpace> members;
-  for (const Query& query : queries_) {
-    const auto* const response = query.response->Get();
-    if (response == nullptr) return std::nullopt;
-    if (!query.has_started && response->error != server::Error::kOk)
-      continue;  // It has no database.
-    members.push_back({.id = query.member, .response = *response});
+  for (const server::MemberInfo& member : deps_.membership->Members()) {
+    const auto& response = (*facts)[member.id].space;
+    // A member that has never published its client URLs has no database.
+    if (member.client_urls.empty() && response.error != server::Error::kOk) continue;
+    members.push_back({.id = member.id, .response = response});
   }
-  queries_.clear();
   return members;
 }
 

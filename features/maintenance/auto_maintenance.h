@@ -31,9 +31,9 @@
 #include "proto/raft_internal.pb.h"
 #include "server/alarm/alarm_store.h"
 #include "server/config.h"
+#include "server/health/peer_view.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/membership/membership.h"
-#include "server/peer/peers.h"
 #include "server/stages/job_stage.h"
 #include "server/store_slot.h"
 #include "server/wait/internal_call.h"
@@ -61,7 +61,7 @@ class AutoMaintenance final : public server::Job {
     const server::Membership* membership = nullptr;
     const server::AlarmStore* alarms = nullptr;
     const server::AutoCompactor* compactor = nullptr;  // Null if auto-compaction is off.
-    server::Peers* peers = nullptr;                    // Null if there are no peers.
+    server::PeerView* peers = nullptr;
     std::function<bool()> ready;  // Returns false while the WAL is being replayed.
     std::function<bool()> leads;
     std::function<bool()> lacks_space;
@@ -88,19 +88,12 @@ class AutoMaintenance final : public server::Job {
     // Returns the result once, when it has arrived.
     std::optional<server::Error> TakeResult();
   };
-  struct Query {
-    MemberId member;
-    bool has_started = false;  // False if the member has never published its client URLs.
-    std::shared_ptr<Pending<server::peer::Response<server::peer::SpaceReport>>> response;
-  };
 
   void StepCompaction(const SpaceState& space, Revision compacted, TimePoint now);
   void StepDefragmentation(const SpaceState& space, TimePoint now);
   void StepDisarm(const SpaceState& space, TimePoint now);
-  // Requests the size of every member.
-  void PollMembers(const SpaceState& space);
-  // Returns the responses once all have arrived.
-  std::optional<std::vector<MemberSpace>> TakeResponses();
+  // Requests the size of every member, and returns the responses once all have arrived.
+  std::optional<std::vector<MemberSpace>> PollMembers(const SpaceState& space);
   void BeginDisarm(TimePoint now);
   void FinishDisarm();
   // Returns this member's position among all members.
@@ -116,7 +109,7 @@ class AutoMaintenance final : public server::Job {
   Action defragmentation_;
 
   std::optional<Index> alarm_index_;  // The applied index when the current alarm was first seen.
-  std::vector<Query> queries_;
+  server::PeerQuery query_;
   TimePoint next_poll_ = TimePoint::min();
   TimePoint next_report_;
   std::vector<std::pair<MemberId, Action>> disarms_;  // By the member that the alarm names.

@@ -65,6 +65,7 @@ class PeerService final : public peer::Handler {
     std::vector<MemberInfo> remotes;  // Peers to add besides the known members.
     // Called once when this member is permanently removed. The member exits a second later.
     std::function<void()> on_removed;
+    std::function<peer::Report()> report;
     // Called when a snapshot from the leader is refused because it does not fit on the disk.
     std::function<void()> on_snapshot_lacks_space;
   };
@@ -107,6 +108,7 @@ class PeerService final : public peer::Handler {
   std::vector<MemberInfo> Members() override;
   peer::Versions GetVersions() override;
   peer::SpaceReport GetSpace() override;
+  peer::Report GetReport() override { return deps_.report(); }
   void DowngradeEnabled(peer::Completion<bool> done) override;
   void PromoteMember(MemberId id, const std::string& token,
                      peer::Completion<std::vector<MemberInfo>> done) override;

@@ -2,8 +2,8 @@
 // DivergenceChecker: compares this member's keys with its peers' after it has applied an entry that
 // etcd applies differently (server/apply/divergence.h).
 //
-// Such an entry is harmless if all members run kvorum, and a member cannot tell which program its
-// peers run. The checker therefore raises the CORRUPT alarm only on proof: a peer has another hash
+// Such an entry is harmless if all members run kvorum, but a peer may have run etcd when it applied
+// the entry. The checker therefore raises the CORRUPT alarm only on proof: a peer has another hash
 // at the same revision, or a revision that this member lacks after a linearizable read. Differing
 // permissions change the keys only at some later write, so checks continue until the process exits,
 // at intervals that double from kFirstInterval to kMaxInterval.

@@ -225,6 +225,7 @@ ExtensionHost EtcdServer::host() {
           .apply = apply_,
           .proposer = proposer_,
           .peers = peers_,
+          .peer_view = peer_view_,
           .conditions = conditions_,
           .compactor = compactor_,
           .recovered_commit = recovered_commit_,
@@ -353,24 +354,6 @@ void EtcdServer::Start() {
   start(log_reads_, "log-reads");
 }
 
-// Of the connected voters with the highest rank, returns the one that has been connected longest.
-std::optional<MemberId> EtcdServer::ChooseSuccessor() const {
-  std::pair<int64_t, TimePoint> best;
-  std::optional<MemberId> found;
-  if (deps_.peers == nullptr) return found;
-  for (const MemberInfo& member : state_->membership().Members()) {
-    if (member.is_learner || member.id == identity_.member) continue;
-    const std::optional<TimePoint> since = deps_.peers->ActiveSince(member.id);
-    if (!since) continue;
-    const std::pair order(-extensions_.RankSuccessor(member.id), *since);
-    if (!found || order < best) {
-      best = order;
-      found = member.id;
-    }
-  }
-  return found;
-}
-
 void EtcdServer::TransferLeadership() {
   const std::string self = HexId(identity_.member);
   const std::string current = HexId(raft_.leader());
@@ -384,9 +367,10 @@ void EtcdServer::TransferLeadership() {
              {"local-member-id", self}, {"current-leader-member-id", current});
     return;
   }
-  const std::optional<MemberId> target = ChooseSuccessor();
+  if (threads_.empty()) return;  // Without threads, waiting would block the stages.
+  const std::optional<MemberId> target = FindSuccessor();
   Error error = target ? Error::kOk : Error::kUnhealthy;
-  if (target && !threads_.empty()) {  // Without threads, waiting would block the stages.
+  if (target) {
     Notification done;
     transfers_.Begin(*target, deps_.clock->Now() + config_.request_timeout(),
                      NewInternalWait([&](Error outcome) {

@@ -31,6 +31,7 @@
 #include "server/etcdserver/store_exchange.h"
 #include "server/extension/host.h"
 #include "server/health/health_monitor.h"
+#include "server/health/peer_view.h"
 #include "server/jobs/compaction_runner.h"
 #include "server/jobs/defragmenter.h"
 #include "server/jobs/difference_reporter.h"
@@ -203,6 +204,7 @@ class EtcdServer final : public Server {
   // must not use a member that is declared after that component, except to take its address.
   ApplyStage::Options ApplyOptions();
   DiskSpaceGuard::Options SpaceGuardOptions();
+  PeerView::Deps PeerViewDeps();
   HealthMonitor::Deps HealthMonitorDeps();
   StoreExchange::Deps StoreExchangeDeps();
   Proposer::Deps ProposerDeps();
@@ -234,7 +236,10 @@ class EtcdServer final : public Server {
   Status Install(const raft::Snapshot& snapshot);
   // Called when this member has been removed from the cluster.
   void OnRemoved();
-  std::optional<MemberId> ChooseSuccessor() const;
+  std::string OwnFault() const;
+  peer::Report OwnReport();
+  // Returns the voter that should follow this leader. Blocks. REQUIRES: Start() was called.
+  std::optional<MemberId> FindSuccessor();
   // Returns the error text if this member lacks disk space for writes, or else an empty string.
   std::string SpaceShortage() const;
   // Returns true if a quorum of voters has not been connected continuously since `since`.
@@ -285,6 +290,7 @@ class EtcdServer final : public Server {
 
   // Request handlers and background jobs, which build on the stages.
   DiskSpaceGuard space_guard_;
+  PeerView peer_view_{PeerViewDeps()};
   HealthMonitor health_{HealthMonitorDeps()};  // It runs only after Start().
   Job* flush_job_ = nullptr;                   // Runs FlushStore. Owned by maintenance_.
   const AutoCompactor* compactor_ = nullptr;   // Owned by timers_. May be null.

@@ -40,6 +40,20 @@ DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
           }};
 }
 
+PeerView::Deps EtcdServer::PeerViewDeps() {
+  return {.self = identity_.member,
+          .election_timeout = std::chrono::milliseconds(config_.election_timeout_ms),
+          .clock = deps_.clock,
+          .conditions = &conditions_,
+          .source = deps_.peers,
+          .members = [this] { return state_->membership().Members(); },
+          .raft =
+              [this] {
+                return PeerView::RaftState{raft_.term(), raft_.leader(), raft_.committed()};
+              },
+          .on_step = [this] { extensions_.OnPeerViewStep(); }};
+}
+
 HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {
   return {.config = &config_,
           .env = deps_.env,
@@ -47,15 +61,10 @@ HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {
           .self = identity_.member,
           .conditions = &conditions_,
           .wal = &wal_.activity(),
-          .links =
+          .peers = &peer_view_,
+          .ticks =
               [this] {
-                LinkCheck::Links links;
-                if (deps_.peers == nullptr) return links;
-                for (const MemberInfo& member : Members()) {
-                  if (member.id == identity_.member) continue;
-                  links[member.id] = deps_.peers->ActiveSince(member.id);
-                }
-                return links;
+                return SlownessCheck::Total{raft_.ticks(), raft_.tick_delay()};
               },
           .measure_space = [this] { space_guard_.RefreshAll(); }};
 }
@@ -140,6 +149,7 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
           .delayed = &delayed_,
           .remotes = std::move(remotes),
           .on_removed = [this] { OnRemoved(); },
+          .report = [this] { return OwnReport(); },
           .on_snapshot_lacks_space = [this] { wal_purger_.OnSnapshotLacksSpace(); }};
 }
 
@@ -166,7 +176,7 @@ VersionMonitor::Deps EtcdServer::VersionMonitorDeps() {
   return {.membership = &state_->membership(),
           .raft = &raft_,
           .proposer = &proposer_,
-          .peers = deps_.peers};
+          .peers = &peer_view_};
 }
 
 JoinCheck::Deps EtcdServer::JoinCheckDeps() {

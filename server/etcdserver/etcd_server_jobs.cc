@@ -42,15 +42,13 @@ metrics::Gauge& snapshot_in_progress =
 }  // namespace
 
 void EtcdServer::AddJobs() {
+  timers_.Add(peer_view_);
   timers_.Add(release_check_);
   timers_.Add(publisher_);
   timers_.Add(versions_);
   timers_.Add(differences_);
-  const VersionMonitor::Deps of_members{.membership = &state_->membership(),
-                                        .raft = &raft_,
-                                        .proposer = &proposer_,
-                                        .peers = deps_.peers};
-  timers_.Add(std::make_unique<DowngradeMonitor>(of_members, config_.downgrade_check_time));
+  timers_.Add(
+      std::make_unique<DowngradeMonitor>(VersionMonitorDeps(), config_.downgrade_check_time));
   timers_.Add(
       [this, until = TimePoint()](TimePoint now) mutable { return AdvanceTicks(now, &until); });
   timers_.Add([this, below_at = deps_.clock->Now()](TimePoint now) mutable {
@@ -110,6 +108,7 @@ void EtcdServer::OnTermStarted(Term term) {
   if (!raft_.is_leader()) state_->lessor().Demote();
   lease_scheduler_.RunSoon();  // Spreads out the expiry times if there are many leases.
   versions_.RunSoon();
+  peer_view_.RunSoon();
   extensions_.observers().Notify(&ApplyObserver::OnElected);
 }
 

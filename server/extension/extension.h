@@ -18,6 +18,10 @@ class DescribeResponse;
 namespace kvorum::server {
 
 struct Condition;
+struct PeerFacts;
+namespace peer {
+struct Report;
+}
 
 class Extension {
  public:
@@ -42,8 +46,12 @@ class Extension {
   virtual void ProbeDisks(Duration /*max_age*/, std::vector<Condition>* /*suspected*/) {}
   // A client or the shutdown is about to transfer this member's leadership of `term` to `target`.
   virtual void OnTransferRequested(MemberId /*target*/, Term /*term*/) {}
-  // A stopping leader transfers its leadership to a connected voter with the highest rank.
-  virtual int64_t RankSuccessor(MemberId /*voter*/) const { return 0; }
+  // Among equally fit voters, a stopping leader chooses one with the highest rank.
+  virtual int64_t RankSuccessor(const PeerFacts& /*voter*/) const { return 0; }
+  // Completes what this member reports to a peer.
+  virtual void AddToReport(peer::Report*) const {}
+  // Called on the `timers` thread after each step of the PeerView.
+  virtual void OnPeerViewStep() {}
 };
 
 }  // namespace kvorum::server

@@ -47,10 +47,18 @@ void Extensions::OnTransferRequested(MemberId target, Term term) const {
   for (const auto& extension : owned_) extension->OnTransferRequested(target, term);
 }
 
-int64_t Extensions::RankSuccessor(MemberId voter) const {
+int64_t Extensions::RankSuccessor(const PeerFacts& voter) const {
   int64_t rank = 0;
   for (const auto& extension : owned_) rank += extension->RankSuccessor(voter);
   return rank;
+}
+
+void Extensions::AddToReport(peer::Report* report) const {
+  for (const auto& extension : owned_) extension->AddToReport(report);
+}
+
+void Extensions::OnPeerViewStep() const {
+  for (const auto& extension : owned_) extension->OnPeerViewStep();
 }
 
 void Extensions::Clear() {

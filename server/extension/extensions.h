@@ -39,7 +39,9 @@ class Extensions {
   Index FirstNeededEntry() const;  // Returns the minimum.
   void ProbeDisks(Duration max_age, std::vector<Condition>* suspected) const;
   void OnTransferRequested(MemberId target, Term term) const;
-  int64_t RankSuccessor(MemberId voter) const;  // Returns the sum.
+  int64_t RankSuccessor(const PeerFacts& voter) const;  // Returns the sum.
+  void AddToReport(peer::Report* report) const;
+  void OnPeerViewStep() const;
 
   // Destroys the extensions, the last one first. REQUIRES: no stage runs.
   void Clear();

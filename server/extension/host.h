@@ -22,6 +22,7 @@ class ApplyStage;
 class AutoCompactor;
 class JobStage;
 class PeerService;
+class PeerView;
 class Proposer;
 class RaftLoop;
 class ReplicatedState;
@@ -38,6 +39,7 @@ struct ExtensionHost {
   const ApplyStage& apply;
   Proposer& proposer;
   PeerService& peers;
+  PeerView& peer_view;
   Conditions& conditions;
   const AutoCompactor* compactor;  // Null if auto-compaction is off.
   Index recovered_commit;          // The commit index that the data directory held at startup.

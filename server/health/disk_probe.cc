@@ -43,9 +43,10 @@ void DiskProbe::Watch(const std::function<void()>& work) {
 
 void DiskProbe::Step() {
   if (!IsDue()) return;
+  const TimePoint began = clock_.Now();
   const Status written = Write();
   if (!written.ok()) file_.reset();  // A failed sync cannot be retried on the same file.
-  if (written.ok()) activity_.OnWritten();
+  if (written.ok()) activity_.OnWritten(clock_.Now() - began);
   activity_.End();
   const bool failed =
       !written.ok() && !absl::IsResourceExhausted(written) && !absl::IsNotFound(written);

@@ -17,7 +17,11 @@ struct HealthMonitor::Disk : WatchedDisk {
   bool failing = false;
 };
 
-HealthMonitor::HealthMonitor(Deps deps) : deps_(std::move(deps)), link_check_(*deps_.conditions) {}
+HealthMonitor::HealthMonitor(Deps deps)
+    : deps_(std::move(deps)),
+      link_check_(*deps_.conditions),
+      slowness_(deps_.self, std::chrono::milliseconds(deps_.config->election_timeout_ms),
+                *deps_.conditions) {}
 
 HealthMonitor::~HealthMonitor() = default;
 
@@ -80,12 +84,28 @@ std::vector<Condition> HealthMonitor::ProbeDisks(Duration max_age) {
 }
 
 TimePoint HealthMonitor::Step(TimePoint now) {
+  const PeerMap peers = deps_.peers->Current();
   for (const std::unique_ptr<Disk>& disk : disks_) {
     CheckStall(*disk);
     CheckFailure(*disk);
+    if (disk->parts.back() == "wal") CheckSlowness(now, *disk, peers);
   }
-  link_check_.Sample(deps_.links());
+  LinkCheck::Links links;
+  for (const auto& [id, peer] : peers) links[id] = peer.link.active_since;
+  link_check_.Sample(links);
   return now + WatchedDisk::kSampleInterval;
+}
+
+void HealthMonitor::CheckSlowness(TimePoint now, Disk& wal_disk, const PeerMap& peers) {
+  if (now < next_slowness_sample_) return;
+  next_slowness_sample_ = now + SlownessCheck::kSampleInterval;
+  const IoActivity::State wal = deps_.wal->Read();
+  const IoActivity::State probe = wal_disk.probe().activity();
+  const SlownessCheck::Needs needs = slowness_.Sample(
+      now, deps_.ticks(), {wal.writes + probe.writes, wal.write_time + probe.write_time}, peers);
+  if (needs.disk_test) wal_disk.RequestProbe(SlownessCheck::kSampleInterval);
+  if (!needs.reports) return;
+  for (const auto& [id, peer] : peers) deps_.peers->Poll(id, SlownessCheck::kPollInterval);
 }
 
 void HealthMonitor::CheckStall(Disk& disk) {

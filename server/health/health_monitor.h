@@ -1,6 +1,6 @@
 #pragma once
 // HealthMonitor checks a member's disks and its peer links, and raises the conditions kDiskStalled,
-// kDiskFailing and kPeerUnreachable (docs/health.md). It is a job of the `timers` stage.
+// kDiskFailing, kPeerUnreachable and kMemberSlow (docs/health.md). It is a job of `timers`.
 //
 // The monitor runs only on a member with threads. Start and Stop are for one thread.
 
@@ -15,6 +15,8 @@
 #include "server/conditions.h"
 #include "server/config.h"
 #include "server/health/link_check.h"
+#include "server/health/peer_view.h"
+#include "server/health/slowness_check.h"
 #include "server/io_activity.h"
 #include "server/stages/job_stage.h"
 
@@ -30,7 +32,8 @@ class HealthMonitor final : public Job {
     MemberId self;
     Conditions* conditions = nullptr;
     const IoActivity* wal = nullptr;
-    std::function<LinkCheck::Links()> links;
+    PeerView* peers = nullptr;
+    std::function<SlownessCheck::Total()> ticks;  // Of the Raft loop.
     // Measures the free disk space. It runs once a second on a probe's thread, and may block.
     std::function<void()> measure_space;
   };
@@ -46,6 +49,7 @@ class HealthMonitor final : public Job {
   bool started() const { return started_.load(); }
   // See Server::ProbeDisks. Thread-safe.
   std::vector<Condition> ProbeDisks(Duration max_age);
+  const SlownessCheck& slowness() const { return slowness_; }
 
   TimePoint Step(TimePoint now) override;
 
@@ -56,6 +60,7 @@ class HealthMonitor final : public Job {
   void AddDataDisks();
   void CheckStall(Disk& disk);
   void CheckFailure(Disk& disk);
+  void CheckSlowness(TimePoint now, Disk& wal_disk, const PeerMap& peers);
   // Raises the condition for each part of `disk`, or clears it if `detail` is empty.
   void SetCondition(ConditionType type, const Disk& disk, const std::string& detail);
 
@@ -64,6 +69,8 @@ class HealthMonitor final : public Job {
   std::atomic<bool> stopped_ = false;
   std::vector<std::unique_ptr<Disk>> disks_;
   LinkCheck link_check_;
+  SlownessCheck slowness_;
+  TimePoint next_slowness_sample_ = TimePoint::min();
 };
 
 }  // namespace kvorum::server

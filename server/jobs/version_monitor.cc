@@ -14,6 +14,13 @@ namespace {
 
 constexpr int kHeldMinorVersion = 3005;
 constexpr int kDelayedMinorVersion = 3006;
+constexpr Duration kVersionTimeout = std::chrono::seconds(2);
+
+MemberVersions VersionsOf(MemberId self, const PeerMap& peers) {
+  MemberVersions versions{{self, kServerVersion}};
+  for (const auto& [id, peer] : peers) versions[id] = peer.version;
+  return versions;
+}
 
 std::string ClusterVersionOf(int minor_version) {
   return StrCat(minor_version / 1000, ".", minor_version % 1000, ".0");
@@ -112,31 +119,10 @@ void VersionMonitor::EndHold(TimePoint deadline, ProposalWaiter* waiter) const {
 }
 
 void VersionMonitor::QueryMembers(const Deps& deps, const Done& done) {
-  auto round = std::make_shared<Round>();
-  std::vector<MemberInfo> others;
-  {
-    absl::MutexLock lock(&round->mutex);
-    for (MemberInfo& member : deps.membership->Members()) {
-      const bool self = member.id == deps.membership->self();
-      round->versions[member.id] = self ? std::optional<std::string>(kServerVersion) : std::nullopt;
-      if (!self && deps.peers != nullptr) others.push_back(std::move(member));
-    }
-    round->missing = others.size();
-    if (others.empty()) return done(round->versions);
-  }
-  for (const MemberInfo& member : others) {
-    deps.peers->QueryServerVersion(
-        member.peer_urls, [round, done, id = member.id](const StatusOr<std::string>& version) {
-          absl::MutexLock lock(&round->mutex);
-          if (version.ok()) {
-            round->versions[id] = *version;
-          } else {
-            LOG_WARN("failed to get version", {"remote-member-id", HexId(id)},
-                     {"error", version.status()});
-          }
-          if (--round->missing == 0) done(round->versions);
-        });
-  }
+  deps.peers->Refresh(peer::Topic::kVersion, kVersionTimeout,
+                      [self = deps.membership->self(), done](const PeerMap& peers) {
+                        done(VersionsOf(self, peers));
+                      });
 }
 
 bool VersionMonitor::DelayedRaise::Defers(const std::string& current,
@@ -181,17 +167,8 @@ void VersionMonitor::Propose(const Deps& deps, const MemberVersions& versions, D
 }
 
 std::optional<MemberVersions> VersionQuery::Poll(const VersionMonitor::Deps& deps) {
-  if (running_ == nullptr) {
-    running_ = std::make_shared<Result>();
-    VersionMonitor::QueryMembers(deps, [result = running_](const MemberVersions& versions) {
-      absl::MutexLock lock(&result->mutex);
-      result->versions = versions;
-    });
-  }
-  const std::shared_ptr<Result> result = running_;
-  absl::MutexLock lock(&result->mutex);
-  if (result->versions) running_.reset();
-  return result->versions;
+  const auto peers = query_.Poll(*deps.peers, peer::Topic::kVersion, kVersionTimeout);
+  return peers ? std::optional(VersionsOf(deps.membership->self(), *peers)) : std::nullopt;
 }
 
 }  // namespace kvorum::server

@@ -13,9 +13,6 @@
 //
 // Step runs on the `timers` thread. Follows etcd server/etcdserver/version/monitor.go.
 
-#include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
-
 #include <atomic>
 #include <functional>
 #include <map>
@@ -27,8 +24,8 @@
 
 #include "base/clock.h"
 #include "server/calls/proposer.h"
+#include "server/health/peer_view.h"
 #include "server/membership/membership.h"
-#include "server/peer/peers.h"
 #include "server/stages/job_stage.h"
 #include "server/stages/raft_loop.h"
 
@@ -51,12 +48,12 @@ class VersionMonitor final : public Job {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(4);
 
-  // All pointers must outlive this. `peers` may be null if there are no peers.
+  // All pointers must outlive this.
   struct Deps {
     const Membership* membership = nullptr;
     const RaftLoop* raft = nullptr;
     Proposer* proposer = nullptr;
-    Peers* peers = nullptr;
+    PeerView* peers = nullptr;
   };
   explicit VersionMonitor(const Deps& deps) : deps_(deps) {}
 
@@ -76,13 +73,6 @@ class VersionMonitor final : public Job {
   static void QueryMembers(const Deps& deps, const Done& done);
 
  private:
-  // One query of all members. The pending callbacks own it.
-  struct Round {
-    absl::Mutex mutex;
-    MemberVersions versions ABSL_GUARDED_BY(mutex);
-    size_t missing ABSL_GUARDED_BY(mutex) = 0;
-  };
-
   // The pending callbacks share it with the monitor.
   struct DelayedRaise {
     // Returns true if the change from version `current` to `wanted` must wait.
@@ -107,11 +97,7 @@ class VersionQuery {
   std::optional<MemberVersions> Poll(const VersionMonitor::Deps& deps);
 
  private:
-  struct Result {
-    absl::Mutex mutex;
-    std::optional<MemberVersions> versions ABSL_GUARDED_BY(mutex);
-  };
-  std::shared_ptr<Result> running_;  // Shared with the query's callback.
+  PeerQuery query_;
 };
 
 }  // namespace kvorum::server

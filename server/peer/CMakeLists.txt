@@ -28,6 +28,7 @@ kvorum_library(kvorum_server_peer
     stream_codec.cc
     stream_reader.cc
     stream_writer.cc
+    topics.cc
     transport.cc
   DEPS
     kvorum_server_member kvorum_http kvorum_raft kvorum_proto kvorum_base absl::strings

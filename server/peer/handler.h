@@ -25,6 +25,7 @@
 #include "server/peer/checkpoint.h"
 #include "server/peer/digest_report.h"
 #include "server/peer/directory_id.h"
+#include "server/peer/report.h"
 
 namespace kvorum::server::peer {
 
@@ -150,6 +151,7 @@ class Handler {
   virtual std::vector<MemberInfo> Members() = 0;
   virtual Versions GetVersions() = 0;
   virtual SpaceReport GetSpace() = 0;
+  virtual Report GetReport() = 0;
   // Reports whether a downgrade is in progress. The read is linearizable.
   virtual void DowngradeEnabled(Completion<bool> done) = 0;
   // Promotes a learner as a client request would, on the leader or by forwarding to it. `token` is

@@ -40,7 +40,8 @@ struct Timing {
   Duration handshake_timeout = std::chrono::seconds(10);
   // Minimum interval between two dials of the same stream.
   Duration redial_interval = std::chrono::milliseconds(100);
-  Duration probe_interval = std::chrono::seconds(4);
+  // With etcd's 4 s, each probe would just miss http::kIdleConnection and open a new connection.
+  Duration probe_interval = std::chrono::milliseconds(3500);
   // Timeout of peer requests whose caller sets none. Equals etcd's request timeout.
   Duration query_timeout = std::chrono::seconds(7);
   // Minimum interval between probes of a member's URL while a duplicate of it is rejected.

@@ -29,8 +29,7 @@ Peer::Peer(const PeerContext* context, MemberId id, std::vector<Url> urls)
       message_reader_(
           std::make_shared<StreamReader>(context, id, StreamKind::kMessage, picker_, status_)),
       pipeline_(std::make_shared<Pipeline>(context, id, picker_, status_)),
-      probers_{std::make_shared<Prober>(context, id, "ROUND_TRIPPER_SNAPSHOT", status_),
-               std::make_shared<Prober>(context, id, "ROUND_TRIPPER_RAFT_MESSAGE", status_)},
+      prober_(std::make_shared<Prober>(context, id, status_)),
       guard_(std::make_shared<DuplicateGuard>(
           context, id,
           DuplicateGuard::Channels{.picker = picker_,
@@ -43,16 +42,14 @@ void Peer::Start() {
     msgapp_reader_->Start();
     message_reader_->Start();
   });
-  context_->dial_loop->Post([this] {
-    for (const auto& prober : probers_) prober->Start(picker_->urls());
-  });
+  context_->dial_loop->Post([this] { prober_->Start(picker_->urls()); });
 }
 
 void Peer::Stop() {
   LOG_INFO("stopping remote peer", {"remote-peer-id", HexId(id_)});
   context_->dial_loop->PostAndWait([this] {
     pipeline_->Stop();
-    for (const auto& prober : probers_) prober->Stop();
+    prober_->Stop();
   });
   context_->accept_loop->PostAndWait([this] {
     msgapp_reader_->Stop();
@@ -67,9 +64,7 @@ void Peer::Stop() {
 
 void Peer::Update(std::vector<Url> urls) {
   picker_->Update(urls);
-  context_->dial_loop->PostAndWait([this, &urls] {
-    for (const auto& prober : probers_) prober->Start(urls);
-  });
+  context_->dial_loop->PostAndWait([this, &urls] { prober_->Start(urls); });
 }
 
 void Peer::Send(raft::Message message) {

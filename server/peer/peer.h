@@ -59,7 +59,7 @@ class Peer {
   const std::shared_ptr<StreamReader> msgapp_reader_;
   const std::shared_ptr<StreamReader> message_reader_;
   const std::shared_ptr<Pipeline> pipeline_;
-  const std::vector<std::shared_ptr<Prober>> probers_;
+  const std::shared_ptr<Prober> prober_;
   const std::shared_ptr<DuplicateGuard> guard_;
 };
 

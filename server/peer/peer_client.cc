@@ -22,6 +22,7 @@ namespace {
 
 using Json = nlohmann::json;
 
+constexpr size_t kMaxTopicBytes = 4 << 10;
 // A lease may have many keys.
 constexpr size_t kMaxLeaseReplyBytes = 100 << 20;
 
@@ -106,22 +107,6 @@ Error ParseDigestReply(const http::Reply& reply, ClusterId cluster, DigestReport
   if (!parsed) return Error::kNoLeader;
   *report = *std::move(parsed);
   return Error::kOk;
-}
-
-Error ParseSpaceReply(const http::Reply& reply, ClusterId cluster, SpaceReport* report) {
-  if (const Error error = OwnRouteError(reply, cluster); error != Error::kOk) return error;
-  const Json json = ParseJson(reply.body);
-  if (!json.is_object()) return Error::kNoLeader;
-  const auto flag = json.find(SpaceReport::kReclaimsSpaceKey);
-  const int64_t applied = IntegerField(json, "raftAppliedIndex");
-  *report = {.size_bytes = IntegerField(json, "dbSize"),
-             .in_use_bytes = IntegerField(json, "dbSizeInUse"),
-             .quota_bytes = IntegerField(json, "dbSizeQuota"),
-             .applied = Index(static_cast<uint64_t>(applied)),
-             .reclaims_space = flag != json.end() && *flag == true};
-  const bool valid = report->size_bytes > 0 && report->in_use_bytes > 0 &&
-                     report->quota_bytes != 0 && applied >= 0;
-  return valid ? Error::kOk : Error::kNoLeader;
 }
 
 // Returns the error in the response to a lease request, or kNoLeader if the response is unusable.
@@ -353,16 +338,6 @@ StatusOr<Response<HashKvResult>> PeerClient::HashKv(const Urls& urls, ClusterId 
   return response;
 }
 
-void PeerClient::GetSpace(const Urls& urls, ClusterId cluster, Duration timeout,
-                          Completion<SpaceReport> done) {
-  QueryUntil<SpaceReport>(
-      urls, {.method = "GET", .path = "/members/space"}, timeout,
-      [cluster](const http::Reply& reply, SpaceReport* report) {
-        return ParseSpaceReply(reply, cluster, report);
-      },
-      std::move(done));
-}
-
 void PeerClient::GetDigest(const Urls& urls, ClusterId cluster, Duration timeout,
                            Completion<DigestReport> done) {
   QueryUntil<DigestReport>(
@@ -398,13 +373,39 @@ void PeerClient::PostJson(const std::string& url, JsonRequest json, Duration tim
                            .body = std::move(json.body),
                            .max_reply_bytes = json.max_reply_bytes,
                            .remote_address = std::move(json.remote_address)};
+  QueryJson(url, request, timeout, [done = std::move(done)](StatusOr<http::Reply> reply) {
+    reply.ok() ? done(std::move(reply->body)) : done(reply.status());
+  });
+}
+
+void PeerClient::Fetch(const Urls& urls, Topic topic, ClusterId cluster, Duration timeout,
+                       JsonDone done) {
+  if (urls.empty()) return done(Unusable("no peer URL to query"));
+  const TopicRoute route = RouteOf(topic);
+  const Request request = {
+      .method = route.method, .path = std::string(route.path), .max_reply_bytes = kMaxTopicBytes};
+  const auto take = [=, this, done = std::move(done)](StatusOr<http::Reply> reply) {
+    if (reply.ok() && route.has_cluster_id && OwnRouteError(*reply, cluster) != Error::kOk) {
+      reply = Unusable(kClusterIdMismatch);
+    }
+    if (reply.ok()) return done(std::move(reply->body));
+    if (urls.size() == 1 || absl::IsCancelled(reply.status())) {
+      return done(WithContext(reply.status(), urls.front()));
+    }
+    Fetch(Urls(urls.begin() + 1, urls.end()), topic, cluster, timeout, done);
+  };
+  QueryJson(urls.front(), request, timeout, take);
+}
+
+void PeerClient::QueryJson(const std::string& url, const Request& request, Duration timeout,
+                           http::Client::Done done) {
   const auto take = [done = std::move(done)](StatusOr<http::Reply> reply) {
     if (!reply.ok()) return done(reply.status());
     if (reply->status == http::kNotFound) {
       return done(absl::UnimplementedError(UnexpectedStatus(*reply).message()));
     }
     if (reply->status != http::kOk) return done(UnexpectedStatus(*reply));
-    done(std::move(reply->body));
+    done(std::move(reply));
   };
   if (!io_.loop().Post(
           [this, url, request, timeout, take] { Query(url, request, timeout, take); })) {

@@ -79,11 +79,8 @@ class PeerClient {
   // The following methods can also fail with kStopped, or with kTooManyRequests beyond
   // kMaxQueries.
 
-  // GET /members/space. Fails with kUnimplemented if the member lacks that route,
+  // GET /members/digest. Fails with kUnimplemented if the member lacks that route,
   // kClusterIdMismatch, kTimeout, or kNoLeader (no usable response).
-  void GetSpace(const Urls& urls, ClusterId cluster, Duration timeout,
-                Completion<SpaceReport> done);
-  // GET /members/digest. Fails with the same errors as GetSpace.
   void GetDigest(const Urls& urls, ClusterId cluster, Duration timeout,
                  Completion<DigestReport> done);
   // POST /members/promote/<id> with the caller's token, which may be empty. kMemberNotFound,
@@ -102,6 +99,8 @@ class PeerClient {
   // arrive twice. The error is Unimplemented if the server does not know the path.
   using JsonDone = std::function<void(StatusOr<std::string> body)>;
   void PostJson(const std::string& url, JsonRequest json, Duration timeout, JsonDone done);
+  // See PeerSource::Fetch.
+  void Fetch(const Urls& urls, Topic topic, ClusterId cluster, Duration timeout, JsonDone done);
 
   // Fails all pending and future requests immediately with Cancelled or kStopped. Returns after the
   // last `done` has returned. Must not be called on the client's own thread.
@@ -128,6 +127,9 @@ class PeerClient {
   // Sends `request` to one URL. Must run on the event loop's thread.
   void Query(const std::string& url, const Request& request, Duration timeout,
              http::Client::Done done);
+  // Like Query, for any thread. It fails unless the status is 200.
+  void QueryJson(const std::string& url, const Request& request, Duration timeout,
+                 http::Client::Done done);
   // The blocking form of Query, for any other thread.
   StatusOr<http::Reply> QueryAndWait(const std::string& url, const Request& request,
                                      Duration timeout);

@@ -7,8 +7,8 @@ namespace kvorum::server::peer {
 
 void PeerStatus::Activate() {
   absl::MutexLock lock(&mutex_);
-  if (active_since_) return;
-  active_since_ = SystemClock().Now();
+  if (link_.active_since) return;
+  link_.active_since = SystemClock().Now();
   metrics_.SetActive(true);
   LOG_INFO("peer became active", {"peer-id", HexId(remote_)});
 }
@@ -18,20 +18,32 @@ void PeerStatus::Deactivate(std::string_view action, std::string_view source,
   const std::string error =
       StrCat("failed to ", action, " ", HexId(remote_), " on ", source, " (", reason, ")");
   absl::MutexLock lock(&mutex_);
-  if (!active_since_) {
+  if (!link_.active_since) {
     LOG_DEBUG("peer deactivated again", {"peer-id", HexId(remote_)}, {"error", error});
     return;
   }
-  active_since_.reset();
+  link_ = {.has_incarnation = link_.has_incarnation};
   metrics_.SetActive(false);
   metrics_.Disconnected();
   LOG_WARN("peer became inactive (message send to peer failed)", {"peer-id", HexId(remote_)},
            {"error", error});
 }
 
-std::optional<TimePoint> PeerStatus::active_since() const {
+LinkState PeerStatus::link() const {
   absl::MutexLock lock(&mutex_);
-  return active_since_;
+  return link_;
+}
+
+void PeerStatus::set_has_incarnation(bool value) {
+  absl::MutexLock lock(&mutex_);
+  link_.has_incarnation = value;
+}
+
+void PeerStatus::AddRoundTrip(Duration time) {
+  absl::MutexLock lock(&mutex_);
+  if (!link_.active_since) return;
+  if (link_.round_trip == Duration(0) || time < link_.best_round_trip) link_.best_round_trip = time;
+  link_.round_trip = time;
 }
 
 }  // namespace kvorum::server::peer

@@ -23,14 +23,26 @@
 #include "raft/types.h"
 #include "server/member.h"
 #include "server/peer/handler.h"
+#include "server/peer/link_state.h"
+#include "server/peer/topics.h"
 
 namespace kvorum::server {
 
-class Peers {
+// The part of Peers from which a member learns about the others.
+class PeerSource {
  public:
   using Urls = std::vector<std::string>;
-  virtual ~Peers() = default;
+  using Fetched = std::function<void(StatusOr<std::string> json)>;
+  virtual ~PeerSource() = default;
 
+  virtual peer::LinkState LinkTo(MemberId id) const = 0;
+  // Tries each URL for up to `timeout`. `done` is called as for the asynchronous requests of Peers.
+  // The error is Unimplemented if the server lacks the topic, and DeadlineExceeded if it is silent.
+  virtual void Fetch(const Urls& urls, peer::Topic topic, Duration timeout, Fetched done) = 0;
+};
+
+class Peers : public PeerSource {
+ public:
   // -- Startup requests. They block for up to `timeout` per URL. ---------------------------------
   struct Cluster {
     ClusterId id;
@@ -73,17 +85,12 @@ class Peers {
   }
   // Returns the time since which the peer has been continuously reachable, or nullopt if it is not.
   virtual std::optional<TimePoint> ActiveSince(MemberId id) const = 0;
+  peer::LinkState LinkTo(MemberId id) const override { return {.active_since = ActiveSince(id)}; }
 
   // -- Asynchronous requests ---------------------------------------------------------------------
   // `done` is called once, on any thread, and must not block. If the request cannot be queued,
   // `done` may run before the method returns.
   //
-  // Fetches the member's server version, such as "3.7.1".
-  virtual void QueryServerVersion(const Urls& urls,
-                                  std::function<void(StatusOr<std::string>)> done) = 0;
-  // Fetches the member's database size and quota. Fails with kUnimplemented if the member does not
-  // report them, which is the case for etcd.
-  virtual void QuerySpace(const Urls& urls, peer::Completion<peer::SpaceReport> done) = 0;
   // These fail with the errors of the corresponding Server methods, with kNoLeader if no URL
   // responded, or with kTimeout. `token` is the caller's auth token and may be empty.
   virtual void PromoteMember(const Urls& urls, MemberId id, const std::string& token,

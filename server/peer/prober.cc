@@ -13,6 +13,8 @@ namespace kvorum::server::peer {
 namespace {
 
 constexpr size_t kMaxResponseBytes = 4 << 10;
+// etcd probes each of its two connection pools, and names the pool in its log lines.
+constexpr char kRoundTripperName[] = "ROUND_TRIPPER_RAFT_MESSAGE";
 constexpr int kSmoothing = 8;  // Each probe has a weight of 1/8 in the moving average.
 
 // Returns the peer's wall-clock time from its response.
@@ -35,11 +37,9 @@ StatusOr<absl::Time> ParseResponse(const http::Reply& reply) {
 
 }  // namespace
 
-Prober::Prober(const PeerContext* context, MemberId peer, std::string name,
-               std::shared_ptr<PeerStatus> status)
+Prober::Prober(const PeerContext* context, MemberId peer, std::shared_ptr<PeerStatus> status)
     : context_(context),
       peer_(peer),
-      name_(std::move(name)),
       status_(std::move(status)),
       probe_timer_(context->dial_loop.get()),
       report_timer_(context->dial_loop.get()) {}
@@ -83,6 +83,7 @@ void Prober::OnReply(TimePoint begin, const StatusOr<http::Reply>& reply) {
       reply.ok() ? ParseResponse(*reply) : StatusOr<absl::Time>(reply.status());
   if (there.ok()) {
     const Duration round_trip = SystemClock().Now() - begin;
+    status_->AddRoundTrip(round_trip);
     smooth_round_trip_ += (round_trip - smooth_round_trip_) / kSmoothing;
     // Uses absl's types, which can represent any date that the peer sends.
     const absl::Time here =
@@ -100,11 +101,11 @@ void Prober::OnReply(TimePoint begin, const StatusOr<http::Reply>& reply) {
 
 void Prober::Report() {
   if (!error_.empty()) {
-    LOG_WARN("prober detected unhealthy status", {"round-tripper-name", name_},
+    LOG_WARN("prober detected unhealthy status", {"round-tripper-name", kRoundTripperName},
              {"remote-peer-id", HexId(peer_)}, {"rtt", smooth_round_trip_}, {"error", error_});
   }
   if (clock_difference_ > kClockDriftToReport) {
-    LOG_WARN("prober found high clock drift", {"round-tripper-name", name_},
+    LOG_WARN("prober found high clock drift", {"round-tripper-name", kRoundTripperName},
              {"remote-peer-id", HexId(peer_)}, {"clock-drift", clock_difference_},
              {"rtt", smooth_round_trip_});
   }

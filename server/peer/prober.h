@@ -1,6 +1,6 @@
 #pragma once
-// Prober periodically checks a peer's health, round-trip time and clock. The results go only to
-// metrics and the server log, and affect no decision.
+// Prober periodically checks a peer's health, round-trip time and clock. The results go to
+// PeerStatus, metrics and the server log.
 //
 // Threads: the event loop for outgoing connections. Follows etcd rafthttp/probing_status.go.
 
@@ -24,9 +24,7 @@ inline constexpr Duration kClockDriftToReport = std::chrono::seconds(1);
 
 class Prober : public std::enable_shared_from_this<Prober> {
  public:
-  // `name` is etcd's name for the kind of connection, used in log lines.
-  Prober(const PeerContext* context, MemberId peer, std::string name,
-         std::shared_ptr<PeerStatus> status);
+  Prober(const PeerContext* context, MemberId peer, std::shared_ptr<PeerStatus> status);
 
   // Starts probing, or restarts with new URLs.
   void Start(std::vector<Url> urls);
@@ -40,7 +38,6 @@ class Prober : public std::enable_shared_from_this<Prober> {
 
   const PeerContext* const context_;
   const MemberId peer_;
-  const std::string name_;
   const std::shared_ptr<PeerStatus> status_;
   std::unique_ptr<UrlPicker> picker_;
   Url url_;  // The URL being probed.

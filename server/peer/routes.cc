@@ -53,6 +53,9 @@ Routes::Routes(const PeerContext* context, PeerRegistry* registry)
 void Routes::Handle(const Exchange& exchange) {
   const std::string& path = exchange->request().path;
   if (HandleRaft(exchange)) return;
+  for (const Topic topic : {Topic::kVersion, Topic::kSpace, Topic::kReport}) {
+    if (path == RouteOf(topic).path) return ServeTopic(exchange, topic);
+  }
   if (path == "/members") {
     Members(exchange);
   } else if (path.starts_with(kPromotePrefix)) {
@@ -61,12 +64,8 @@ void Routes::Handle(const Exchange& exchange) {
     HashKv(exchange);
   } else if (path == kDigestPath) {
     Digest(exchange);
-  } else if (path == "/members/space") {
-    Space(exchange);
   } else if (path == "/leases" || path == "/leases/internal" || path == kRenewalBatchPath) {
     Lease(exchange);
-  } else if (path == "/version") {
-    Version(exchange);
   } else if (path == "/downgrade/enabled") {
     DowngradeEnabled(exchange);
   } else {
@@ -103,9 +102,11 @@ void Routes::Members(const Exchange& exchange) {
   Reply(exchange, JsonReply(MembersJson(context_->handler->Members())));
 }
 
-void Routes::Space(const Exchange& exchange) {
-  if (!AllowMethod(exchange, "GET")) return;
-  Reply(exchange, JsonReply(SpaceJson(context_->handler->GetSpace())));
+void Routes::ServeTopic(const Exchange& exchange, Topic topic) {
+  if (!AllowMethod(exchange, RouteOf(topic).method)) return;
+  http::Reply reply = JsonReply(EncodeTopic(topic, *context_->handler));
+  if (RouteOf(topic).has_cluster_id) reply = WithClusterId(*context_, std::move(reply));
+  exchange->Respond(std::move(reply));
 }
 
 void Routes::Digest(const Exchange& exchange) {
@@ -222,11 +223,6 @@ void Routes::LeaseTimeToLive(const Exchange& exchange, const std::string& body) 
       request->id, request->keys,
       [id = request->id, response = Returner(context_, exchange)](
           const Response<LeaseTtl>& result) { response(TimeToLiveReply(id, result)); });
-}
-
-void Routes::Version(const Exchange& exchange) {
-  if (!AllowMethod(exchange, "GET")) return;
-  exchange->Respond(JsonReply(VersionsJson(context_->handler->GetVersions())));
 }
 
 void Routes::DowngradeEnabled(const Exchange& exchange) {

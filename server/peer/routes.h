@@ -17,6 +17,7 @@
 #include "server/peer/renewal_receiver.h"
 #include "server/peer/snapshot_receiver.h"
 #include "server/peer/stream_codec.h"
+#include "server/peer/topics.h"
 
 namespace kvorum::server::peer {
 
@@ -61,7 +62,7 @@ class Routes {
   void RefuseStream(const Exchange& exchange, int status, std::string_view text) const;
   void Probing(const Exchange& exchange);
   void Members(const Exchange& exchange);
-  void Space(const Exchange& exchange);
+  void ServeTopic(const Exchange& exchange, Topic topic);
   void Digest(const Exchange& exchange);
   void Promote(const Exchange& exchange);
   void HashKv(const Exchange& exchange);
@@ -71,7 +72,6 @@ class Routes {
   void RenewLease(const Exchange& exchange, const std::string& body);
   void RenewLeases(const Exchange& exchange, const std::string& body);
   void LeaseTimeToLive(const Exchange& exchange, const std::string& body);
-  void Version(const Exchange& exchange);
   void DowngradeEnabled(const Exchange& exchange);
 
   void RememberSender(const http::Request& request);

@@ -18,7 +18,6 @@ namespace {
 constexpr size_t kQueryThreads = 8;
 // Maximum number of concurrent DNS lookups for certificate names.
 constexpr size_t kLookupThreads = 4;
-constexpr Duration kVersionTimeout = std::chrono::seconds(2);
 // A silent member delays the comparison of the other members' digests by at most this long.
 constexpr Duration kDigestTimeout = std::chrono::seconds(5);
 
@@ -345,9 +344,9 @@ std::optional<TimePoint> Transport::ActiveSince(MemberId id) const {
   return peer == nullptr ? std::nullopt : peer->status()->active_since();
 }
 
-bool Transport::HasIncarnation(MemberId id) const {
+LinkState Transport::LinkTo(MemberId id) const {
   const std::shared_ptr<Peer> peer = Find(id);
-  return peer != nullptr && peer->status()->has_incarnation();
+  return peer == nullptr ? LinkState() : peer->status()->link();
 }
 
 // ---- Requests -----------------------------------------------------------------------------------
@@ -368,18 +367,8 @@ Response<HashKvResult> Transport::QueryHashKv(const Urls& urls, Revision revisio
   return {.error = Error::kTimeout, .value = {}};
 }
 
-void Transport::QueryServerVersion(const Urls& urls,
-                                   std::function<void(StatusOr<std::string>)> done) {
-  const bool queued = query_threads_.Run([this, urls, done] {
-    StatusOr<Versions> versions = client_.GetVersions(urls, kVersionTimeout);
-    done(versions.ok() ? StatusOr<std::string>(std::move(versions->server)) : versions.status());
-  });
-  if (!queued) done(absl::UnavailableError("too many pending requests to peers"));
-}
-
-void Transport::QuerySpace(const Urls& urls, Completion<SpaceReport> done) {
-  client_.GetSpace(urls, context_.identity.cluster(), context_.timing.query_timeout,
-                   std::move(done));
+void Transport::Fetch(const Urls& urls, Topic topic, Duration timeout, Fetched done) {
+  client_.Fetch(urls, topic, context_.identity.cluster(), timeout, std::move(done));
 }
 
 void Transport::HashKv(const Urls& urls, Revision revision, Completion<HashKvResult> done) {

@@ -124,7 +124,7 @@ class Transport final : public Peers, private PeerRegistry {
   void Start(Handler* handler) override;
   void Stop() override;
 
-  // Starts both streams, the pipeline and the probers.
+  // Starts both streams, the pipeline and the prober.
   void AddPeer(MemberId id, const Urls& urls) override;
   // Takes effect with the next dial.
   void UpdatePeer(MemberId id, const Urls& urls) override;
@@ -138,12 +138,9 @@ class Transport final : public Peers, private PeerRegistry {
   void SendCheckpoint(MemberId to, std::unique_ptr<CheckpointSource> source,
                       const CheckpointDone& done) override;
   std::optional<TimePoint> ActiveSince(MemberId id) const override;
-  // Returns true if the peer's latest stream had an incarnation, as from kvorum 0.3 or later.
-  bool HasIncarnation(MemberId id) const;
+  LinkState LinkTo(MemberId id) const override;
 
-  void QueryServerVersion(const Urls& urls,
-                          std::function<void(StatusOr<std::string>)> done) override;
-  void QuerySpace(const Urls& urls, Completion<SpaceReport> done) override;
+  void Fetch(const Urls& urls, Topic topic, Duration timeout, Fetched done) override;
   void PromoteMember(const Urls& urls, MemberId id, const std::string& token,
                      Completion<std::vector<MemberInfo>> done) override;
   void HashKv(const Urls& urls, Revision revision, Completion<HashKvResult> done) override;

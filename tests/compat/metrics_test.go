@@ -42,6 +42,7 @@ var ownMetrics = map[string]string{
 	"kvorum_health_condition":                    "etcd has no conditions",
 	"kvorum_incomplete_backends":                 "etcd does not rebuild its backend",
 	"kvorum_ineffective_settings":                "etcd does not report doubtful settings",
+	"kvorum_leader_starvation_transfers_total":   "a starved etcd keeps the leadership",
 	"kvorum_leader_priority":                     "etcd has no priorities",
 	"kvorum_leader_priority_transfers_total":     "etcd has no priorities",
 	"kvorum_log_lines_dropped_total":             "lines that no output has taken",

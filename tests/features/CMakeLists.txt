@@ -17,7 +17,7 @@ kvorum_test(join_test PROGRAM features_tests
     JoinerTest.*AfterACrashAtAnyPoint
     BackupJoinerTest.*SurvivesACrashAtEveryStep)
 kvorum_test(leadership_test PROGRAM features_tests
-  SOURCES leadership/transfer_policy_test.cc leadership/voter_reports_test.cc
+  SOURCES leadership/starvation_policy_test.cc leadership/transfer_policy_test.cc
   DEPS kvorum_features)
 kvorum_test(activity_test SOURCES activity/sample_test.cc DEPS kvorum_features LABELS unit threads)
 # tests/compat/kvorumctl runs both services in real clusters.

@@ -22,6 +22,8 @@ kvorum_test(server_unit_test PROGRAM server_tests
     fatal_test.cc
     go_sort_test.cc
     health/checks_test.cc
+    health/peer_view_test.cc
+    health/slowness_check_test.cc
     jobs/auto_compactor_test.cc
     jobs/version_monitor_test.cc
     member_test.cc

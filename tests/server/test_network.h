@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "server/peer/peers.h"
+#include "server/peer/responses.h"
 
 namespace kvorum::server {
 
@@ -147,17 +148,12 @@ class TestNetwork {
       return std::max(network_.up_since_.at(id), network_.up_since_.at(self_));
     }
 
-    void QueryServerVersion(const Urls& urls,
-                            std::function<void(StatusOr<std::string>)> done) override {
-      Query(urls, [done](const Link* other) {
+    void Fetch(const Urls& urls, peer::Topic topic, Duration, Fetched done) override {
+      Query(urls, [topic, done, stopped = stopped_](const Link* other) {
+        if (*stopped) return;  // The requester no longer exists.
         if (other == nullptr) return done(absl::UnavailableError("nobody there"));
-        done(other->ReportedVersions().server);
-      });
-    }
-    void QuerySpace(const Urls& urls, peer::Completion<peer::SpaceReport> done) override {
-      Query(urls, [done](const Link* other) {
-        if (other == nullptr) return done({.error = Error::kNoLeader, .value = {}});
-        done({.value = other->handler_->GetSpace()});
+        done(topic == peer::Topic::kVersion ? peer::VersionsJson(other->ReportedVersions())
+                                            : peer::EncodeTopic(topic, *other->handler_));
       });
     }
     void PromoteMember(const Urls& urls, MemberId id, const std::string& token,

@@ -40,8 +40,8 @@ join::JoinPort* Network::JoinPortOf(server::Peers* peers) {
   return static_cast<PeerEndpoint*>(peers);
 }
 
-leadership::PriorityPort* Network::PriorityPortOf(server::Peers* peers) {
-  return static_cast<PeerEndpoint*>(peers);
+void Network::HideReports(server::Peers* peers) {
+  static_cast<PeerEndpoint*>(peers)->HideReports();
 }
 
 void Network::Detach(size_t node, bool host_is_up) {

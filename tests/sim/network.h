@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "features/join/join_port.h"
-#include "features/leadership/priority_port.h"
 #include "server/peer/directory_id.h"
 #include "tests/sim/draw.h"
 #include "tests/sim/seeded_scheduler.h"
@@ -61,7 +60,8 @@ class Network {
   server::Peers* Attach(size_t node, Process* process, Tap tap);
   // `peers` is a result of Attach.
   static join::JoinPort* JoinPortOf(server::Peers* peers);
-  static leadership::PriorityPort* PriorityPortOf(server::Peers* peers);
+  // Makes the member respond to requests for its report as etcd does.
+  static void HideReports(server::Peers* peers);
   // Reports that the process on `node` has ended. If the host is still up, it refuses connections,
   // from which the peers learn of the exit.
   void Detach(size_t node, bool host_is_up);

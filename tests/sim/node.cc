@@ -151,7 +151,9 @@ void Node::RunMember(server::Peers* peers) {
   backup_service_ = backup::Attach((*opened)->host(), target);
   maintenance::Attach((*opened)->host());
   if (const std::optional<uint32_t> priority = deps_.settings->priorities[number_]) {
-    leadership::Attach((*opened)->host(), {.priority = *priority}, Network::PriorityPortOf(peers));
+    leadership::Attach((*opened)->host(), {.priority = *priority});
+  } else {
+    Network::HideReports(peers);
   }
   if (deps_.settings->replaces_hosts()) {
     AttachSizeChecker((*opened)->host(), join_options_.size, &scheduler_);

@@ -19,9 +19,7 @@
 
 namespace kvorum::sim {
 
-class Network::PeerEndpoint final : public server::Peers,
-                                    public join::JoinPort,
-                                    public leadership::PriorityPort {
+class Network::PeerEndpoint final : public server::Peers, public join::JoinPort {
  public:
   template <typename T>
   using Completion = server::peer::Completion<T>;
@@ -36,6 +34,7 @@ class Network::PeerEndpoint final : public server::Peers,
   void OnConnectionClosed(const PeerEndpoint& other);
   // See Network.
   void RepeatLastMessages(Duration time);
+  void HideReports() { hides_reports_ = true; }
 
   Status Open(MemberId self, ClusterId cluster) override;
   void Start(server::peer::Handler* handler) override;
@@ -54,9 +53,7 @@ class Network::PeerEndpoint final : public server::Peers,
   StatusOr<server::peer::Versions> QueryVersions(const Urls& urls, Duration timeout) override;
   Response<server::peer::HashKvResult> QueryHashKv(const Urls& urls, Revision revision,
                                                    Duration timeout) override;
-  void QueryServerVersion(const Urls& urls,
-                          std::function<void(StatusOr<std::string>)> done) override;
-  void QuerySpace(const Urls& urls, Completion<server::peer::SpaceReport> done) override;
+  void Fetch(const Urls& urls, server::peer::Topic topic, Duration timeout, Fetched done) override;
   void PromoteMember(const Urls& urls, MemberId id, const std::string& token,
                      Completion<std::vector<server::MemberInfo>> done) override;
   void HashKv(const Urls& urls, Revision revision,
@@ -82,10 +79,6 @@ class Network::PeerEndpoint final : public server::Peers,
                        Duration timeout, Done done) override;
   void DeliverJoinRequest(size_t to, const std::string& request, Duration delay,
                           const Done& respond);
-  void ServeReports(std::function<leadership::Report()> report) override {
-    report_ = std::move(report);
-  }
-  void RequestReport(const std::string& url, Duration timeout, ReportDone done) override;
   // Makes this member known to peers that wait to join, as the dials of its streams do.
   void DialWaitingPeers();
 
@@ -129,7 +122,7 @@ class Network::PeerEndpoint final : public server::Peers,
   ClusterId cluster_;
   server::peer::Handler* handler_ = nullptr;
   Handlers joins_;
-  std::function<leadership::Report()> report_;
+  bool hides_reports_ = false;
   Duration started_at_{0};                             // In true time.
   mutable std::map<Duration, TimePoint> local_times_;  // The results of ActiveSince, by true time.
   bool stopped_ = false;

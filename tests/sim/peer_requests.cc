@@ -103,44 +103,23 @@ server::peer::Response<server::peer::HashKvResult> Network::PeerEndpoint::QueryH
 
 // ---- Asynchronous requests ----
 
-void Network::PeerEndpoint::QueryServerVersion(const Urls& urls,
-                                               std::function<void(StatusOr<std::string>)> done) {
+void Network::PeerEndpoint::Fetch(const Urls& urls, server::peer::Topic topic, Duration timeout,
+                                  Fetched done) {
+  using server::Error;
   Request<std::string>(
-      network_.NodeAt(urls), kPeerRequestTimeout,
-      [](PeerEndpoint& receiver, const auto& respond) {
-        respond({.value = receiver.handler_->GetVersions().server});
+      network_.NodeAt(urls), timeout,
+      [topic](PeerEndpoint& receiver, const auto& respond) {
+        if (topic == server::peer::Topic::kReport && receiver.hides_reports_) {
+          return respond({.error = Error::kUnimplemented});
+        }
+        respond({.value = server::peer::EncodeTopic(topic, *receiver.handler_)});
       },
       [done = std::move(done)](const Response<std::string>& response) {
-        if (response.error == server::Error::kOk) return done(response.value);
-        done(absl::UnavailableError("the peer did not respond"));
-      });
-}
-
-void Network::PeerEndpoint::RequestReport(const std::string& url, Duration timeout,
-                                          ReportDone done) {
-  using server::Error;
-  Request<leadership::Report>(
-      network_.NodeAt({url}), timeout,
-      [](PeerEndpoint& receiver, const auto& respond) {
-        receiver.report_ ? respond({.value = receiver.report_()})
-                         : respond({.error = Error::kUnimplemented});
-      },
-      [done = std::move(done)](const Response<leadership::Report>& response) {
         if (response.error == Error::kOk) return done(response.value);
-        done(response.error == Error::kUnimplemented
-                 ? absl::UnimplementedError("the peer has no reports")
-                 : absl::UnavailableError("the peer did not respond"));
+        if (response.error == Error::kUnimplemented) return done(absl::UnimplementedError("404"));
+        done(response.error == Error::kTimeout ? absl::DeadlineExceededError("request timed out")
+                                               : absl::UnavailableError("connection refused"));
       });
-}
-
-void Network::PeerEndpoint::QuerySpace(const Urls& urls,
-                                       Completion<server::peer::SpaceReport> done) {
-  Request<server::peer::SpaceReport>(
-      network_.NodeAt(urls), kPeerRequestTimeout,
-      [](PeerEndpoint& receiver, const auto& respond) {
-        respond({.value = receiver.handler_->GetSpace()});
-      },
-      std::move(done));
 }
 
 void Network::PeerEndpoint::PromoteMember(const Urls& urls, MemberId id, const std::string& token,

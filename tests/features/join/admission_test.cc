@@ -184,16 +184,22 @@ TEST_F(AdmissionTest, PromotesALearnerThatHasKeptUpForFiveTimeouts) {
   EXPECT_FALSE(NextPromotion(view_)) << "two of four voters are no quorum";
 }
 
-TEST_F(AdmissionTest, ALearnerThatLagsByMoreThanATimeoutIsNotStable) {
-  for (const uint64_t lag : {2, 3}) {
-    FollowerHealth health;
-    for (uint64_t commit = 10; commit < 50; ++commit) {
-      health.Add({.term = Term(2),
-                  .commit = Index(commit),
-                  .followers = {{MemberId(4), {true, true, Index(commit - lag)}}}});
-    }
-    EXPECT_EQ(health.IsStable(MemberId(4)), lag == 2);
-  }
+TEST_F(AdmissionTest, DoesNotPromoteALearnerThatLagsOrIsNearlyFull) {
+  const MemberId id = AddLearner(4, NewId()).id;
+  const auto is_promoted = [&](int lag_ms, bool nearly_full) {
+    Observe(&view_, 6);
+    server::PeerFacts learner = HealthyFollower();
+    learner.log_lag = std::chrono::milliseconds(lag_ms);
+    learner.report->nearly_full = nearly_full;
+    view_.health.Add({.term = Term(2),
+                      .election_timeout = std::chrono::seconds(1),
+                      .followers = {{MemberId(2), HealthyFollower()}, {id, learner}}});
+    return NextPromotion(view_).has_value();
+  };
+  EXPECT_TRUE(is_promoted(999, /*nearly_full=*/false));
+  EXPECT_FALSE(is_promoted(0, /*nearly_full=*/true));
+  EXPECT_FALSE(is_promoted(1000, /*nearly_full=*/false));
+  EXPECT_FALSE(view_.health.IsStable(id));
 }
 
 TEST_F(AdmissionTest, NeverPromotesALearnerThatAnOperatorAdded) {

@@ -25,12 +25,18 @@ inline server::MemberInfo StartedMember(uint64_t n) {
           .client_urls = {StrCat("http://m", n, ":2379")}};
 }
 
+inline server::PeerFacts HealthyFollower() {
+  return {.link = {.active_since = TimePoint()},
+          .report = server::peer::Report(),
+          .responded = true,
+          .match = Index(9)};
+}
+
 // Adds the samples of `timeouts` election timeouts, in which all but `silent` keep up.
 inline void Observe(LeaderView* view, int timeouts, const std::set<uint64_t>& silent = {}) {
-  FollowerHealth::Sample sample{.term = Term(2), .commit = Index(9)};
+  FollowerHealth::Sample sample{.term = Term(2), .election_timeout = std::chrono::seconds(1)};
   for (const auto& [id, member] : view->table.members) {
-    const bool up = !silent.contains(id.value());
-    sample.followers[id] = {.connected = up, .responded = up, .match = Index(up ? 9 : 0)};
+    sample.followers[id] = silent.contains(id.value()) ? server::PeerFacts() : HealthyFollower();
   }
   for (int i = 0; i < timeouts * FollowerHealth::kSamplesPerTimeout; ++i) view->health.Add(sample);
 }

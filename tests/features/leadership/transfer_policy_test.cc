@@ -3,13 +3,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "features/leadership/http_port.h"
-#include "tests/testing/expect_ok.h"
-
 namespace kvorum::leadership {
 namespace {
 
 using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
+using server::peer::Report;
 using testing::HasSubstr;
 
 // This member has the ID 1. The election timeout is one second, and clients write all the time.
@@ -24,7 +22,7 @@ class TransferPolicyTest : public testing::Test {
   void SetPriorities(uint32_t own, uint32_t second, uint32_t third) {
     policy_.emplace(kSelf, own, 1s);
     for (const auto& [id, priority] : {std::pair(kSecond, second), std::pair(kThird, third)}) {
-      voters_[id] = {.connected = true,
+      voters_[id] = {.link = {.active_since = TimePoint()},
                      .report = Report{.id = id, .priority = priority},
                      .has_been_polled = true,
                      .priority = priority,
@@ -39,7 +37,8 @@ class TransferPolicyTest : public testing::Test {
       commit_ = commit_ + 10;
       voters_[kThird].match = third_acknowledges_ ? commit_ : Index(0);
       voters_[kSecond].match = Index(commit_.value() - lag_of_second_);
-      decision_ = policy_->Decide(now_, term_, commit_, voters_);
+      voters_[kSecond].log_lag = (static_cast<int>(lag_of_second_) / 10 - 1) * kStep;
+      decision_ = policy_->Decide(now_, term_, voters_);
       if (decision_.target != MemberId(0)) break;
     }
     return time;
@@ -85,11 +84,13 @@ TEST_F(TransferPolicyTest, PriorityZeroYieldsAtOnceToAnyMemberThatHasCaughtUp) {
 TEST_F(TransferPolicyTest, AnUnhealthyMemberGetsNoLeadershipUntilItHasRecovered) {
   using Voter = TransferPolicy::Voter;
   const std::pair<const char*, std::function<void(Voter&)>> illnesses[] = {
-      {"does not respond", [](Voter& voter) { voter.connected = false; }},
+      {"does not respond", [](Voter& voter) { voter.link = {}; }},
       {"does not respond", [](Voter& voter) { voter.responded = false; }},
       {"/kvorum/priority", [](Voter& voter) { voter.report.reset(); }},
       {"disk_stalled", [](Voter& voter) { voter.report->fault = "disk_stalled"; }},
-      {"caught up", [](Voter& voter) { voter.report->applied = Index(1); }},
+      {"caught up", [](Voter& voter) { voter.apply_lag = 2s; }},
+      {"/kvorum/priority", [](Voter& voter) { voter.report_age = 1min; }},
+      {"recently_starved", [](Voter& voter) { voter.report->fault = "recently_starved"; }},
       {"fewer voters", [](Voter& voter) { voter.report->connected_voters = 2; }}};
   for (const auto& [obstacle, sicken] : illnesses) {
     SetPriorities(1, 2, 1);
@@ -119,9 +120,9 @@ TEST_F(TransferPolicyTest, EachSetbackLengthensTheWaitUntilTheMemberHasBeenCalm)
     Elect(kThird);
     Elect(kSelf);
   }
-  voters_[kSecond].connected = false;
+  voters_[kSecond].link = {};
   EXPECT_EQ(Lead(), kNever);
-  voters_[kSecond].connected = true;
+  voters_[kSecond].link.active_since = now_;
   EXPECT_EQ(Lead(), 480s);
   Elect(kSecond);
   now_ += 601s;
@@ -153,7 +154,7 @@ TEST_F(TransferPolicyTest, PriorityZeroIgnoresTheSetbacksOfAMemberThatTheQuorumN
     Elect(kSelf);
   }
   EXPECT_EQ(Lead(10s), 10s);
-  voters_[kThird].connected = false;
+  voters_[kThird].link = {};
   EXPECT_EQ(Lead(), 0s);
   EXPECT_EQ(Lead(), 480s);  // That transfer has failed.
 }
@@ -167,7 +168,10 @@ TEST_F(TransferPolicyTest, PriorityZeroLetsEtcdSeeThatItsTransferHasSucceeded) {
 TEST_F(TransferPolicyTest, AStoppingLeaderPrefersAHighPriorityUnlessItIsIll) {
   const auto prefers_second = [this] {
     Lead(1s);
-    return policy_->RankSuccessor(kSecond, voters_) > policy_->RankSuccessor(kThird, voters_);
+    voters_[kSecond].link.active_since = now_;  // It loses a tie.
+    return kSecond == server::ChooseSuccessor(voters_, 1s, [this](MemberId id) {
+             return TransferPolicy::RankSuccessor(voters_[id]);
+           });
   };
   SetPriorities(2, 1, 0);
   EXPECT_TRUE(prefers_second());
@@ -176,6 +180,12 @@ TEST_F(TransferPolicyTest, AStoppingLeaderPrefersAHighPriorityUnlessItIsIll) {
   SetPriorities(1, 2, 0);
   voters_[kSecond].report->fault = "disk_full";
   EXPECT_FALSE(prefers_second());
+  voters_[kThird].timed_out = true;  // It has just frozen.
+  EXPECT_TRUE(prefers_second());
+  SetPriorities(1, 1, 1);
+  EXPECT_FALSE(prefers_second());
+  voters_[kThird].report->fault = server::peer::kStarvedFault;
+  EXPECT_TRUE(prefers_second());
   SetPriorities(2, 1, 1);
   voters_[kThird].report.reset();
   EXPECT_TRUE(prefers_second());
@@ -211,7 +221,7 @@ TEST_F(TransferPolicyTest, AnOperatorsChoiceSurvivesAFailedRequestToADistantForm
 
 TEST_F(TransferPolicyTest, PriorityZeroWaitsBrieflyForTheReportOfADistantFormerLeader) {
   SetPriorities(0, 1, 1);
-  voters_[kThird] = {.connected = true};
+  voters_[kThird] = {.link = {.active_since = TimePoint()}};
   third_acknowledges_ = false;
   EXPECT_EQ(Lead(), 600ms);
   EXPECT_EQ(decision_.target, kSecond);
@@ -236,32 +246,17 @@ TEST_F(TransferPolicyTest, ClaimsTheLeadershipOnlyWhileHealthyAndEverMoreRarely)
   EXPECT_EQ(Follow(/*is_healthy=*/false), kNever);
   // Each refused claim is followed by a pause of 2 s.
   for (const Duration wait : {10s, 12s, 32s, 122s}) EXPECT_EQ(Follow(/*is_healthy=*/true), wait);
-  voters_[kSecond].connected = voters_[kThird].connected = false;
+  voters_[kSecond].link = voters_[kThird].link = {};
   EXPECT_EQ(Follow(/*is_healthy=*/true), kNever);
 }
 
 TEST_F(TransferPolicyTest, DoesNotClaimTheLeadershipIfThatCouldCutOffAVoter) {
   SetPriorities(2, 1, 1);
   Elect(kSecond);
-  voters_[kThird].connected = false;
+  voters_[kThird].link = {};
   EXPECT_EQ(Follow(/*is_healthy=*/true), kNever);
-  voters_[kThird].connected = true;
+  voters_[kThird].link.active_since = now_;
   EXPECT_EQ(Follow(/*is_healthy=*/true), 10s);
-}
-
-TEST(PriorityReportTest, KeepsEveryFieldAndRejectsInvalidInput) {
-  const Report report{MemberId(~uint64_t{0}), 7, "disk_full", Index(3), 4, MemberId(5), Term(6)};
-  const std::string json = EncodeReport(report);
-  EXPECT_EQ(ParseReport(json).value_or(Report()), report);
-  const auto with = [&json](const std::string& priority) {
-    return std::string(json).replace(json.find("\"priority\":7") + 11, 1, priority);
-  };
-  EXPECT_OK(ParseReport(with("7,\"new\":[]")));
-  for (const std::string& bad :
-       {std::string(), std::string("[]"), std::string("{}"), json.substr(1), with("-1"),
-        with("4294967296"), with("\"7\""), with("1.5")}) {
-    EXPECT_CODE(kInvalidArgument, ParseReport(bad)) << bad;
-  }
 }
 
 }  // namespace

@@ -40,6 +40,7 @@ class FakeHandler final : public Handler {
   std::vector<MemberInfo> Members() override;
   Versions GetVersions() override;
   SpaceReport GetSpace() override { return space; }
+  Report GetReport() override { return {}; }
   void DowngradeEnabled(Completion<bool> done) override;
   void PromoteMember(MemberId id, const std::string& token,
                      Completion<std::vector<MemberInfo>> done) override;

@@ -47,8 +47,8 @@ class PeerClientTest : public testing::Test {
   }
   Response<SpaceReport> Space(const PeerClient::Urls& urls, ClusterId cluster = kTestCluster) {
     const auto response = std::make_shared<std::promise<Response<SpaceReport>>>();
-    client_.GetSpace(urls, cluster, kResponseWaitTimeout,
-                     [response](const auto& space) { response->set_value(space); });
+    client_.Fetch(urls, Topic::kSpace, cluster, kResponseWaitTimeout,
+                  [response](const auto& space) { response->set_value(ParseSpace(space)); });
     return response->get_future().get();
   }
 
@@ -225,7 +225,7 @@ TEST_F(PeerClientTest, SpaceIsAcceptedOnlyFromTheSameCluster) {
   const Response<SpaceReport> response = Space(urls());
   EXPECT_EQ(response.error, Error::kOk);
   EXPECT_EQ(response.value, member_.handler.space);
-  EXPECT_EQ(Space(urls(), ClusterId(kTestCluster.value() + 1)).error, Error::kClusterIdMismatch);
+  EXPECT_EQ(Space(urls(), ClusterId(kTestCluster.value() + 1)).error, Error::kNoLeader);
 }
 
 TEST_F(PeerClientTest, MissingSpaceIsNotMistakenForAnEmptyDatabase) {

@@ -1,0 +1,91 @@
+#include "server/health/peer_facts.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace kvorum::server {
+namespace {
+
+constexpr Duration kFreshReportAge = std::chrono::seconds(4);
+
+bool ReportsStarvation(const peer::Report& report) {
+  return report.fault == peer::kStarvedFault || report.fault == peer::kRecentlyStarvedFault;
+}
+
+// A result of kNo implies that there is a report.
+Unfit UnfitForAnyRole(const PeerFacts& peer, Duration timeout) {
+  if (!peer.responds() || peer.timed_out) return Unfit::kSilent;
+  const peer::Report* const report = peer.FreshReport(timeout);
+  if (report && !report->fault.empty() && !ReportsStarvation(*report)) return Unfit::kFaulty;
+  if (!peer.KeepsUp(timeout) || (report && peer.apply_lag >= 2 * timeout)) return Unfit::kLagging;
+  return report ? Unfit::kNo : Unfit::kUnknown;
+}
+
+}  // namespace
+
+const peer::Report* PeerFacts::FreshReport(Duration timeout) const {
+  return report && (lacks_reports || report_age <= kFreshReportAge + timeout) ? &*report : nullptr;
+}
+
+PeerMap VotersAmong(PeerMap peers) {
+  std::erase_if(peers, [](const auto& entry) { return entry.second.is_learner; });
+  return peers;
+}
+
+std::string Explain(Unfit reason, const PeerFacts& peer) {
+  switch (reason) {
+    case Unfit::kNo:
+      break;
+    case Unfit::kUnknown:
+      return "has not responded to the leader's request for /kvorum/priority";
+    case Unfit::kFewerLinks:
+      return "is connected to fewer voters than the leader";
+    case Unfit::kNearlyFull:
+      return "has a nearly full disk";
+    case Unfit::kLagging:
+      return "has not caught up";
+    case Unfit::kStarved:
+    case Unfit::kFaulty:
+      return "reports the fault " + peer.report->fault;
+    case Unfit::kSilent:
+      return "does not respond to the leader";
+  }
+  return "";
+}
+
+Unfit UnfitToLead(const PeerFacts& voter, const PeerMap& voters, Duration timeout, Reach reach) {
+  if (const Unfit unfit = UnfitForAnyRole(voter, timeout); unfit != Unfit::kNo) return unfit;
+  if (ReportsStarvation(*voter.report)) return Unfit::kStarved;
+  // The voters that only this leader reaches would lose their leader.
+  uint64_t reached = 1;
+  for (const auto& [id, other] : voters) {
+    if (reach == Reach::kSameVoters && other.responds()) ++reached;
+  }
+  const uint64_t quorum = (voters.size() + 1) / 2 + 1;
+  const bool has_links = voter.report->connected_voters >= std::max(quorum, reached);
+  return has_links ? Unfit::kNo : Unfit::kFewerLinks;
+}
+
+Unfit UnfitToVote(const PeerFacts& learner, Duration timeout) {
+  const Unfit unfit = UnfitForAnyRole(learner, timeout);
+  return unfit == Unfit::kNo && learner.report->nearly_full ? Unfit::kNearlyFull : unfit;
+}
+
+MemberId ChooseSuccessor(const PeerMap& voters, Duration timeout,
+                         const std::function<int64_t(MemberId)>& rank) {
+  std::tuple<Unfit, int64_t, TimePoint> best;
+  MemberId found;
+  for (const auto& [id, voter] : voters) {
+    if (!voter.connected()) continue;
+    // A proxy may hide the report of a healthy voter, so a missing one is left to the rank.
+    const Unfit unfit = std::max(UnfitToLead(voter, voters, timeout), Unfit::kUnknown);
+    const std::tuple order(unfit, -rank(id), *voter.link.active_since);
+    if (found == MemberId(0) || order < best) {
+      best = order;
+      found = id;
+    }
+  }
+  return found;
+}
+
+}  // namespace kvorum::server
