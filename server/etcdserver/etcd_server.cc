@@ -277,6 +277,15 @@ RaftLoop::Output EtcdServer::RaftOutput() {
             apply_.Push(std::move(entries), sole ? Wakeup::kMayWait : Wakeup::kNow);
           },
       .disk_full = [this] { return apply_.disk_full(); },
+      .peer_serves =
+          [this](MemberId id) {
+            const Duration timeout = std::chrono::milliseconds(config_.election_timeout_ms);
+            peer_view_.Poll(id, timeout);
+            const PeerFacts peer = peer_view_.Current()[id];
+            const peer::Report* const report = peer.FreshReport(timeout);
+            return report != nullptr && !peer.lacks_reports && report->fault.empty() &&
+                   report->applied > apply_.applied();
+          },
       .install = [this](raft::SnapshotPtr snapshot) { apply_.Push(std::move(snapshot)); },
       .send = [this](std::vector<raft::Message> messages) { peers_.Send(std::move(messages)); },
       .read_log = [this](const raft::LogRead& read) { log_reads_.Push(read); },
