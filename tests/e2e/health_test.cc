@@ -162,16 +162,33 @@ TEST_F(HealthTest, FrozenFollowersMakeTheLeaderUnreadyToo) {
   ThawAndExpectRecovery();
 }
 
-TEST_F(HealthTest, AFrozenFollowerTimesOutReads) {
+TEST_F(HealthTest, AFrozenFollowerKeepsServingWithinItsGap) {
   if (!MountData(3)) GTEST_SKIP() << kCannotMount;
   Start({});
+  const size_t follower = (cluster_->WaitForLeader() + 1) % 3;
+  const auto synced = [&] {
+    return Get(follower, "/metrics").find("kvorum_applied_unsynced_entries 0\n") !=
+           std::string::npos;
+  };
+  ASSERT_TRUE(Eventually([&] { return Put(follower); }));
+  Freeze(Cluster::name(follower));
+  EXPECT_TRUE(Eventually([&] { return Put(follower); }));
+  EXPECT_FALSE(synced());
+  ThawAndExpectRecovery();
+  EXPECT_TRUE(Eventually(synced));
+}
+
+TEST_F(HealthTest, AFrozenFollowerThatCannotApplyRefusesReads) {
+  if (!MountData(3)) GTEST_SKIP() << kCannotMount;
+  Start({.extra_args = {"--apply-after-local-sync"}});
   const size_t leader = cluster_->WaitForLeader();
   const size_t follower = (leader + 1) % 3;
   ASSERT_TRUE(Eventually([&] { return Put(follower); }));
   Freeze(Cluster::name(follower));
   ASSERT_TRUE(Eventually([&] { return Put(leader); }));
-  EXPECT_THAT(Get(follower, "/readyz/linearizable_read"),
-              HasSubstr("etcdserver: request timed out\n"));
+  EXPECT_TRUE(Eventually([&] {
+    return Get(follower, "/readyz/linearizable_read").find("disk has stalled") != std::string::npos;
+  }));
   ThawAndExpectRecovery();
 }
 
