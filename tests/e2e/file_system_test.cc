@@ -6,6 +6,7 @@
 #include <chrono>
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <string>
 #include <vector>
@@ -32,6 +33,17 @@ class FileSystemTest : public ::testing::Test {
     ASSERT_EQ(member_->process().Wait(), 128 + SIGKILL) << member_->process().output();
     member_ = std::make_unique<Member>(Member::Options(member_->options()));
     client_ = std::make_unique<Client>(member_->endpoint());
+  }
+  // Copies the restore of a snapshot with the key "saved" to the data directory.
+  void CopyRestore() {
+    const std::string snapshot = dir_.path() + "/saved.db";
+    const std::string restored = dir_.path() + "/restored";
+    const Member source({.data_dir = dir_.path() + "/source"});
+    ASSERT_EQ(source.Etcdctl({"put", "saved", "1"}).exit_code, 0);
+    ASSERT_EQ(source.Etcdctl({"snapshot", "save", snapshot}).exit_code, 0);
+    ASSERT_EQ(source.Etcdctl({"snapshot", "restore", snapshot, "--data-dir", restored}).exit_code,
+              0);
+    ASSERT_EQ(RunCommand({"cp", "-rT", "--sparse=always", restored, data_dir_}).exit_code, 0);
   }
   bool Put(const std::string& key, size_t bytes = 100) {
     return client_->Write({{key, {RandomBytes(&random_, bytes)}}}).has_value();
@@ -64,6 +76,28 @@ TEST_F(FileSystemTest, StartsWhereNoBlocksAreReported) {
     ExpectWritesSurviveAKill();
     member_.reset();
   }
+}
+
+// On ext4, the WAL's failed preallocation keeps all free space, so no file can be written after it.
+TEST_F(FileSystemTest, ARestoredMemberStartsOnANearlyFullDisk) {
+  SmallDisk disk(disk_dir_, {.type = "ext4", .bytes = 200 * kMiB, .mkfs_args = {"-m", "0"}});
+  if (!disk.mounted()) GTEST_SKIP() << kCannotMount;
+  ASSERT_NO_FATAL_FAILURE(CopyRestore());
+  disk.LeaveFree(30 * kMiB);
+  Start();
+  EXPECT_THAT(member_->process().output(), ::testing::HasSubstr("space to preallocate the WAL"));
+  EXPECT_EQ(member_->Etcdctl({"get", "saved"}).out, "saved\n1\n");
+  member_.reset();
+}
+
+TEST_F(FileSystemTest, ARestoreOverAMemberRemovesItsStateFiles) {
+  Start();
+  member_.reset();
+  const auto names = {"/member/BACKUP", "/member/COMPACTION", "/member/JOIN", "/member/REMOVED"};
+  for (const char* name : names) ASSERT_TRUE(std::ofstream(data_dir_ + name) << "old");
+  ASSERT_NO_FATAL_FAILURE(CopyRestore());
+  Start();
+  for (const char* name : names) EXPECT_FALSE(std::filesystem::exists(data_dir_ + name)) << name;
 }
 
 TEST_F(FileSystemTest, StartsOnSixteenKibSectors) {
