@@ -206,12 +206,24 @@ void DoubtRepetitions(const FlagValues& values, health::Doubts* doubts) {
   }
 }
 
+void DoubtRetention(const FlagValues& values, health::Doubts* doubts) {
+  const std::string& retention = values.config.auto_compaction_retention;
+  const Duration duration = ParseGoDuration(retention).value_or(Duration::zero());
+  if (values.config.auto_compaction_mode != "revision" || duration <= Duration::zero()) return;
+  AddDoubt(values.FlagOf(&retention),
+           StrCat(" is the duration ", retention,
+                  ", which --auto-compaction-mode=revision reads as ", duration.count(),
+                  " revisions to keep. Give a number of revisions, or use the mode periodic."),
+           /*ineffective=*/duration >= std::chrono::seconds(1), doubts);
+}
+
 }  // namespace
 
 void DoubtValues(const FlagValues& values, health::Doubts* doubts) {
   DoubtPrefixLists(values, doubts);
   DoubtDestinations(values, doubts);
   DoubtRepetitions(values, doubts);
+  DoubtRetention(values, doubts);
   const Duration digest = values.config.digest_check_time;
   if (digest > Duration::zero() && digest < std::chrono::milliseconds(1)) {
     AddDoubt(values.FlagOf(&values.config.digest_check_time),

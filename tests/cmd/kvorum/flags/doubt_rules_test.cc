@@ -95,6 +95,15 @@ TEST_F(OwnSettingsTest, SizesHaveUnitsUnlessTheyAreAmbiguous) {
   EXPECT_THAT(Read({FileFlag("digest-check-time: 5")}), HasSubstr("nanoseconds"));
 }
 
+TEST_F(OwnSettingsTest, ADurationIsNoNumberOfRevisions) {
+  const std::string mode = "--auto-compaction-mode=revision";
+  const std::string retention = "--auto-compaction-retention=";
+  EXPECT_THAT(Read({mode, retention + "1h"}), HasSubstr("!--auto-compaction-retention is the"));
+  EXPECT_THAT(Read({mode, retention + "1us"}), HasSubstr("?--auto-compaction-retention is the"));
+  for (const char* value : {"1000", "0", "0s", ""}) EXPECT_EQ(Read({mode, retention + value}), "");
+  EXPECT_EQ(Read({retention + "1h"}), "");
+}
+
 TEST_F(OwnSettingsTest, ADestinationIsAFileOrAStream) {
   EXPECT_THAT(Read({"--audit-log=syslog://host"}), HasSubstr("error: --audit-log must be a path"));
   EXPECT_THAT(Read({"--audit-log=/dev/stdout", "--audit-log-strict"}), HasSubstr("be synced"));
