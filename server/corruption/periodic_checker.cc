@@ -1,5 +1,6 @@
 #include "server/corruption/periodic_checker.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/log/log.h"
@@ -14,14 +15,20 @@ TimePoint PeriodicChecker::Step(TimePoint now) {
     if (!ended_.load(std::memory_order_acquire)) return TimePoint::max();  // RunSoon will wake us.
     running_ = false;
   }
+  // A whole interval would let frequent restarts or elections prevent every round. The longest
+  // interval means "never".
+  const Duration soon = deps_.interval < kLongestWait
+                            ? std::min<Duration>(deps_.interval, std::chrono::minutes(5))
+                            : kLongestWait;
   if (!round_at_) {
     LOG_INFO("enabled corruption checking", {"local-member-id", HexId(deps_.self)},
              {"interval", deps_.interval});
-    round_at_ = now + deps_.interval;
+    round_at_ = now + soon;
   }
   if (now < *round_at_) return *round_at_;
-  round_at_ = now + deps_.interval;
-  if (!deps_.leads()) return *round_at_;
+  const bool leads = deps_.leads();
+  round_at_ = now + (leads ? deps_.interval : soon);
+  if (!leads) return *round_at_;
   running_ = true;
   ended_.store(false, std::memory_order_relaxed);
   HashFirst();

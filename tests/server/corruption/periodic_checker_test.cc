@@ -22,7 +22,7 @@ class PeriodicCheckerTest : public CheckerTest {
   void SetUp() override {
     checker_ = std::make_unique<PeriodicChecker>(PeriodicChecker::Deps{
         .self = MemberId(1),
-        .interval = kInterval,
+        .interval = interval_,
         .leads = [this] { return leads_; },
         .hash =
             [this](const auto& done) {
@@ -46,6 +46,7 @@ class PeriodicCheckerTest : public CheckerTest {
   }
 
   std::vector<PeriodicChecker::OwnHash> own_ = {{.hash = HashOf(7, 20)}};  // The last one repeats.
+  Duration interval_ = kInterval;
   Error catch_up_ = Error::kOk;
   std::unique_ptr<PeriodicChecker> checker_;
 };
@@ -67,6 +68,20 @@ TEST_F(PeriodicCheckerTest, RoundsComeAtTheInterval) {
   Round(std::chrono::milliseconds(1));
   Round();
   EXPECT_THAT(peers_.asked, ElementsAre(20, 20));
+}
+
+class DailyCheckerTest : public PeriodicCheckerTest {
+ protected:
+  DailyCheckerTest() { interval_ = std::chrono::hours(24); }
+};
+
+TEST_F(DailyCheckerTest, ARoundIsDueSoonAfterTheStartAndUntilTheMemberLeads) {
+  leads_ = false;
+  Round(std::chrono::minutes(5));
+  leads_ = true;
+  Round(std::chrono::minutes(5));
+  Round(std::chrono::hours(23));
+  EXPECT_THAT(peers_.asked, ElementsAre(20));
 }
 
 TEST_F(PeriodicCheckerTest, OnlyTheLeaderChecks) {
