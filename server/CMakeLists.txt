@@ -114,6 +114,8 @@ kvorum_library(kvorum_server
     jobs/release_check.cc
     jobs/retention.cc
     jobs/revision_compactor.cc
+    jobs/revision_times.cc
+    jobs/schedule_keeper.cc
     jobs/set_aside.cc
     jobs/version_monitor.cc
     jobs/wal_purger.cc

@@ -66,6 +66,7 @@ class PeerService final : public peer::Handler {
     // Called once when this member is permanently removed. The member exits a second later.
     std::function<void()> on_removed;
     std::function<peer::Report()> report;
+    std::function<std::string()> compaction_schedule;
     // Called when a snapshot from the leader is refused because it does not fit on the disk.
     std::function<void()> on_snapshot_lacks_space;
   };
@@ -109,6 +110,7 @@ class PeerService final : public peer::Handler {
   peer::Versions GetVersions() override;
   peer::SpaceReport GetSpace() override;
   peer::Report GetReport() override { return deps_.report(); }
+  std::string GetCompactionSchedule() override { return deps_.compaction_schedule(); }
   void DowngradeEnabled(peer::Completion<bool> done) override;
   void PromoteMember(MemberId id, const std::string& token,
                      peer::Completion<std::vector<MemberInfo>> done) override;

@@ -32,6 +32,12 @@ inline constexpr DataFile kGenerationFile{
     .owner = "upgrades",
     .contents = "A number that increases at each start and stop with `--expect-rollback`.",
     .if_damaged = "It counts as generation 0, which is older than any upgrade marker."};
+inline constexpr DataFile kCompactionFile{
+    .path = "member/COMPACTION",
+    .owner = "auto-compaction",
+    .contents = "The [ages of recent revisions](space.md#the-compaction-schedule).",
+    .if_damaged = "The member uses its peers' ages, or else waits for one retention period.",
+    .survives_restore = false};
 
 inline constexpr DataFile kCoreFiles[] = {
     {.path = "member/wal/*.wal",
@@ -70,6 +76,7 @@ inline constexpr DataFile kCoreFiles[] = {
     kSnapDbMarker,
     kRefusedFile,
     kDirectoryIdsFile,
+    kCompactionFile,
     kGenerationFile,
     {.path = "upgrade-[0-9]*-*",
      .owner = "upgrades",

@@ -13,6 +13,7 @@
 #include "server/exit_on_corruption.h"
 #include "server/fatal.h"
 #include "server/jobs/auto_compactor.h"
+#include "server/jobs/schedule_keeper.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::server {
@@ -414,6 +415,7 @@ void EtcdServer::Stop() {
   const Status flushed = state_->store()->backend().Flush();
   if (!flushed.ok()) LOG_WARN("failed to flush the backend", {"error", flushed});
   wal_.Close();
+  if (schedule_ != nullptr) schedule_->Finish();
   // This comes last because it can be slow. A kill during it loses only that file.
   if (config_.snap_db_on_stop) LeaveEtcdDatabase();
 }

@@ -61,6 +61,7 @@
 namespace kvorum::server {
 
 class AutoCompactor;
+class ScheduleKeeper;
 
 class EtcdServer final : public Server {
  public:
@@ -294,6 +295,7 @@ class EtcdServer final : public Server {
   HealthMonitor health_{HealthMonitorDeps()};  // It runs only after Start().
   Job* flush_job_ = nullptr;                   // Runs FlushStore. Owned by maintenance_.
   const AutoCompactor* compactor_ = nullptr;   // Owned by timers_. May be null.
+  ScheduleKeeper* schedule_ = nullptr;         // Owned by maintenance_. May be null.
   Proposer proposer_;
   Publisher publisher_;
   VersionMonitor versions_;

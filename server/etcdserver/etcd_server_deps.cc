@@ -8,6 +8,7 @@
 
 #include "server/bootstrap/data_paths.h"
 #include "server/etcdserver/etcd_server.h"
+#include "server/jobs/schedule_keeper.h"
 #include "server/membership/initial_cluster.h"
 
 namespace kvorum::server {
@@ -150,6 +151,7 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
           .remotes = std::move(remotes),
           .on_removed = [this] { OnRemoved(); },
           .report = [this] { return OwnReport(); },
+          .compaction_schedule = [this] { return schedule_ == nullptr ? "" : schedule_->Report(); },
           .on_snapshot_lacks_space = [this] { wal_purger_.OnSnapshotLacksSpace(); }};
 }
 

@@ -10,10 +10,12 @@
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
 #include "server/bootstrap/received_snapshot.h"
+#include "server/datadir/core_files.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/jobs/downgrade_monitor.h"
+#include "server/jobs/schedule_keeper.h"
 #include "server/wait/internal_call.h"
 #include "wal/snap/snap_db.h"
 
@@ -86,17 +88,34 @@ void EtcdServer::AddAutoCompaction() {
   const auto retention =
       ParseCompactionRetention(config_.auto_compaction_mode, config_.auto_compaction_retention);
   CHECK(retention.ok()) << retention.status();  // Already validated by OpenStepped.
+  if (retention->off()) return;
+  const auto times = std::make_shared<RevisionTimes>(*deps_.clock, retention->period);
   auto compactor = AutoCompactor::New(
       *retention, {.revision = [this] { return state_->store()->current_revision(); },
-                   .leads = [this] { return raft_.is_leader(); },
+                   .leads = [this] { return raft_.is_leader() && ready(); },
                    .compact =
                        [this](Revision revision, OnDone done) {
                          etcdserverpb::InternalRaftRequest request;
                          request.mutable_compaction()->set_revision(revision.value());
                          proposer_.ProposeInternal(std::move(request), std::move(done));
-                       }});
+                       },
+                   .times = times});
   compactor_ = compactor.get();
-  if (compactor != nullptr) timers_.Add(std::move(compactor));
+  timers_.Add(std::move(compactor));
+  if (retention->mode != CompactionMode::kPeriodic) return;
+  auto keeper = std::make_unique<ScheduleKeeper>(
+      ScheduleKeeper::Deps{.clock = deps_.clock,
+                           .cluster = identity_.cluster,
+                           .state = state_.get(),
+                           .raft = &raft_,
+                           .peers = deps_.peers,
+                           .times = times,
+                           .ready = [this] { return ready(); },
+                           .applied = [this] { return applied(); },
+                           .lacks_space = [this] { return !SpaceShortage().empty(); }},
+      StateFile(*deps_.env, DataPaths::Of(config_).member, kCompactionFile));
+  schedule_ = keeper.get();
+  maintenance_.Add(std::move(keeper));
 }
 
 // A new leader knows all leases only at this point, when it has applied everything that its

@@ -1,5 +1,6 @@
 #include "server/jobs/auto_compactor.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/jobs/periodic_compactor.h"
@@ -16,21 +17,18 @@ std::unique_ptr<AutoCompactor> AutoCompactor::New(const CompactionRetention& ret
 }
 
 TimePoint AutoCompactor::Step(TimePoint now) {
+  constexpr Duration kPollInterval = std::chrono::seconds(1);
+  const TimePoint next_sample = Sample(now);
   if (in_progress_) {
-    if (!finished_.load(std::memory_order_acquire)) return TimePoint::max();  // Until RunSoon.
+    if (!finished_.load(std::memory_order_acquire)) return next_sample;  // Or until RunSoon.
     Finish(now);
-    wait_until_ = BeginWait(now);
   }
-  if (!wait_until_) wait_until_ = BeginWait(now);
-  if (now < *wait_until_) return *wait_until_;
-  std::optional<Revision> revision;
-  if (deps_.leads()) revision = Choose(now);
-  if (revision) {
-    Start(*revision, now);
-    return TimePoint::max();
+  if (now >= round_at_ && deps_.leads()) {
+    round_at_ = now + pauses_.nothing_expired;
+    const std::optional<Revision> boundary = RetentionBoundary(now);
+    if (boundary && *boundary > last_compacted_) Start(*boundary, now);
   }
-  wait_until_ = BeginWait(now);
-  return *wait_until_;
+  return std::min(next_sample, now < round_at_ ? round_at_ : now + kPollInterval);
 }
 
 void AutoCompactor::Start(Revision revision, TimePoint now) {
@@ -47,8 +45,11 @@ void AutoCompactor::Start(Revision revision, TimePoint now) {
 
 void AutoCompactor::Finish(TimePoint now) {
   const Revision revision = *std::exchange(in_progress_, std::nullopt);
-  if (result_ == Error::kOk || result_ == Error::kCompacted) {
-    OnDone(revision, now, now - started_at_);
+  const bool compacted = result_ == Error::kOk || result_ == Error::kCompacted;
+  round_at_ = now + (compacted ? pauses_.compacted : pauses_.failed);
+  if (compacted) {
+    last_compacted_ = revision;
+    LogDone(revision, now - started_at_);
   } else if (result_ != Error::kStopped) {
     LogFailed(revision, result_);
   }

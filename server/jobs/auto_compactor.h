@@ -2,11 +2,13 @@
 // AutoCompactor compacts the key space automatically, in one of two modes:
 //
 //   periodic   Keeps the history of the last period P, and samples the revision every
-//              S = min(P, 1h) / 10. It compacts at the oldest sample in the window of P, first
-//              after P and then every min(P, 1h). A failure is retried after S.
+//              S = min(P, 1h) / 10. It compacts at the latest sample that is at least P old, at
+//              most every min(P, 1h). A failure is retried after S. The samples outlive the
+//              process (schedule_keeper.h).
 //   revision   Keeps the last N revisions, and checks every five minutes.
 //
-// Only the leader compacts; other members just sample. A compaction is proposed like a client's
+// Only the leader compacts. A round is due at the start, and stays due until the member leads, so
+// that neither restarts nor elections postpone it. A compaction is proposed like a client's
 // request without `physical`: it completes when it is applied, and the purge follows in the
 // background. If a client or another leader has already compacted the revision, that counts as
 // success.
@@ -24,6 +26,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "server/errors.h"
+#include "server/jobs/revision_times.h"
 #include "server/stages/job_stage.h"
 
 namespace kvorum::server {
@@ -54,6 +57,7 @@ class AutoCompactor : public Job {
     std::function<bool()> leads;
     // Proposes a compaction; calls back exactly once, on any thread.
     std::function<void(Revision, OnCompacted)> compact;
+    std::shared_ptr<RevisionTimes> times;  // For periodic mode, with the same period.
   };
 
   // Returns null if `retention` is off.
@@ -64,16 +68,19 @@ class AutoCompactor : public Job {
   virtual std::optional<Revision> RetentionBoundary(TimePoint now) const = 0;
 
  protected:
-  explicit AutoCompactor(Deps deps) : deps_(std::move(deps)) {}
+  // The times until the next round, by the result of this one.
+  struct Pauses {
+    Duration compacted;
+    Duration failed;
+    Duration nothing_expired;
+  };
+  AutoCompactor(Deps deps, const Pauses& pauses) : deps_(std::move(deps)), pauses_(pauses) {}
   const Deps& deps() const { return deps_; }
 
-  // Starts a round, at the first Step or after the previous round. Returns when its wait ends.
-  virtual TimePoint BeginWait(TimePoint now) = 0;
-  // Called when the wait ends. Returns the revision to compact at, if any.
-  virtual std::optional<Revision> Choose(TimePoint now) = 0;
+  // Takes a sample if one is due, and returns the time of the next.
+  virtual TimePoint Sample(TimePoint /*now*/) { return TimePoint::max(); }
   virtual void LogStarting(Revision revision) const = 0;
-  // Logs and records a successful compaction.
-  virtual void OnDone(Revision revision, TimePoint now, Duration took) = 0;
+  virtual void LogDone(Revision revision, Duration took) const = 0;
   virtual void LogFailed(Revision revision, Error error) const = 0;
 
  private:
@@ -81,9 +88,11 @@ class AutoCompactor : public Job {
   void Finish(TimePoint now);
 
   const Deps deps_;
+  const Pauses pauses_;
 
   // Accessed only by the stage.
-  std::optional<TimePoint> wait_until_;  // Unset before the first round.
+  TimePoint round_at_ = TimePoint::min();
+  Revision last_compacted_{0};
   std::optional<Revision> in_progress_;
   TimePoint started_at_;
 

@@ -8,7 +8,9 @@
 namespace kvorum::server {
 
 RevisionCompactor::RevisionCompactor(int64_t retention, Deps deps)
-    : AutoCompactor(std::move(deps)), retention_(retention) {}
+    : AutoCompactor(std::move(deps),
+                    {.compacted = kInterval, .failed = kInterval, .nothing_expired = kInterval}),
+      retention_(retention) {}
 
 std::optional<Revision> RevisionCompactor::RetentionBoundary(TimePoint) const {
   const Revision boundary(deps().revision().value() - retention_);
@@ -16,21 +18,14 @@ std::optional<Revision> RevisionCompactor::RetentionBoundary(TimePoint) const {
   return boundary;
 }
 
-std::optional<Revision> RevisionCompactor::Choose(TimePoint now) {
-  const std::optional<Revision> target = RetentionBoundary(now);
-  if (target == last_compacted_) return std::nullopt;
-  return target;
-}
-
 void RevisionCompactor::LogStarting(Revision revision) const {
   LOG_INFO("starting auto revision compaction", {"revision", revision.value()},
            {"revision-compaction-retention", retention_});
 }
 
-void RevisionCompactor::OnDone(Revision revision, TimePoint, Duration took) {
+void RevisionCompactor::LogDone(Revision revision, Duration took) const {
   LOG_INFO("completed auto revision compaction", {"revision", revision.value()},
            {"revision-compaction-retention", retention_}, {"took", took});
-  last_compacted_ = revision;
 }
 
 void RevisionCompactor::LogFailed(Revision revision, Error error) const {

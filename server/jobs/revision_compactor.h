@@ -15,15 +15,12 @@ class RevisionCompactor : public AutoCompactor {
   std::optional<Revision> RetentionBoundary(TimePoint now) const override;
 
  protected:
-  TimePoint BeginWait(TimePoint now) override { return now + kInterval; }
-  std::optional<Revision> Choose(TimePoint now) override;
   void LogStarting(Revision revision) const override;
-  void OnDone(Revision revision, TimePoint now, Duration took) override;
+  void LogDone(Revision revision, Duration took) const override;
   void LogFailed(Revision revision, Error error) const override;
 
  private:
   const int64_t retention_;
-  Revision last_compacted_{0};
 };
 
 }  // namespace kvorum::server

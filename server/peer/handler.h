@@ -152,6 +152,8 @@ class Handler {
   virtual Versions GetVersions() = 0;
   virtual SpaceReport GetSpace() = 0;
   virtual Report GetReport() = 0;
+  // Returns "" if the member has none. See server/jobs/schedule_keeper.h.
+  virtual std::string GetCompactionSchedule() { return ""; }
   // Reports whether a downgrade is in progress. The read is linearizable.
   virtual void DowngradeEnabled(Completion<bool> done) = 0;
   // Promotes a learner as a client request would, on the leader or by forwarding to it. `token` is

@@ -22,7 +22,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr size_t kMaxTopicBytes = 4 << 10;
+constexpr size_t kMaxTopicBytes = 32 << 10;
 // A lease may have many keys.
 constexpr size_t kMaxLeaseReplyBytes = 100 << 20;
 

@@ -53,7 +53,7 @@ Routes::Routes(const PeerContext* context, PeerRegistry* registry)
 void Routes::Handle(const Exchange& exchange) {
   const std::string& path = exchange->request().path;
   if (HandleRaft(exchange)) return;
-  for (const Topic topic : {Topic::kVersion, Topic::kSpace, Topic::kReport}) {
+  for (const Topic topic : {Topic::kVersion, Topic::kSpace, Topic::kReport, Topic::kCompaction}) {
     if (path == RouteOf(topic).path) return ServeTopic(exchange, topic);
   }
   if (path == "/members") {

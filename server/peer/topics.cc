@@ -49,12 +49,16 @@ class TopicFields {
 TopicRoute RouteOf(Topic topic) {
   if (topic == Topic::kVersion) return {"GET", "/version"};
   if (topic == Topic::kSpace) return {"GET", "/members/space", /*has_cluster_id=*/true};
+  if (topic == Topic::kCompaction) return {"GET", "/members/compaction", /*has_cluster_id=*/true};
   return {"POST", "/kvorum/priority"};
 }
 
 std::string EncodeTopic(Topic topic, Handler& handler) {
   if (topic == Topic::kVersion) return VersionsJson(handler.GetVersions());
   if (topic == Topic::kSpace) return SpaceJson(handler.GetSpace());
+  if (topic == Topic::kCompaction) {
+    return nlohmann::json{{"schedule", handler.GetCompactionSchedule()}}.dump();
+  }
   return EncodeReport(handler.GetReport());
 }
 
@@ -95,6 +99,10 @@ Response<SpaceReport> ParseSpace(const StatusOr<std::string>& json) {
   const bool valid =
       report.size_bytes > 0 && report.in_use_bytes > 0 && report.quota_bytes != 0 && applied >= 0;
   return {.error = valid ? Error::kOk : Error::kNoLeader, .value = report};
+}
+
+std::string ParseCompactionTopic(const StatusOr<std::string>& json) {
+  return TopicFields(json.value_or("")).Get<std::string>("schedule").value_or("");
 }
 
 StatusOr<Report> ParseReport(const StatusOr<std::string>& json) {

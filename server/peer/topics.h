@@ -10,7 +10,7 @@
 
 namespace kvorum::server::peer {
 
-enum class Topic { kVersion, kSpace, kReport };
+enum class Topic { kVersion, kSpace, kReport, kCompaction };
 
 struct TopicRoute {
   std::string_view method;
@@ -27,6 +27,8 @@ std::string EncodeReport(const Report& report);
 StatusOr<std::string> ParseVersionTopic(const StatusOr<std::string>& json);
 // Fails with kUnimplemented if the member lacks the route, and otherwise with kNoLeader.
 Response<SpaceReport> ParseSpace(const StatusOr<std::string>& json);
+// Returns the result of Handler::GetCompactionSchedule, or "".
+std::string ParseCompactionTopic(const StatusOr<std::string>& json);
 StatusOr<Report> ParseReport(const StatusOr<std::string>& json);
 
 }  // namespace kvorum::server::peer

@@ -72,6 +72,7 @@ kvorum_test(server_jobs_test PROGRAM server_tests
     jobs/downgrade_files_test.cc
     jobs/downgrade_monitor_test.cc
     jobs/wal_purger_test.cc
+    jobs/schedule_keeper_test.cc
   DEPS kvorum_server kvorum_testing)
 target_compile_definitions(server_tests PRIVATE
   KVORUM_SNAPSHOT_FIXTURES="${CMAKE_CURRENT_SOURCE_DIR}/snapshot")

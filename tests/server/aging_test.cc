@@ -63,9 +63,11 @@ TEST_F(AgingTest, AutoCompactionKeepsThirtyDaysWithoutDrift) {
     done(Error::kOk);
   };
   JobStage stage(clock_);
-  stage.Add(
-      AutoCompactor::New({.mode = CompactionMode::kPeriodic, .period = kRetention},
-                         {.revision = revision, .leads = [] { return true; }, .compact = compact}));
+  stage.Add(AutoCompactor::New({.mode = CompactionMode::kPeriodic, .period = kRetention},
+                               {.revision = revision,
+                                .leads = [] { return true; },
+                                .compact = compact,
+                                .times = std::make_shared<RevisionTimes>(clock_, kRetention)}));
   for (; Age() < kYear && !HasFailure(); clock_.Advance(minutes(6))) {
     while (stage.Step(Wait::kNo)) {
     }

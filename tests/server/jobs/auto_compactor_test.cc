@@ -33,7 +33,8 @@ class AutoCompactorTest : public ::testing::Test {
                           } else {
                             done(result_);
                           }
-                        }});
+                        },
+                    .times = std::make_shared<RevisionTimes>(clock_, retention.period)});
     ASSERT_NE(compactor, nullptr);
     compactor_ = compactor.get();
     stage_.Add(std::move(compactor));
@@ -74,11 +75,10 @@ TEST_F(AutoCompactorTest, HourlyKeepsTheLastHour) {
   EXPECT_THAT(compacted_, IsEmpty()) << "nothing before a whole period";
   Pass(minutes(6), minutes(6));
   EXPECT_THAT(compacted_, ElementsAre(1)) << "the revision of an hour ago";
-  // The window is now full, and its oldest sample is one step older than an hour.
   Pass(minutes(54), minutes(6));
   EXPECT_EQ(compacted_.size(), 1u);
   Pass(minutes(6), minutes(6));
-  EXPECT_THAT(compacted_, ElementsAre(1, 10));
+  EXPECT_THAT(compacted_, ElementsAre(1, 11));
 }
 
 TEST_F(AutoCompactorTest, LongPeriodsAreCompactedEveryHour) {
@@ -88,7 +88,7 @@ TEST_F(AutoCompactorTest, LongPeriodsAreCompactedEveryHour) {
   Pass(minutes(6), minutes(6));
   EXPECT_THAT(compacted_, ElementsAre(1));
   Pass(hours(3), minutes(6));
-  EXPECT_THAT(compacted_, ElementsAre(1, 10, 20, 30));
+  EXPECT_THAT(compacted_, ElementsAre(1, 11, 21, 31));
 }
 
 TEST_F(AutoCompactorTest, RetentionBoundaryIsAtLeastAPeriodOld) {
@@ -108,7 +108,7 @@ TEST_F(AutoCompactorTest, ShortPeriods) {
   Pass(seconds(5), milliseconds(500));
   EXPECT_THAT(compacted_, ElementsAre(1));
   Pass(seconds(10), milliseconds(500));
-  EXPECT_THAT(compacted_, ElementsAre(1, 10, 20));
+  EXPECT_THAT(compacted_, ElementsAre(1, 11, 21));
 }
 
 TEST_F(AutoCompactorTest, WithoutWritesThereIsNothingToCompactTwice) {
@@ -126,10 +126,10 @@ TEST_F(AutoCompactorTest, FailureIsTriedAgainAfterAStep) {
   Pass(minutes(10), minutes(1));
   EXPECT_THAT(compacted_, ElementsAre(1));
   Pass(minutes(2), minutes(1));
-  EXPECT_THAT(compacted_, ElementsAre(1, 1, 2)) << "the window goes on meanwhile";
+  EXPECT_THAT(compacted_, ElementsAre(1, 2, 3)) << "the window goes on meanwhile";
   result_ = Error::kOk;
   Pass(minutes(1), minutes(1));
-  EXPECT_THAT(compacted_, ElementsAre(1, 1, 2, 3));
+  EXPECT_THAT(compacted_, ElementsAre(1, 2, 3, 4));
   Pass(minutes(9), minutes(1));
   EXPECT_EQ(compacted_.size(), 4u);
 }
@@ -140,7 +140,7 @@ TEST_F(AutoCompactorTest, ExternalCompactionCountsAsDone) {
   Pass(minutes(19), minutes(1));
   EXPECT_THAT(compacted_, ElementsAre(1));
   Pass(minutes(1), minutes(1));
-  EXPECT_THAT(compacted_, ElementsAre(1, 10));
+  EXPECT_THAT(compacted_, ElementsAre(1, 11));
 }
 
 TEST_F(AutoCompactorTest, KeepsSamplingWhilePaused) {
@@ -150,10 +150,10 @@ TEST_F(AutoCompactorTest, KeepsSamplingWhilePaused) {
   EXPECT_THAT(compacted_, IsEmpty());
   leads_ = true;
   Pass(minutes(1), minutes(1));
-  EXPECT_THAT(compacted_, ElementsAre(21)) << "of ten minutes ago, not of the start";
+  EXPECT_THAT(compacted_, ElementsAre(22)) << "of ten minutes ago, not of the start";
 }
 
-TEST_F(AutoCompactorTest, NoSampleAndNoSecondCompactionWhileOneIsUnderWay) {
+TEST_F(AutoCompactorTest, NoSecondCompactionWhileOneIsUnderWay) {
   hold_ = true;
   StartPeriodic(minutes(10));
   Pass(minutes(10), minutes(1));
@@ -166,7 +166,7 @@ TEST_F(AutoCompactorTest, NoSampleAndNoSecondCompactionWhileOneIsUnderWay) {
   Pass(minutes(9), minutes(1));
   EXPECT_EQ(compacted_.size(), 1u) << "the interval counts from its end";
   Pass(minutes(1), minutes(1));
-  EXPECT_THAT(compacted_, ElementsAre(1, 10));
+  EXPECT_THAT(compacted_, ElementsAre(1, 61));
 }
 
 TEST_F(AutoCompactorTest, ShutdownInterruptsAWait) {
@@ -200,6 +200,16 @@ TEST_F(AutoCompactorTest, KeepsTheLastRevisions) {
   EXPECT_THAT(compacted_, ElementsAre(90)) << "the same again is not asked for";
   Pass(minutes(5), minutes(5));
   EXPECT_THAT(compacted_, ElementsAre(90, 91));
+}
+
+TEST_F(AutoCompactorTest, ARestartedMemberCompactsAsSoonAsItLeads) {
+  leads_ = false;
+  revision_ = 98;
+  Start({.mode = CompactionMode::kRevision, .revisions = 10});
+  Pass(seconds(1), seconds(1));
+  leads_ = true;
+  Pass(seconds(10), seconds(1));
+  EXPECT_THAT(compacted_, ElementsAre(90));
 }
 
 TEST_F(AutoCompactorTest, FewRevisionsAreAllKept) {
