@@ -166,8 +166,11 @@ TransferPolicy::Decision TransferPolicy::Decide(TimePoint now, Term term, const 
 }
 
 int64_t TransferPolicy::RankSuccessor(const Voter& voter) {
-  // If the request for its report has failed, its priority could be 0. It ranks between 0 and 1.
-  return !voter.report && voter.priority > 0 ? 1 : 2 * int64_t{voter.priority};
+  // If the request for its report has failed, its priority could be 0. It ranks between 0 and 1,
+  // as does a voter that was recently starved.
+  const bool is_doubtful =
+      !voter.report || voter.report->fault == server::peer::kRecentlyStarvedFault;
+  return is_doubtful && voter.priority > 0 ? 1 : 2 * int64_t{voter.priority};
 }
 
 // ---- A follower of etcd or of an earlier release ----

@@ -8,6 +8,7 @@
 
 #include "server/bootstrap/data_paths.h"
 #include "server/etcdserver/etcd_server.h"
+#include "server/health/cpu_meter.h"
 #include "server/jobs/schedule_keeper.h"
 #include "server/membership/initial_cluster.h"
 
@@ -56,6 +57,7 @@ PeerView::Deps EtcdServer::PeerViewDeps() {
 }
 
 HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {
+  const auto& cpu = static_cast<CpuMeter&>(timers_.Add(std::make_unique<CpuMeter>()));
   return {.config = &config_,
           .env = deps_.env,
           .clock = deps_.clock,
@@ -63,10 +65,7 @@ HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {
           .conditions = &conditions_,
           .wal = &wal_.activity(),
           .peers = &peer_view_,
-          .ticks =
-              [this] {
-                return SlownessCheck::Total{raft_.ticks(), raft_.tick_delay()};
-              },
+          .ticks = [&cpu] { return cpu.total(); },
           .measure_space = [this] { space_guard_.RefreshAll(); }};
 }
 

@@ -7,6 +7,8 @@ namespace kvorum::server {
 namespace {
 
 constexpr Duration kFreshReportAge = std::chrono::seconds(4);
+// A transfer blocks writes for several syncs of its target.
+constexpr Duration kSlowTransferSync = std::chrono::milliseconds(50);
 
 bool ReportsStarvation(const peer::Report& report) {
   return report.fault == peer::kStarvedFault || report.fault == peer::kRecentlyStarvedFault;
@@ -55,7 +57,11 @@ std::string Explain(Unfit reason, const PeerFacts& peer) {
 
 Unfit UnfitToLead(const PeerFacts& voter, const PeerMap& voters, Duration timeout, Reach reach) {
   if (const Unfit unfit = UnfitForAnyRole(voter, timeout); unfit != Unfit::kNo) return unfit;
-  if (ReportsStarvation(*voter.report)) return Unfit::kStarved;
+  // A leader that is content with a quorum is a last resort, so a past starvation does not count.
+  if (voter.report->fault == peer::kStarvedFault ||
+      (reach == Reach::kSameVoters && ReportsStarvation(*voter.report))) {
+    return Unfit::kStarved;
+  }
   // The voters that only this leader reaches would lose their leader.
   uint64_t reached = 1;
   for (const auto& [id, other] : voters) {
@@ -73,13 +79,17 @@ Unfit UnfitToVote(const PeerFacts& learner, Duration timeout) {
 
 MemberId ChooseSuccessor(const PeerMap& voters, Duration timeout,
                          const std::function<int64_t(MemberId)>& rank) {
-  std::tuple<Unfit, int64_t, TimePoint> best;
+  std::tuple<Unfit, int64_t, bool, TimePoint> best;
   MemberId found;
   for (const auto& [id, voter] : voters) {
     if (!voter.connected()) continue;
-    // A proxy may hide the report of a healthy voter, so a missing one is left to the rank.
-    const Unfit unfit = std::max(UnfitToLead(voter, voters, timeout), Unfit::kUnknown);
-    const std::tuple order(unfit, -rank(id), *voter.link.active_since);
+    // A proxy may hide the report of a healthy voter, so a missing one is left to the rank, as is a
+    // past starvation.
+    Unfit unfit = UnfitToLead(voter, voters, timeout);
+    if (unfit == Unfit::kStarved) unfit = UnfitToLead(voter, voters, timeout, Reach::kQuorum);
+    const bool has_slow_disk = voter.report && voter.report->disk_delay >= kSlowTransferSync;
+    const std::tuple order(std::max(unfit, Unfit::kUnknown), -rank(id), has_slow_disk,
+                           *voter.link.active_since);
     if (found == MemberId(0) || order < best) {
       best = order;
       found = id;

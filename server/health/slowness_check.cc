@@ -17,8 +17,8 @@ struct ResourceTraits {
   const char* text;
 };
 constexpr ResourceTraits kResourceTraits[] = {
-    {"cpu", &peer::Report::cpu_delay, std::chrono::milliseconds(50),
-     "It lacks CPU time: its Raft ticks are late by "},
+    {"cpu", &peer::Report::cpu_delay, std::chrono::milliseconds(25),
+     "It lacks CPU time: its timers are late by "},
     {"disk", &peer::Report::disk_delay, std::chrono::milliseconds(50), "Its WAL syncs take "},
     {"link", &peer::Report::link_delay, std::chrono::milliseconds(100),
      "Its round trips to all peers have grown by "}};
@@ -103,7 +103,8 @@ void SlownessCheck::Judge(Resource resource, const PeerMap& peers) {
   Duration theirs = Duration::max();
   bool may_get_figures = false;
   for (const auto& [id, peer] : peers) {
-    may_get_figures |= !peer.report || peer.report->cpu_delay.has_value();
+    if (resource == kCpu && peer.is_learner) continue;  // It has none of the clients' load.
+    may_get_figures |= peer.report ? peer.report->cpu_delay.has_value() : peer.link.has_incarnation;
     const peer::Report* const report = peer.FreshReport(timeout_);
     if (report == nullptr || (report->*traits.figure).value_or(theirs) >= theirs) continue;
     // A starved peer responds late, whatever the link.

@@ -142,6 +142,14 @@ TEST_F(TransferPolicyTest, YieldingToAHigherPriorityIsNoSetback) {
   EXPECT_EQ(decision_.target, kSecond);
 }
 
+TEST_F(TransferPolicyTest, PriorityZeroYieldsToAVoterThatIsNoLongerStarved) {
+  SetPriorities(0, 1, 0);
+  voters_[kSecond].report->fault = server::peer::kStarvedFault;
+  EXPECT_EQ(Lead(), kNever);
+  voters_[kSecond].report->fault = server::peer::kRecentlyStarvedFault;
+  EXPECT_EQ(Lead(), 0s);
+}
+
 TEST_F(TransferPolicyTest, FailedTransfersBecomeRare) {
   SetPriorities(0, 1, 0);
   for (const Duration wait : {0s, 2s, 30s, 120s}) EXPECT_EQ(Lead(), wait);
@@ -186,6 +194,13 @@ TEST_F(TransferPolicyTest, AStoppingLeaderPrefersAHighPriorityUnlessItIsIll) {
   EXPECT_FALSE(prefers_second());
   voters_[kThird].report->fault = server::peer::kStarvedFault;
   EXPECT_TRUE(prefers_second());
+  voters_[kThird].report = Report{.disk_delay = 400ms};
+  EXPECT_TRUE(prefers_second());
+  for (const uint32_t third : {0, 1}) {
+    SetPriorities(1, 2, third);
+    voters_[kSecond].report->fault = server::peer::kRecentlyStarvedFault;
+    EXPECT_EQ(prefers_second(), third == 0);
+  }
   SetPriorities(2, 1, 1);
   voters_[kThird].report.reset();
   EXPECT_TRUE(prefers_second());

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/strings.h"
+#include "server/health/cpu_meter.h"
 
 namespace kvorum::server {
 namespace {
@@ -35,6 +36,7 @@ class SlownessCheckTest : public ::testing::Test {
       facts.link.best_round_trip = i == 0 || self == 0 ? 300ms : 1ms;  // The first is far away.
       facts.link.round_trip =
           facts.link.best_round_trip + host.link + hosts_[i].link + hosts_[i].cpu;
+      facts.link.has_incarnation = !hosts_[i].is_etcd;
       facts.report_age += 1s;
       if (!host.needs.reports || facts.report_age < SlownessCheck::kPollInterval) continue;
       ++polls_;
@@ -85,7 +87,7 @@ TEST_F(SlownessCheckTest, NamesOnlyTheCpuOfAStarvedMember) {
   hosts_[1].cpu = hosts_[1].disk = 500ms;
   EXPECT_EQ(
       After(12),
-      "m1: It lacks CPU time: its Raft ticks are late by 500 ms, compared with 1 ms on member m0.");
+      "m1: It lacks CPU time: its timers are late by 500 ms, compared with 1 ms on member m0.");
   hosts_[2].cpu = 500ms;
   EXPECT_TRUE(After(30).starts_with("m1:")) << "the links of m0 are not at fault";
 }
@@ -133,10 +135,32 @@ TEST_F(SlownessCheckTest, TestsAnIdleDiskMoreOftenOnlyWhileItsSpeedChanges) {
 
 TEST_F(SlownessCheckTest, BesideEtcdNamesOnlyAVerySlowDisk) {
   hosts_[0].is_etcd = hosts_[2].is_etcd = true;
+  hosts_[1].peers[MemberId(9)] = {};  // A member that is down.
   hosts_[1].cpu = hosts_[1].disk = 200ms;
   EXPECT_EQ(After(30), "");
   hosts_[1].disk = 400ms;
   EXPECT_EQ(After(30), "m1: Its WAL syncs take 400 ms.");
+}
+
+TEST_F(SlownessCheckTest, AnIdleLearnerIsNoMeasureForBusyVoters) {
+  for (const size_t i : {0, 1}) {
+    hosts_[i].cpu = 80ms;
+    hosts_[i].peers[MemberId(2)].is_learner = true;
+  }
+  EXPECT_EQ(After(30), "");
+}
+
+// The process runs for the first 10 ms of every 100, so the mean wait is 90 % of 45 ms.
+TEST(CpuMeterTest, MeasuresACpuLimitInEveryPhase) {
+  for (Duration phase = 0ms; phase < 100ms; phase += 7ms) {
+    CpuMeter meter;
+    for (TimePoint now(phase); now < TimePoint(15s);) {
+      now = meter.Step(now);
+      if (const Duration into = now.time_since_epoch() % 100ms; into >= 10ms) now += 100ms - into;
+    }
+    const Duration mean = meter.total().time / static_cast<int64_t>(meter.total().count);
+    EXPECT_NEAR(static_cast<double>(mean / 1us), 40500, 2000);
+  }
 }
 
 }  // namespace
