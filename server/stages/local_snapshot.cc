@@ -1,7 +1,9 @@
 #include "server/stages/local_snapshot.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "server/config.h"
 #include "server/fatal.h"
 #include "server/membership/v2_store_json.h"
 
@@ -22,8 +24,9 @@ LocalSnapshots::LocalSnapshots(const Options& options, const StoreSlot& store,
 bool LocalSnapshots::IsDue(Index applied) const {
   if (wanted_ || applied.value() >= wanted_at_) return true;
   if (applied <= last_) return false;
-  if (bytes_ >= options_.bytes) return true;
-  return applied - last_ > options_.entries && bytes_ >= min_bytes_.load(std::memory_order_relaxed);
+  // A memory limit lowers `options_.bytes`, which must not multiply the exports of the bbolt file.
+  if (bytes_ < std::min(min_bytes_.load(), LogBounds().snapshot_bytes)) return false;
+  return bytes_ >= options_.bytes || applied - last_ > options_.entries;
 }
 
 void LocalSnapshots::OnCommitted(Index applied, Term term, uint64_t bytes) {

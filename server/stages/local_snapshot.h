@@ -56,7 +56,7 @@ class LocalSnapshots {
   void OnFlushed();
   // Reports that a snapshot from the leader has replaced the store.
   void OnInstalled(Index index);
-  // Requires at least `bytes` (or Options::bytes, if lower) between two snapshots. Thread-safe.
+  // Requires at least `bytes` (but at most 256 MiB) between two snapshots. Thread-safe.
   void SetMinBytes(uint64_t bytes) { min_bytes_.store(bytes, std::memory_order_relaxed); }
 
  private:
