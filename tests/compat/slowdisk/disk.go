@@ -41,7 +41,10 @@ func New() (*Disk, error) {
 	d := &Disk{work: make(chan func())}
 	installed := make(chan error)
 	go func() {
-		runtime.LockOSThread() // The thread, and so its filter, ends with this goroutine.
+		// The thread never exits. It may have started the servers of other tests earlier, which would
+		// then receive their Pdeathsig.
+		runtime.LockOSThread()
+		defer func() { select {} }()
 		listener, err := installFilter()
 		installed <- err
 		if err != nil {
@@ -81,7 +84,7 @@ func (d *Disk) Resume() {
 	}
 }
 
-// Close releases the disk. Processes that still run receive their Pdeathsig.
+// Close releases the disk. The caller must stop its processes.
 func (d *Disk) Close() {
 	d.Resume()
 	close(d.work)
