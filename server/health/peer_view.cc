@@ -27,7 +27,9 @@ TimePoint PeerView::Step(TimePoint now) {
     if (is_needed || facts.has_been_polled) Poll(id, Duration::max());
   }
   deps_.on_step();
-  return now + deps_.election_timeout / (peers.empty() ? 1 : kStepsPerTimeout);
+  if (peers.empty()) return now + deps_.election_timeout;
+  // Only a leader needs exact lags.
+  return now + deps_.election_timeout / (raft.leader == deps_.self ? kStepsPerTimeout : 2);
 }
 
 PeerMap PeerView::Current() {
