@@ -113,7 +113,7 @@ certManager:
 # of 0 disables compaction, which is right if the client is a Kubernetes API server.
 autoCompactionMode: periodic
 autoCompactionRetention: 1h
-# The backend quota. The volume needs twice this size, plus 2.5 GiB for the WAL.
+# The backend quota. The volume needs three times this size, plus 1.5 GiB.
 quotaBackendBytes: 2147483648
 logLevel: info
 # Variables such as {name: ETCD_SNAPSHOT_COUNT, value: "5000"}. They replace the chart's variables.
@@ -196,6 +196,7 @@ backup:
     # Use 1000000000 if the client is a Kubernetes API server.
     bumpRevision: 0
 
+# The memory limit suffices for two million keys; see docs/limits.md#sizing-rules.
 resources:
   requests: {cpu: 200m, memory: 512Mi}
   limits: {memory: 1Gi}
