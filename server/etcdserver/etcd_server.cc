@@ -284,8 +284,10 @@ RaftLoop::Output EtcdServer::RaftOutput() {
             peer_view_.Poll(id, timeout);
             const PeerFacts peer = peer_view_.Current()[id];
             const peer::Report* const report = peer.FreshReport(timeout);
-            return report != nullptr && !peer.lacks_reports && report->fault.empty() &&
-                   report->applied > apply_.applied();
+            if (report == nullptr || peer.lacks_reports) return false;
+            const bool serves = report->fault.empty() || report->fault == peer::kStarvedFault ||
+                                report->fault == peer::kRecentlyStarvedFault;
+            return serves && report->applied > apply_.applied();
           },
       .install = [this](raft::SnapshotPtr snapshot) { apply_.Push(std::move(snapshot)); },
       .send = [this](std::vector<raft::Message> messages) { peers_.Send(std::move(messages)); },

@@ -123,6 +123,26 @@ TEST_F(StalledMemberTest, AcceptsWatchesIfNoQuorumServes) {
   EXPECT_FALSE(member().RefusesWatches());
 }
 
+TEST_F(StalledMemberTest, StalledBackendRefusesWatchesUnderAStarvedLeader) {
+  constexpr size_t kApplyStage = 3;
+  OpenAndStall(3);
+  cluster_->RepairDisk(stalled_);
+  ReportStall("data");
+  put_ = cluster_->StartPut(leader_, "a", "1");
+  auto& leader_faults = const_cast<Conditions&>(cluster_->at(leader_).conditions());
+  for (int step = 0; step < 1000; ++step) {
+    leader_faults.Raise({.type = ConditionType::kMemberSlow, .subject = "cpu"});
+    cluster_->network.Deliver();
+    for (size_t i = 0; i < 3; ++i) {
+      for (size_t stage = 0; stage < EtcdServer::kStages; ++stage) {
+        if (i != stalled_ || stage != kApplyStage) cluster_->at(i).StepStage(stage);
+      }
+    }
+    cluster_->clock.Advance(std::chrono::milliseconds(10));
+  }
+  EXPECT_TRUE(member().RefusesWatches());
+}
+
 TEST_F(StalledMemberTest, SingleVoterRefusesNothing) {
   OpenAndStall(1);
   put_ = cluster_->StartPut(0, "a", "1");
