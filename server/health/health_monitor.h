@@ -33,7 +33,7 @@ class HealthMonitor final : public Job {
     Conditions* conditions = nullptr;
     const IoActivity* wal = nullptr;
     PeerView* peers = nullptr;
-    std::function<SlownessCheck::Total()> ticks;  // Of the Raft loop.
+    std::function<SlownessCheck::Total()> ticks;  // See CpuMeter.
     // Measures the free disk space. It runs once a second on a probe's thread, and may block.
     std::function<void()> measure_space;
   };

@@ -62,8 +62,8 @@ Unfit UnfitToLead(const PeerFacts& voter, const PeerMap& voters, Duration timeou
                   Reach reach = Reach::kSameVoters);
 Unfit UnfitToVote(const PeerFacts& learner, Duration timeout);
 
-// Returns the least unfit connected voter, or 0. Ties go to the highest rank, and then to the voter
-// that has been connected longest.
+// Returns the least unfit connected voter, or 0. Ties go to the highest rank, then to a fast disk,
+// and then to the voter that has been connected longest.
 MemberId ChooseSuccessor(const PeerMap& voters, Duration timeout,
                          const std::function<int64_t(MemberId)>& rank);
 

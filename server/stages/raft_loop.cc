@@ -223,8 +223,6 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   if (now < next_tick_) return false;
   WarnOfLateHeartbeats(node_, options_.tick_interval, now - last_tick());
   last_tick_.store(now.time_since_epoch().count());
-  tick_delay_ += (now - next_tick_).count();
-  ++ticks_;
   // Ticks missed while the loop was not running are skipped, because it handled no messages either.
   next_tick_ += options_.tick_interval;
   if (next_tick_ <= now) next_tick_ = now + options_.tick_interval;

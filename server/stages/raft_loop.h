@@ -161,9 +161,6 @@ class RaftLoop : public Stage {
   std::optional<Index> sole_voter_read_point() const;
   // Returns the time of the last tick. An old value means that the loop is not running.
   TimePoint last_tick() const { return TimePoint(Duration(last_tick_.load())); }
-  // These return the number of ticks, and the total time by which they were late.
-  uint64_t ticks() const { return ticks_.load(); }
-  Duration tick_delay() const { return Duration(tick_delay_.load()); }
   // Returns true if the loop ticked within three intervals, so its view of the leader is recent.
   bool active(TimePoint now) const { return now - last_tick() < 3 * options_.tick_interval; }
 
@@ -271,8 +268,6 @@ class RaftLoop : public Stage {
   std::atomic<uint64_t> read_point_{0};  // 0 stands for nullopt.
   std::atomic<Duration::rep> last_tick_{0};
   std::atomic<Blocked> blocked_{Blocked::kNo};
-  std::atomic<uint64_t> ticks_{0};
-  std::atomic<Duration::rep> tick_delay_{0};
 
   // Apply progress is rarely worth a wakeup, so OnApplied stores it in `applied_` for the next
   // Step. It queues an event only if the loop has set `waits_for_applied_`. Each side writes its
