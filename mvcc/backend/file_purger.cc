@@ -134,7 +134,7 @@ std::vector<FilePurger::Candidate> FilePurger::WeighAll(
   return candidates;
 }
 
-// Requires twice the estimated output, because rows compress differently and the disk has other users.
+// Requires twice the estimated output, because compression varies and the disk has other users.
 uint64_t FilePurger::SpaceNeededFor(const Candidate& candidate) const {
   if (candidate.live_bytes == 0) return 0;
   const bool lacked_space = candidate.files.front() == lacked_space_;

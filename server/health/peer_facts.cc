@@ -47,6 +47,10 @@ std::string Explain(Unfit reason, const PeerFacts& peer) {
     case Unfit::kLagging:
       return "has not caught up";
     case Unfit::kStarved:
+      if (peer.report->fault == peer::kRecentlyStarvedFault) {
+        return "reports the fault recently_starved, which lasts for ten minutes or more";
+      }
+      [[fallthrough]];
     case Unfit::kFaulty:
       return "reports the fault " + peer.report->fault;
     case Unfit::kSilent:

@@ -15,10 +15,9 @@ namespace kvorum::server {
 // DiskStall gives up the leadership while the WAL disk is stalled.
 //
 // Heartbeats continue during a stall, so a leader would stay in office and the followers would
-// commit its entries. But it applies only a limited amount before its own sync, and its clients then
-// wait for the stalled disk. The leader therefore transfers leadership to another voter, and steps
-// down if that does not succeed within an election timeout. No member with a stalled disk
-// campaigns.
+// commit its entries. But once its gap is full (docs/design/early-apply.md), its clients would wait
+// for the stalled disk. The leader therefore transfers leadership to another voter, and steps down
+// if that does not succeed within an election timeout. No member with a stalled disk campaigns.
 //
 // The disk is stalled if writes are outstanding and none has completed for more than an election
 // timeout. The cluster would replace a dead leader in that time, so waiting longer would be worse

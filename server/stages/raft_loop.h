@@ -87,7 +87,7 @@ class RaftLoop : public Stage {
     std::function<void(std::vector<LogEntry>)> apply;
     // Returns true while the apply stage is blocked by a full disk.
     std::function<bool()> disk_full;
-    // Returns true if the peer reports no fault, and has applied more than this member.
+    // Returns true if the peer reports that it serves, and has applied more entries.
     // It is called at each tick while only the backend's disk blocks this member.
     std::function<bool(MemberId)> peer_serves = {};
     // Installs a snapshot from the leader that is now durable in the WAL. It must take effect

@@ -269,7 +269,7 @@ void FaultInjector::SlowDownDisk(Node& victim) {
   victim.disk().SlowDown(Begin(victim, StrCat("disk slower by ", FormatSeconds(delay))), delay);
 }
 
-// Any set of members loses power at once, while some have applied entries that they have not synced.
+// Any set of members loses power at once, while some have applied entries before their sync.
 void FaultInjector::CutPowerBesideSlowDisks(Node& victim) {
   for (Node* const node : cluster_.ActiveNodes()) {
     if (node == &victim || draw_.OneIn(6)) SlowDownDisk(*node);

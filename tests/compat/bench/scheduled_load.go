@@ -138,8 +138,9 @@ func (l *scheduledLoad) run(ctx context.Context, rate int, window time.Duration)
 	}
 	requests.Wait()
 	last, err := l.reader.Put(ctx, scheduledEndKey, "")
+	retry := time.Tick(leaderPollInterval)
 	for err != nil && ctx.Err() == nil { // A member may still be recovering.
-		time.Sleep(leaderPollInterval)
+		<-retry
 		last, err = l.reader.Put(ctx, scheduledEndKey, "")
 	}
 	watcher.Wait()

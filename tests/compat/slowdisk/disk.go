@@ -139,7 +139,7 @@ func (d *Disk) serve(listener uintptr) {
 			continue
 		}
 		delayed.Go(func() {
-			time.Sleep(delay)
+			<-time.After(delay) // This is the injected fault, not a wait for a condition.
 			if resumed != nil {
 				<-*resumed
 			}

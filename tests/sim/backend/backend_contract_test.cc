@@ -212,8 +212,7 @@ TEST_P(BackendContract, AFlushWritesNothingUntilItHasPassedTheBarrier) {
   EXPECT_EQ(backend_->FlushedIndex().value(), Index(1));
   synced->store(Index(2));
   // RocksDB resumes only after the failed job has slept for a second.
-  while (mvcc::MayRepeat(backend_->Flush()))
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  while (mvcc::MayRepeat(backend_->Flush())) std::this_thread::yield();
   Commit();
   EXPECT_FALSE(backend_->Flush().ok());
   CrashAndReopen();
