@@ -46,7 +46,10 @@ peer::Report EtcdServer::OwnReport() {
     if (voter.connected()) ++report.connected_voters;
   }
   for (const auto& [part, bytes] : space_guard_.usage().free_bytes()) {
-    report.nearly_full |= bytes < kNearlyFullSegments * config_.log_bounds.segment_bytes;
+    // The WAL itself needs space only for its next segment, which it may have preallocated.
+    const uint64_t segment = config_.log_bounds.segment_bytes;
+    report.nearly_full |= part == "wal" ? std::max(bytes, wal_.spare_bytes()) < segment
+                                        : bytes < kNearlyFullSegments * segment;
   }
   health_.slowness().AddToReport(deps_.clock->Now(), &report);
   extensions_.AddToReport(&report);

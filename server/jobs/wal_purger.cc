@@ -6,6 +6,7 @@
 #include "base/log/log.h"
 #include "wal/purge.h"
 #include "wal/segment.h"
+#include "wal/wal.h"
 
 namespace kvorum::server {
 
@@ -42,6 +43,9 @@ StatusOr<bool> WalPurger::Purge(const Needs& needs, bool routine, TimePoint now)
   }
   // It is measured once, because some file systems report freed space only seconds later.
   uint64_t free = env.FreeBytes(dir).value_or(Env::kUnlimitedBytes);
+  // On a file system of its own, the WAL needs space only for its next segment.
+  const uint64_t needed_for_writes =
+      OnSameFileSystem(env, dir, deps_.paths.snap) ? kFreeForExtensions : wal::kSegmentBytes;
   for (size_t i = 0; i + 1 < segments.size(); ++i) {
     const Index end = segments[i + 1].first_index;
     const bool surplus = segments.size() - i > deps_.max_wals;
@@ -55,7 +59,7 @@ StatusOr<bool> WalPurger::Purge(const Needs& needs, bool routine, TimePoint now)
       return shortage;
     }
     const bool needed = !expired && end > needs.extensions_from;
-    const bool last_resort = refusals_ > 1 || free + needs.spare_bytes < kFreeForExtensions;
+    const bool last_resort = refusals_ > 1 || free + needs.spare_bytes < needed_for_writes;
     if (needed && !last_resort) return shortage;
 
     const std::string path = JoinPath(dir, segments[i].ToString());

@@ -169,3 +169,16 @@ func TestNearlyFullLearnerIsNotPromoted(t *testing.T) {
 		"mount", "-o", "remount,size=400m", learner.DataDir).Run())
 	awaitVoters(t, c.members...)
 }
+
+func TestLearnerWithTheSmallestWALVolumeIsPromoted(t *testing.T) {
+	t.Parallel()
+	if err := exec.Command("unshare", "--mount", "true").Run(); err != nil {
+		t.Skipf("cannot create a mount namespace: %v", err)
+	}
+	c := newCluster(t, 3, "--election-timeout=1000").start()
+	learner := c.newMember()
+	learner.Wrap("unshare", "--mount", "sh", "-c",
+		`mount -t tmpfs -o size=226m,mode=700 tmpfs "$0" && exec "$@" --wal-dir="$0/wal"`, t.TempDir())
+	learner.Launch()
+	awaitVoters(t, c.members...)
+}

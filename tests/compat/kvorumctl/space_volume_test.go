@@ -139,16 +139,8 @@ func TestSpaceIsTakenFromAFailingBackupLastAndLeavesAGap(t *testing.T) {
 	peers.FullOnly(t)
 	v, target := newSpaceVolume(t, "size=400m"), newSpaceVolume(t, "size=50m")
 	m := peers.StartKvorum(t, "--wal-dir="+v.path+"/wal", "--max-wals=100", "--backup-url=file://"+target.path)
-	awaitMetric := func(line string) {
-		peers.Eventually(t, func() string {
-			if !strings.Contains(metricsOf(t, m), "\n"+line+"\n") {
-				return "the metrics lack " + line
-			}
-			return ""
-		})
-	}
 	check(0, rewriteLargeValue(t, m, 1))(t)
-	awaitMetric("kvorum_backup_revision 2")
+	awaitMetricLine(t, m, "kvorum_backup_revision 2")
 	target.fill(t, 0, spaceUnlimited)
 	check(0, rewriteLargeValue(t, m, 200))(t)
 	if m.LoggedPart("purged a WAL segment") > 0 {
@@ -156,6 +148,29 @@ func TestSpaceIsTakenFromAFailingBackupLastAndLeavesAGap(t *testing.T) {
 	}
 	check(0, rewriteLargeValue(t, m, 220))(t)
 	target.resize(t, "size=200m")
-	awaitMetric("kvorum_backup_gaps_total 1")
-	awaitMetric("kvorum_backup_revision 422")
+	awaitMetricLine(t, m, "kvorum_backup_gaps_total 1")
+	awaitMetricLine(t, m, "kvorum_backup_revision 422")
+}
+
+func TestSpaceOfTheSmallestWALVolumeKeepsASegmentForTheBackup(t *testing.T) {
+	peers.FullOnly(t)
+	v, target := newSpaceVolume(t, "size=226m"), newSpaceVolume(t, "size=50m")
+	m := peers.StartKvorum(t, "--wal-dir="+v.path+"/wal", "--backup-url=file://"+target.path)
+	check(0, rewriteLargeValue(t, m, 1))(t)
+	awaitMetricLine(t, m, "kvorum_backup_revision 2")
+	target.fill(t, 0, spaceUnlimited)
+	check(0, rewriteLargeValue(t, m, 110))(t)
+	target.resize(t, "size=250m")
+	awaitMetricLine(t, m, "kvorum_backup_revision 112")
+	awaitMetricLine(t, m, "kvorum_backup_gaps_total 0")
+}
+
+func awaitMetricLine(t *testing.T, m *peers.Server, line string) {
+	t.Helper()
+	peers.Eventually(t, func() string {
+		if !strings.Contains(metricsOf(t, m), "\n"+line+"\n") {
+			return "the metrics lack " + line
+		}
+		return ""
+	})
 }
