@@ -94,8 +94,7 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "kvorum only: memory limit, such as 2GiB, near which requests are rejected; 0 is unlimited.",
        {.protects = true}},
       {kMember, "apply-after-local-sync", &config.apply_after_local_sync,
-       "kvorum only: apply a committed write only after this member has synced it too, as etcd "
-       "does."},
+       "kvorum only: apply a committed write only after this member has synced it too."},
       {kMember, "snap-db-on-stop", &config.snap_db_on_stop,
        "kvorum only: write member/snap/db at shutdown, so that etcd can use the data directory."},
       {kMember, "expect-rollback", &settings.expect_rollback,
