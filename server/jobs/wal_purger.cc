@@ -51,15 +51,20 @@ StatusOr<bool> WalPurger::Purge(const Needs& needs, bool routine, TimePoint now)
     const bool surplus = segments.size() - i > deps_.max_wals;
     const bool expired = routine && surplus && end < needs.followers_from;
     const bool shortage = refusals_ > 0 || free < kFreeForMaxWals;
-    const bool crowded = surplus && free < kFreeForFollowers + needs.export_bytes;
+    // The size of the bbolt file is an upper estimate, by at most a factor of two.
+    const bool crowded = (surplus && free < kFreeForFollowers + needs.export_bytes) ||
+                         free < kFreeForMaxWals + needs.export_bytes / 2;
     if (!expired && !shortage && !crowded) return false;
 
+    const bool last_resort = refusals_ > 1 || free + needs.spare_bytes < needed_for_writes;
     if (segments[i].seq >= needs.first_locked) {
-      if (shortage) RequestUnlock(end, now);
+      // A snapshot whose bbolt file does not fit removes the one that a rollback needs.
+      const bool risks_rollback =
+          needs.export_bytes > 0 && free < kFreeForExtensions + needs.export_bytes;
+      if (shortage && (last_resort || !risks_rollback)) RequestUnlock(end, now);
       return shortage;
     }
     const bool needed = !expired && end > needs.extensions_from;
-    const bool last_resort = refusals_ > 1 || free + needs.spare_bytes < needed_for_writes;
     if (needed && !last_resort) return shortage;
 
     const std::string path = JoinPath(dir, segments[i].ToString());

@@ -93,6 +93,15 @@ TEST_F(WalPurgerTest, LeavesSpaceForABboltFile) {
   EXPECT_TRUE(requested_.empty()) << "a snapshot whose file does not fit removes the current one";
 }
 
+TEST_F(WalPurgerTest, RisksTheBboltFileOnlyWhenWritesAreAboutToFail) {
+  needs_.export_bytes = 600'000'000;
+  EXPECT_EQ(KeptWith(350'000'000), 2u);
+  EXPECT_EQ(KeptWith(WalPurger::kFreeForExtensions), 2u);
+  EXPECT_TRUE(requested_.empty());
+  EXPECT_EQ(KeptWith(WalPurger::kFreeForExtensions - 1), 2u);
+  EXPECT_EQ(requested_.size(), 1u);
+}
+
 TEST_F(WalPurgerTest, MakesSpaceForARefusedSnapshotUntilTheMemberAdvances) {
   needs_.extensions_from = Index(650);
   purger_->OnSnapshotLacksSpace();
