@@ -70,9 +70,10 @@ class SnapshotSpaceTest : public ::testing::Test {
   std::mt19937_64 random_ = SeededRandom();
   SmallDisk disk_{dir_.path() + "/m0", 1000 * kMegabyte};
   HaltingDisk halting_{dir_.path() + "/halt", "*/member/*", "*/member/snap/tmp[0-9]*", 60};
+  // With --max-wals=0, the member cannot make space by purging its WAL.
   Cluster cluster_{{.dir = dir_.path(),
                     .extra_args = {"--snapshot-count=20", "--snapshot-catchup-entries=5",
-                                   "--snapshot-send-format=bbolt"},
+                                   "--snapshot-send-format=bbolt", "--max-wals=0"},
                     .env = [this](size_t i) {
                       return i == kSmall ? halting_.env() : std::vector<std::string>();
                     }}};
