@@ -3,6 +3,8 @@ package accidents
 import (
 	"errors"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"kvorum/tests/compat/accidents/volumes"
 )
 
@@ -45,12 +47,34 @@ func (tr *trial) chooseDisk() func(*member) *disk {
 	return walDisk
 }
 
-// frozenDisk freezes the volume of the WAL.
+// frozenDisk freezes the volume of the WAL. If the others are a quorum, the victim may acknowledge
+// writes until its gap is full, but it must report the stall before that.
 func frozenDisk(tr *trial) {
 	victims := tr.chooseVictims(theLeader, oneFollower, bothFollowers, everyMember)
 	e := tr.outageOf(victims...)
 	e.condition = "disk_stalled"
-	tr.during((*volumes.Volume).Freeze, disksOf(victims, walDisk), e)
+	for _, m := range victims {
+		defer m.wal.volume.Freeze()()
+	}
+	if quorum := tr.quorumWithout(victims...); quorum != nil {
+		tr.expect(expectation{serving: e.serving, impaired: names(victims), condition: e.condition})
+		tr.fillGap(quorum[0])
+	}
+	tr.expect(e)
+}
+
+// fillGap commits more than the 16 MiB that a member applies before its own sync. It changes no key.
+func (tr *trial) fillGap(via *member) {
+	tr.Helper()
+	put := &pb.PutRequest{Key: []byte("unused"), Value: make([]byte, 1<<20)}
+	// A transaction without comparisons never takes its failure branch.
+	txn := &pb.TxnRequest{Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put}}}}
+	for range 18 {
+		tr.await("a large entry to be committed", func() error {
+			_, err := call(via.kv().Txn, txn)
+			return err
+		})
+	}
 }
 
 // frozenDataVolume freezes the data volume while the WAL works. The victim may acknowledge writes

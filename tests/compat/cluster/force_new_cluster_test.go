@@ -43,6 +43,12 @@ func forceNewCluster(t *testing.T, program peers.Program, flags []string) []stri
 	writeMany(t, c.Client(t, c.Members...), "before/", 100, 100)
 	kept, lost := follower(t, c)
 	awaitValue(t, kept, "before/99")
+	peers.Eventually(t, func() string {
+		if program != etcd && metric(t, kept, "kvorum_applied_unsynced_entries") > 0 {
+			return "the survivor has not synced all entries that it has applied"
+		}
+		return ""
+	})
 	keptID := id(t, kept)
 	var seen []string
 	see := func(when string) {
