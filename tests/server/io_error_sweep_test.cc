@@ -155,10 +155,11 @@ void WriteUntil(Trial& trial, const std::function<bool()>& done) {
   });
 }
 
-// Flushes `live` keys and `dead` superseded revisions.
+// Flushes `live` keys and `dead` superseded revisions of the same size.
 void WriteHistory(Trial& trial, int live, int dead) {
   for (int i = 0; i < live; ++i) trial.Put();
-  for (int i = 0; i <= dead; ++i) trial.Propose(MemberHarness::PutRequest("hot", "value"));
+  const std::string value(500, 'v');
+  for (int i = 0; i <= dead; ++i) trial.Propose(MemberHarness::PutRequest("hot", value));
   CHECK_OK(trial.backend().Flush());
 }
 
