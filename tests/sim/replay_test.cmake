@@ -9,6 +9,8 @@ foreach(run first second)
   if(NOT result EQUAL 0 OR NOT ${run} MATCHES "trace hash" OR errors MATCHES "LD_PRELOAD")
     message(FATAL_ERROR "The ${run} run failed:\n${${run}}${errors}")
   endif()
+  # A slow run also prints its progress once a minute.
+  string(REGEX REPLACE "seeds 1 to [1-9]:[^\n]*\n" "" ${run} "${${run}}")
 endforeach()
 if(NOT first STREQUAL second)
   message(FATAL_ERROR "Two runs of the same seeds differ:\n${first}\n${second}")
