@@ -154,10 +154,8 @@ Status FinishTakeover(Env& env, const DataPaths& paths) {
   ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
   // If the original was moved before a crash, a newer snap/db must not overwrite it.
   ASSIGN_OR_RETURN(const bool moved, env.CheckExists(kept));
-  if (has_database && !moved) {
-    RETURN_IF_ERROR(MoveFile(env, paths.etcd_database(), kept));
-    RETURN_IF_ERROR(env.SyncDir(paths.snap));
-  }
+  if (has_database && !moved) RETURN_IF_ERROR(MoveFile(env, paths.etcd_database(), kept));
+  if (has_database || moved) RETURN_IF_ERROR(env.SyncDir(paths.snap));
   // An earlier backup exists if etcd has run on this directory again since the last migration.
   ASSIGN_OR_RETURN(const std::string original,
                    UnusedPath(env, JoinPath(paths.member, "etcd-original"), "-"));
