@@ -109,6 +109,19 @@ class RestoredDirectoryTest : public ::testing::Test {
   MemberHarness member_;
 };
 
+TEST_F(RestoredDirectoryTest, AnUnsyncedRemovalOfTheFileSurvivesALaterPowerLoss) {
+  Restore(member_, FormerDatabase());
+  const std::string file = member_.env.ReadFile(kDatabase).value();
+  ASSERT_OK(Boot(member_).status());
+  // Recreates the state after a kill between the removal and the sync of its directory.
+  ASSERT_OK(member_.env.WriteFile(kDatabase, file));
+  member_.env.SyncEverything();
+  ASSERT_OK(member_.env.RemoveFile(kDatabase));
+  ASSERT_OK(Boot(member_).status());
+  member_.Crash();
+  EXPECT_FALSE(member_.env.Exists(kDatabase));
+}
+
 TEST_F(RestoredDirectoryTest, MemberServesTheRestoredData) {
   Restore(member_, FormerDatabase());
   member_.OpenAndWaitReady();
