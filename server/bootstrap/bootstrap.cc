@@ -39,6 +39,8 @@ Status PrepareDirectories(Env& env, const DataPaths& paths) {
   (void)env.SyncDir(ParentDir(paths.data));
   RETURN_IF_ERROR(env.SyncDir(paths.data));
   RETURN_IF_ERROR(env.SyncDir(paths.member));
+  // Likewise, a power loss must not bring back an obsolete snap/db that such a start has removed.
+  RETURN_IF_ERROR(env.SyncDir(paths.snap));
   const std::string partial = paths.partial_checkpoint();
   if (env.Exists(partial)) RETURN_IF_ERROR(env.RemoveAll(partial));
   return wal::snap::RemovePartialFiles(env, paths.snap);

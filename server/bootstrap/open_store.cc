@@ -5,13 +5,10 @@
 #include "base/files/unused_path.h"
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "server/bootstrap/cluster_plan.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "server/bootstrap/restored_directory.h"
-#include "server/datadir/core_files.h"
-#include "server/datadir/state_file.h"
 
 namespace kvorum::server {
 namespace {
@@ -49,22 +46,10 @@ Status KeepStore(Env& env, const DirectoryFacts& facts, const std::string& dir) 
   return env.SyncDir(paths.member);
 }
 
-// Returns true until the first election after a restore, or if the file's marker remains.
-bool MayHaveRemovedDatabase(Env& env, const DirectoryFacts& facts) {
-  const bool restored =
-      facts.wal && facts.wal->start.index > Index(0) && PrecedesFirstElection(facts.wal->last.term);
-  return env.Exists(facts.paths.snap) &&
-         (restored || StateFile(env, facts.paths.member, kSnapDbMarker).Exists());
-}
-
 // Moves aside or deletes the parts that the plan does not use. This precedes the building of a new
 // backend, because the disk may not have space for both.
 Status ClearUnusedParts(Env& env, const DirectoryFacts& facts, const StartPlan& plan) {
   const DataPaths& paths = facts.paths;
-  // A killed process may not have synced the removal of snap/db. After a power loss the file
-  // would return, when nothing shows any longer that it is obsolete.
-  if (!facts.database && MayHaveRemovedDatabase(env, facts))
-    RETURN_IF_ERROR(env.SyncDir(paths.snap));
   const bool installs = plan.action == StartAction::kInstall;
   RETURN_IF_ERROR(RemoveReceivedSnapshots(
       env, paths, [&](Index index) { return !installs || index != facts.received->index; }));
