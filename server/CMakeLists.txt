@@ -90,6 +90,7 @@ kvorum_library(kvorum_server
     corruption/state_differences.cc
     corruption/value_scanner.cc
     data_file.cc
+    datadir/local_request.cc
     datadir/state_file.cc
     etcdserver/backend_catch_up.cc
     etcdserver/etcd_server.cc

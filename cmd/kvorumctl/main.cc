@@ -1,6 +1,5 @@
 // kvorumctl, the online tool.
 
-#include <absl/strings/ascii.h>
 #include <absl/synchronization/mutex.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -13,20 +12,11 @@
 #include "base/clock.h"
 #include "base/files/env.h"
 #include "base/log/log.h"
+#include "cmd/cli/confirm.h"
 #include "cmd/kvorumctl/client/password_prompt.h"
 #include "cmd/kvorumctl/ctl.h"
 
 namespace {
-
-bool ConfirmOnTerminal(const std::string& question) {
-  std::cerr << question << " [y/N] ";
-  std::string answer;
-  std::getline(std::cin, answer);
-  if (!std::cin.good()) std::cerr << "\n";  // The terminal has echoed no newline.
-  absl::StripAsciiWhitespace(&answer);
-  absl::AsciiStrToLower(&answer);
-  return answer == "y" || answer == "yes";
-}
 
 int ScreenLines() {
   winsize size = {};
@@ -42,7 +32,7 @@ int main(int argc, char** argv) {
   kvorum::ctl::Host host{.read_password = kvorum::ctl::PromptForPassword,
                          .look_up_srv = kvorum::dial::LookUpSrv,
                          .screen_lines = ScreenLines};
-  if (isatty(STDIN_FILENO) != 0) host.confirm = ConfirmOnTerminal;
+  if (isatty(STDIN_FILENO) != 0) host.confirm = kvorum::cli::ConfirmOnTerminal;
   for (char** entry = environ; *entry != nullptr; ++entry) host.environment.emplace_back(*entry);
   const kvorum::cli::CommandContext context{.env = &kvorum::PosixEnv(),
                                             .clock = &kvorum::SystemClock(),

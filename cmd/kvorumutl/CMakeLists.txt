@@ -14,6 +14,7 @@ kvorum_library(kvorum_utl COLD
     commands/interrupt_watcher.cc
     commands/low_priority.cc
     commands/migrate.cc
+    commands/recover_command.cc
     commands/restore.cc
     commands/restore_command.cc
     commands/status.cc

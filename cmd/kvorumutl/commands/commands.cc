@@ -8,6 +8,7 @@
 #include "cmd/kvorumutl/commands/export.h"
 #include "cmd/kvorumutl/commands/hashkv.h"
 #include "cmd/kvorumutl/commands/migrate.h"
+#include "cmd/kvorumutl/commands/recover_command.h"
 #include "cmd/kvorumutl/commands/restore_command.h"
 #include "cmd/kvorumutl/commands/status.h"
 #include "cmd/kvorumutl/commands/usage_command.h"
@@ -71,6 +72,8 @@ cli::Command EtcdutlCommands(const std::string& name) {
     root.commands.push_back(BackupCommand());
     root.commands.push_back(CheckCommand());
     root.commands.push_back(ExportCommand());
+    root.commands.push_back(RecoveryCommand(
+        "recover-quorum", "Makes a running survivor the only member of its cluster"));
     root.commands.push_back(UsageCommand());
   }
   cli::AddStandardCommands(&root);

@@ -1,0 +1,76 @@
+#include "cmd/kvorumutl/commands/recover_command.h"
+
+#include <unistd.h>
+
+#include <utility>
+
+#include "base/go/escape_controls.h"
+#include "base/url_credentials.h"
+#include "cmd/cli/confirm.h"
+#include "server/datadir/local_request.h"
+
+namespace kvorum::utl {
+namespace {
+
+// The server's text includes names and errors from other hosts.
+std::string SafeServerText(std::string_view text) {
+  return EscapeControls(MaskUrlCredentials(text), "\n");
+}
+
+cli::Ending RunInServer(const cli::Invocation& invocation, const cli::CommandContext& context) {
+  const cli::FlagValues& flags = invocation.flags;
+  if (flags.Bool("mark-compacted") != (flags.Uint("bump-revision") > 0)) {
+    return {cli::kExitError, "--bump-revision and --mark-compacted must be given together"};
+  }
+  server::LocalCommand command{.name = invocation.path.back()->name};
+  for (const cli::FlagSpec& flag : invocation.path.back()->flags) {
+    std::string& text = command.flags[flag.name] = flags.Text(flag.name);
+    // The server reads only decimal numbers.
+    if (flag.kind == cli::FlagKind::kUint) text = std::to_string(flags.Uint(flag.name));
+    if (flag.kind == cli::FlagKind::kInt) text = std::to_string(flags.Int(flag.name));
+  }
+  const auto print = [&](const std::string& line) {
+    *context.out << SafeServerText(line) << "\n" << std::flush;
+  };
+  const auto confirm = [&](const std::string& question) {
+    const bool yes = flags.Bool("yes");
+    if (!yes && context.err_is_terminal && isatty(STDIN_FILENO) != 0) {
+      return cli::ConfirmOnTerminal(SafeServerText(question));
+    }
+    print(question + (yes ? " Confirmed by --yes." : " Without a terminal, confirm with --yes."));
+    return yes;
+  };
+  const Duration timeout = flags.Time("timeout");
+  const Status result = server::SendLocalRequest(
+      JoinPath(flags.Text("data-dir"), "member"), command, {.print = print, .confirm = confirm},
+      timeout > Duration::zero() ? timeout : std::chrono::hours(24));
+  if (result.ok()) return {};
+  return {cli::kExitError, SafeServerText(std::string(result.message()))};
+}
+
+}  // namespace
+
+cli::Command RecoveryCommand(const std::string& name, const std::string& summary,
+                             std::vector<cli::FlagSpec> flags) {
+  const auto toggle = [&flags](const char* flag, const char* help) {
+    flags.push_back({.name = flag, .kind = cli::FlagKind::kBool, .initial = "false", .help = help});
+  };
+  flags.push_back({.name = "data-dir",
+                   .help = "Data directory of the server that runs on this host",
+                   .required = true,
+                   .directory = true});
+  flags.push_back({.name = "bump-revision",
+                   .kind = cli::FlagKind::kUint,
+                   .initial = "0",
+                   .help = "How much to increase the latest revision, as Kubernetes requires"});
+  toggle("mark-compacted", "Compact at the bumped revision (required with --bump-revision)");
+  toggle("yes", "Confirm that the unreachable members are gone; required without a terminal");
+  return {.name = name,
+          .use = name + " --data-dir DIR",
+          .summary = summary,
+          .flags = std::move(flags),
+          .exact_args = 0,
+          .run = RunInServer};
+}
+
+}  // namespace kvorum::utl
