@@ -60,6 +60,9 @@ inline constexpr size_t kMaxEventLoops = 32;
 class Registry;
 
 struct FrontEndOptions {
+  // Returns the options that `config` determines.
+  static FrontEndOptions Of(const server::Config& config);
+
   // At least one of "http://host:port" (port 0 picks a free one), "unix://path", or their TLS
   // variants https and unixs. An address given both with and without TLS gets one listener.
   std::vector<std::string> client_urls;
@@ -117,6 +120,12 @@ class FrontEnd {
   // Validates the URLs and TLS files as Listen does, without binding. Returns one URL for each
   // socket that Listen would bind.
   static StatusOr<std::vector<std::string>> Check(const FrontEndOptions& options);
+  // Listens and serves while the process has no member, with the same TLS settings and access
+  // policy. /livez and the process's /metrics succeed. Other requests fail with 503 and the result
+  // of `reason`, which is called on an event loop. Only HTTP/1.1 is served. Do not call
+  // ServeMetrics or Start.
+  static StatusOr<std::unique_ptr<FrontEnd>> ServeWithoutMember(
+      FrontEndOptions options, const std::function<std::string()>& reason);
   virtual ~FrontEnd() = default;
 
   // Return the bound addresses, such as "127.0.0.1:2379" or a socket path, in the order of the URLs

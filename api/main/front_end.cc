@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include <algorithm>
 #include <chrono>
 #include <deque>
@@ -22,7 +24,9 @@
 #include "api/tracing/tracer.h"
 #include "base/check.h"
 #include "base/log/log.h"
+#include "base/metrics/process_metrics.h"
 #include "base/threads/notification.h"
+#include "base/url_credentials.h"
 #include "net/http/listen.h"
 #include "net/http/server.h"
 #include "server/auth/auth_store.h"
@@ -40,6 +44,14 @@ constexpr int kDescriptorsPerLoop = 32;
 size_t LoopCount(const FrontEndOptions& options) {
   const auto affordable = static_cast<size_t>(std::max(DescriptorLimit() / kDescriptorsPerLoop, 1));
   return std::clamp<size_t>(options.event_loops, 1, std::min(affordable, kMaxEventLoops));
+}
+
+http::Reply ReplyWithoutMember(const std::string& path, const std::string& reason) {
+  if (path == "/livez") return http::TextReply(http::kOk, "ok");
+  if (path != "/metrics") return http::TextReply(503, MaskUrlCredentials(reason));
+  const metrics::Collector collectors[] = {metrics::CollectProcess};
+  return {.headers = {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}},
+          .body = metrics::Default().Text(collectors)};
 }
 
 // The HTTP server of one event loop, for the client port or the metrics port.
@@ -79,6 +91,21 @@ class FrontEndImpl final : public FrontEnd {
   }
   std::vector<std::string> addresses() const override { return mux_.addresses(); }
   std::vector<std::string> metrics_addresses() const override { return metrics_mux_.addresses(); }
+
+  // REQUIRES: there is one event loop, and TLS does not offer HTTP/2.
+  void StartWithoutMember(const std::function<std::string()>& reason) {
+    running_ = true;
+    loops_.Start();
+    for (const auto& [mux, port] :
+         {std::pair(&mux_, &client_http_[0]), std::pair(&metrics_mux_, &metrics_http_[0])}) {
+      port->router.Mount("/", [reason](const std::shared_ptr<http::Exchange>& exchange) {
+        exchange->Respond(ReplyWithoutMember(exchange->request().path, reason()));
+      });
+      PortMux::Sinks sinks = SinksOf(0, &port->server);
+      sinks.grpc = [](int fd, const std::string&) { close(fd); };
+      mux->Start({sinks});
+    }
+  }
 
   void ServeMetrics(server::Server* server) override {
     StartLoops(server);
@@ -281,12 +308,41 @@ class FrontEndImpl final : public FrontEnd {
 
 }  // namespace
 
+FrontEndOptions FrontEndOptions::Of(const server::Config& config) {
+  FrontEndOptions options;
+  options.client_urls = config.listen_client_urls;
+  options.metrics_urls = config.listen_metrics_urls;
+  options.cors_origins = config.cors;
+  options.host_whitelist = config.host_whitelist;
+  options.tls = config.client_tls;
+  options.client_http_urls = config.listen_client_http_urls;
+  options.reuse_port = config.socket_reuse_port;
+  options.keepalive_min_time = config.grpc_keepalive_min_time;
+  options.keepalive_interval = config.grpc_keepalive_interval;
+  options.keepalive_timeout = config.grpc_keepalive_timeout;
+  options.max_concurrent_streams = config.max_concurrent_streams;
+  options.json_gateway = config.enable_grpc_gateway;
+  options.gateway_memory_bytes = config.MemoryFor(options.gateway_memory_bytes, 16);
+  options.grpc_memory_bytes = config.MemoryFor(options.grpc_memory_bytes, 4);
+  options.list_memory_bytes = config.MemoryFor(options.list_memory_bytes, 8);
+  return options;
+}
+
 StatusOr<std::unique_ptr<FrontEnd>> FrontEnd::Listen(const FrontEndOptions& options) {
   auto front_end = std::make_unique<FrontEndImpl>(options);
   const auto bind = [](PortMux* mux, const std::string& url, const PortMux::ListenOptions& listen) {
     return mux->Open(url, listen);
   };
   RETURN_IF_ERROR(front_end->OpenAll(bind));
+  return front_end;
+}
+
+StatusOr<std::unique_ptr<FrontEnd>> FrontEnd::ServeWithoutMember(
+    FrontEndOptions options, const std::function<std::string()>& reason) {
+  options.event_loops = 1;
+  options.tls.alpn.clear();
+  ASSIGN_OR_RETURN(std::unique_ptr<FrontEnd> front_end, Listen(options));
+  static_cast<FrontEndImpl&>(*front_end).StartWithoutMember(reason);
   return front_end;
 }
 

@@ -121,23 +121,8 @@ StatusOr<T> NamingFlags(StatusOr<T> port, const tls::Options& tls, std::string_v
 }
 
 api::FrontEndOptions FrontEndOptionsOf(const server::Config& config, const flags::Outcome& flags) {
-  api::FrontEndOptions options;
+  api::FrontEndOptions options = api::FrontEndOptions::Of(config);
   options.profiles = flags.profiles;
-  options.client_urls = config.listen_client_urls;
-  options.metrics_urls = config.listen_metrics_urls;
-  options.cors_origins = config.cors;
-  options.host_whitelist = config.host_whitelist;
-  options.tls = config.client_tls;
-  options.client_http_urls = config.listen_client_http_urls;
-  options.reuse_port = config.socket_reuse_port;
-  options.keepalive_min_time = config.grpc_keepalive_min_time;
-  options.keepalive_interval = config.grpc_keepalive_interval;
-  options.keepalive_timeout = config.grpc_keepalive_timeout;
-  options.max_concurrent_streams = config.max_concurrent_streams;
-  options.json_gateway = config.enable_grpc_gateway;
-  options.gateway_memory_bytes = config.MemoryFor(options.gateway_memory_bytes, 16);
-  options.grpc_memory_bytes = config.MemoryFor(options.grpc_memory_bytes, 4);
-  options.list_memory_bytes = config.MemoryFor(options.list_memory_bytes, 8);
   return options;
 }
 

@@ -1,26 +1,28 @@
 #pragma once
 // WaitingPort serves the client and metrics URLs while --auto-join waits, which may last for a long
 // time. /livez succeeds, so that a supervisor does not restart the member, and /metrics works. All
-// other requests fail with 503 and the reason. It speaks only HTTP/1.1.
+// other requests fail with 503 and the reason.
+
+#include <absl/synchronization/mutex.h>
 
 #include <memory>
 #include <string>
 
-#include "server/config.h"
+#include "api/api.h"
 
 namespace kvorum::join {
 
 class WaitingPort {
  public:
-  // Starts serving on a thread of its own. A URL that cannot be bound is skipped.
+  // Serves until its destruction. If a URL cannot be bound, it logs the error and serves nothing.
   WaitingPort(const server::Config& config, std::string reason);
-  ~WaitingPort();  // Closes the ports.
 
   void SetReason(std::string reason);
 
  private:
-  struct Impl;
-  const std::unique_ptr<Impl> impl_;
+  absl::Mutex mutex_;
+  std::string reason_ ABSL_GUARDED_BY(mutex_);
+  std::unique_ptr<api::FrontEnd> front_end_;
 };
 
 }  // namespace kvorum::join

@@ -18,6 +18,7 @@
 #include "tests/api/front_end_fixture.h"
 #include "tests/api/http/http2_client.h"
 #include "tests/api/http/raw_client.h"
+#include "tests/api/http_get.h"
 #include "tests/api/raw_http2.h"
 #include "tests/api/tls_client.h"
 #include "tests/testing/captured_log.h"
@@ -446,6 +447,35 @@ TEST_F(TlsFrontEndTest, MetricsPortChecksTheClientAddressAgainstItsCertificate) 
       reason);
   EXPECT_THAT(log, HasSubstr("\"ip-addresses\":[\"10.0.0.1\"]"));
   EXPECT_THAT(log, HasSubstr(reason));
+}
+
+TEST_F(TlsFrontEndTest, PortsKeepTheirGuardsWithoutAMember) {
+  server::Config config;
+  config.client_tls = options_.tls;
+  config.client_tls.trusted_ca_file = client_.trusted_ca_file;
+  config.listen_client_urls = {"http://127.0.0.1:0", "https://127.0.0.1:0"};
+  config.listen_metrics_urls = {"https://127.0.0.1:0"};
+  config.host_whitelist = {"listed"};
+  const auto waiting = FrontEnd::ServeWithoutMember(
+      FrontEndOptions::Of(config), [] { return "http://anna:secret@peer:2380 is down"; });
+  ASSERT_OK(waiting);
+  const std::string clients = (*waiting)->addresses()[0];
+  const std::string metrics = (*waiting)->metrics_addresses()[0];
+  client_.client_alpn = {"h2", "http/1.1"};
+  const auto get = [this](const std::string& at, const char* path, const char* certified_ip) {
+    UseForClient(ca_.Issue({.common_name = "client", .ips = {certified_ip}}));
+    TlsClient client(at, client_);
+    client.Send(StrCat("GET ", path, " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"));
+    return client.ReadAll();
+  };
+  EXPECT_THAT(HttpGet(clients, "/livez"), HasSubstr("HTTP/1.1 421"));
+  EXPECT_THAT(get(clients, "/livez", "10.0.0.1"), HasSubstr("HTTP/1.1 200 OK"));
+  EXPECT_EQ(get(metrics, "/livez", "10.0.0.1"), "");
+  EXPECT_THAT(get(metrics, "/metrics", "127.0.0.1"), HasSubstr("process_open_fds"));
+  EXPECT_THAT(get(metrics, "/readyz", "127.0.0.1"),
+              testing::AllOf(HasSubstr("HTTP/1.1 503"), HasSubstr("http://***@peer:2380 is down")));
+  EXPECT_EQ(Put(grpc::CreateChannel(clients, grpc::InsecureChannelCredentials())).error_code(),
+            grpc::UNAVAILABLE);
 }
 
 TEST_F(TlsFrontEndTest, MetricsOverHttp2) {
