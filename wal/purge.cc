@@ -1,17 +1,20 @@
 #include "wal/purge.h"
 
 #include "base/log/log.h"
-#include "wal/wal.h"
 
 namespace kvorum::wal {
 namespace {
 
-// Opens and locks the file. Returns null if `guard` requires no lock.
-StatusOr<std::unique_ptr<File>> TakeLock(Env& env, const std::string& path, PurgeGuard guard) {
-  if (guard == PurgeGuard::kNone) return nullptr;
+StatusOr<std::unique_ptr<File>> OpenAndLock(Env& env, const std::string& path) {
   ASSIGN_OR_RETURN(auto file, env.Open(path, OpenMode::kReadWrite));
   RETURN_IF_ERROR(file->TryLock());
   return file;
+}
+
+Status RemoveAndLog(Env& env, const std::string& path) {
+  RETURN_IF_ERROR(env.RemoveFile(path));
+  LOG_INFO("purged", {"path", path});
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -26,9 +29,9 @@ bool IsNumberedName(std::string_view name, std::string_view suffix) {
          is_hex(name.substr(kDigits + 1, kDigits));
 }
 
-StatusOr<bool> PurgeFile(Env& env, const std::string& path, PurgeGuard guard) {
+StatusOr<bool> PurgeSegment(Env& env, const std::string& path) {
   // The lock is held until the file is deleted, so that no process can open the WAL with it.
-  const auto lock = TakeLock(env, path, guard);
+  const auto lock = OpenAndLock(env, path);
   if (!lock.ok()) {
     // The Wal holds locks on the segments that a start needs.
     const bool in_use = absl::IsFailedPrecondition(lock.status());
@@ -36,30 +39,18 @@ StatusOr<bool> PurgeFile(Env& env, const std::string& path, PurgeGuard guard) {
     if (!in_use) LOG_WARN("failed to lock file", {"path", path}, {"error", lock.status()});
     return false;
   }
-  RETURN_IF_ERROR(env.RemoveFile(path));
-  LOG_INFO("purged", {"path", path});
+  RETURN_IF_ERROR(RemoveAndLog(env, path));
   return true;
 }
 
 StatusOr<std::vector<std::string>> PurgeFiles(Env& env, const std::string& dir,
-                                              std::string_view suffix, size_t max_files,
-                                              PurgeGuard guard) {
+                                              std::string_view suffix, size_t max_files) {
   ASSIGN_OR_RETURN(std::vector<std::string> names, env.List(dir));
   std::erase_if(names, [&](const std::string& name) { return !IsNumberedName(name, suffix); });
   const size_t surplus = max_files > 0 && names.size() > max_files ? names.size() - max_files : 0;
-  for (size_t i = 0; i < surplus; ++i) {
-    ASSIGN_OR_RETURN(const bool purged, PurgeFile(env, JoinPath(dir, names[i]), guard));
-    if (purged) continue;
-    names.resize(i);
-    return names;
-  }
   names.resize(surplus);
+  for (const std::string& name : names) RETURN_IF_ERROR(RemoveAndLog(env, JoinPath(dir, name)));
   return names;
-}
-
-StatusOr<std::vector<std::string>> PurgeSegments(Env& env, const std::string& dir,
-                                                 size_t max_files) {
-  return PurgeFiles(env, dir, ".wal", max_files, PurgeGuard::kStopAtLockedFile);
 }
 
 }  // namespace kvorum::wal

@@ -1,7 +1,6 @@
 #pragma once
-// PurgeFiles deletes all but the newest files of one kind in a directory. It is used for WAL
-// segments, which their locks protect, and for snapshot files, which have no locks. Follows etcd
-// client/pkg/fileutil/purge.go.
+// Deletes old WAL segments, which their locks protect, and old snapshot files, which have no locks.
+// Follows etcd client/pkg/fileutil/purge.go.
 
 #include <string>
 #include <string_view>
@@ -12,20 +11,17 @@
 
 namespace kvorum::wal {
 
-enum class PurgeGuard { kNone, kStopAtLockedFile };
-
 // Returns true if `name` is "<16 hex digits>-<16 hex digits><suffix>", the form of WAL segments and
 // snapshot files.
 bool IsNumberedName(std::string_view name, std::string_view suffix);
 
-// Deletes one file. Returns false, and keeps the file, if `guard` requires a lock that is not free.
-StatusOr<bool> PurgeFile(Env& env, const std::string& path, PurgeGuard guard);
+// Deletes one WAL segment. Returns false, and keeps the file, if it cannot be locked.
+StatusOr<bool> PurgeSegment(Env& env, const std::string& path);
 
 // Deletes the oldest files with a numbered name until at most `max_files` remain; 0 means
 // unlimited. Other files are neither counted nor deleted. Returns the deleted names. The deletions
 // are not synced, because a file that reappears after a crash is simply purged again.
 StatusOr<std::vector<std::string>> PurgeFiles(Env& env, const std::string& dir,
-                                              std::string_view suffix, size_t max_files,
-                                              PurgeGuard guard);
+                                              std::string_view suffix, size_t max_files);
 
 }  // namespace kvorum::wal

@@ -19,7 +19,7 @@
 //   3. Call SaveSnapshot() after the snapshot file is durable (snap/snapshotter.h). For a local
 //      snapshot, first append a HardState whose commit index is at least the snapshot's index,
 //      because replay ignores snapshot records above the last stored commit index. Then call
-//      ReleaseLockTo(), which allows PurgeSegments() to delete old segments.
+//      ReleaseLockTo(), which allows PurgeSegment() to delete old segments.
 //   4. Call Close() at shutdown. Destroying a Wal without it is equivalent to killing the process.
 //
 // Invariants:
@@ -299,10 +299,5 @@ Status Repair(Env& env, const std::string& dir);
 // "failed to repair WAL".
 StatusOr<Wal::OpenResult> OpenRepairing(Env& env, const std::string& dir, const WalSnapshot& start,
                                         const Options& options = Options());
-
-// Deletes the oldest segments until at most `max_files` remain (0 means unlimited), but stops at
-// the first locked segment. Returns the deleted names.
-StatusOr<std::vector<std::string>> PurgeSegments(Env& env, const std::string& dir,
-                                                 size_t max_files);
 
 }  // namespace kvorum::wal

@@ -69,8 +69,7 @@ StatusOr<bool> WalPurger::Purge(const Needs& needs, bool routine, TimePoint now)
 
     const std::string path = JoinPath(dir, segments[i].ToString());
     ASSIGN_OR_RETURN(const FileInfo file, env.Stat(path));
-    ASSIGN_OR_RETURN(const bool purged,
-                     wal::PurgeFile(env, path, wal::PurgeGuard::kStopAtLockedFile));
+    ASSIGN_OR_RETURN(const bool purged, wal::PurgeSegment(env, path));
     if (!purged) return false;
     if (needed) {
       LOG_WARN("purged a WAL segment for lack of disk space; its entries may not be uploaded yet",

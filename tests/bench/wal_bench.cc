@@ -6,6 +6,7 @@
 #include "base/files/unsynced_env.h"
 #include "base/log/log.h"
 #include "tests/testing/temp_dir.h"
+#include "tests/wal/purge_segments.h"
 #include "wal/wal.h"
 
 namespace kvorum::wal {

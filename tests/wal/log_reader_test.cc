@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "base/random.h"
+#include "tests/wal/purge_segments.h"
 #include "tests/wal/wal_fixture.h"
 
 namespace kvorum::wal {

@@ -20,7 +20,7 @@ class PurgeTest : public WalTest {
 };
 
 TEST_F(PurgeTest, DeletesTheOldestFilesWithTheSuffix) {
-  EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 2, PurgeGuard::kNone), ElementsAre(NumberedSnap(1)));
+  EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 2), ElementsAre(NumberedSnap(1)));
   EXPECT_THAT(FileNames(), ElementsAre(NumberedSnap(2), NumberedSnap(3)));
 }
 
@@ -30,24 +30,24 @@ TEST_F(PurgeTest, OtherFilesAreNeitherDeletedNorCounted) {
                                 NumberedSnap(0) + ".broken", "0000000000000000.snap.db", "db"}) {
     SetBytes(name, "x");
   }
-  EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 2, PurgeGuard::kNone), ElementsAre(NumberedSnap(1)));
+  EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 2), ElementsAre(NumberedSnap(1)));
 }
 
 TEST_F(PurgeTest, ZeroKeepsEverything) {
-  EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 0, PurgeGuard::kNone), IsEmpty());
+  EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 0), IsEmpty());
 }
 
-TEST_F(PurgeTest, StopsAtTheFirstLockedFile) {
+TEST_F(PurgeTest, KeepsALockedFile) {
   const auto holder = env_.Open(PathOf(NumberedSnap(2)), OpenMode::kReadWrite).value();
   ASSERT_OK(holder->TryLock());
-  EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 1, PurgeGuard::kStopAtLockedFile),
-              ElementsAre(NumberedSnap(1)));
-  EXPECT_TRUE(env_.Exists(PathOf(NumberedSnap(2))));
+  EXPECT_TRUE(*PurgeSegment(env_, PathOf(NumberedSnap(1))));
+  EXPECT_FALSE(*PurgeSegment(env_, PathOf(NumberedSnap(2))));
+  EXPECT_THAT(FileNames(), ElementsAre(NumberedSnap(2), NumberedSnap(3)));
 }
 
 TEST_F(PurgeTest, FailureToDeleteIsReported) {
   env_.FailNthCall(FaultEnv::Op::kRemove, 1, absl::InternalError("read-only"));
-  EXPECT_FALSE(PurgeFiles(env_, dir_, ".snap", 1, PurgeGuard::kNone).ok());
+  EXPECT_FALSE(PurgeFiles(env_, dir_, ".snap", 1).ok());
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "tests/wal/purge_segments.h"
 #include "tests/wal/wal_fixture.h"
 
 namespace kvorum::wal {

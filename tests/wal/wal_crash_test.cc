@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "base/random.h"
+#include "tests/wal/purge_segments.h"
 #include "tests/wal/wal_fixture.h"
 #include "wal/inspect.h"
 

@@ -1,6 +1,7 @@
 #include "wal/wal.h"
 
 #include "tests/testing/manual_clock.h"
+#include "tests/wal/purge_segments.h"
 #include "tests/wal/wal_fixture.h"
 
 namespace kvorum::wal {
@@ -575,7 +576,6 @@ TEST_F(WalTest, PurgeDeletesOnlyReleasedSegments) {
   const Index third = SegmentName::Parse(names[2])->first_index;
   ASSERT_OK(wal->SaveSnapshot(At(third.value(), 1)));
   ASSERT_OK(wal->ReleaseLockTo(third + 1));
-  EXPECT_THAT(PurgeSegments(env_, dir_, 0).value(), IsEmpty());
   EXPECT_THAT(PurgeSegments(env_, dir_, 7).value(), ElementsAre(names[0]));
   EXPECT_THAT(PurgeSegments(env_, dir_, 5).value(), ElementsAre(names[1]));
   EXPECT_THAT(PurgeSegments(env_, dir_, 5).value(), IsEmpty());

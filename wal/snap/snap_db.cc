@@ -156,7 +156,7 @@ Status RemovePartialFiles(Env& env, const std::string& dir) {
 
 StatusOr<std::vector<std::string>> PurgeSnapFiles(Env& env, const std::string& dir,
                                                   size_t max_files) {
-  return PurgeFiles(env, dir, ".snap", max_files, PurgeGuard::kNone);
+  return PurgeFiles(env, dir, ".snap", max_files);
 }
 
 }  // namespace kvorum::wal::snap

@@ -15,6 +15,7 @@
 #include "server/fatal.h"
 #include "server/jobs/set_aside.h"
 #include "tests/server/cluster_harness.h"
+#include "tests/wal/purge_segments.h"
 #include "wal/wal.h"
 
 namespace kvorum::server {

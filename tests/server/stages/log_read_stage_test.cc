@@ -6,6 +6,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 #include "tests/testing/manual_clock.h"
+#include "tests/wal/purge_segments.h"
 #include "wal/wal.h"
 
 namespace kvorum::server {

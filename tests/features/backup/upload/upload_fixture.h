@@ -19,6 +19,7 @@
 #include "tests/testing/fault_env.h"
 #include "tests/testing/manual_clock.h"
 #include "tests/testing/memory_object_store.h"
+#include "tests/wal/purge_segments.h"
 #include "wal/wal.h"
 
 namespace kvorum::backup {
