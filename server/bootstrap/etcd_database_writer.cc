@@ -10,9 +10,6 @@
 namespace kvorum::server {
 namespace {
 
-// Disk space that must remain free for the WAL and for the next start.
-constexpr uint64_t kLeftBytes = 128 << 20;
-
 // Returns a random, even transaction ID that is small enough for etcd to keep incrementing it. The
 // ID tells this file from any other, even from one at the same applied index.
 uint64_t NewTransactionNumber() { return NewSystemRandom()->Next() >> 2 << 1; }

@@ -26,6 +26,9 @@ namespace kvorum::server {
 
 class EtcdDatabaseWriter {
  public:
+  // Disk space that must remain free for the WAL and for the next start.
+  static constexpr uint64_t kLeftBytes = 128 << 20;
+
   // `env` and `store` must outlive this object.
   EtcdDatabaseWriter(Env& env, DataPaths paths, const mvcc::Store& store);
   ~EtcdDatabaseWriter();  // Removes an unfinished file.

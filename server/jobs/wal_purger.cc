@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/log/log.h"
+#include "server/bootstrap/etcd_database_writer.h"
 #include "wal/purge.h"
 #include "wal/segment.h"
 #include "wal/wal.h"
@@ -60,7 +61,7 @@ StatusOr<bool> WalPurger::Purge(const Needs& needs, bool routine, TimePoint now)
     if (segments[i].seq >= needs.first_locked) {
       // A snapshot whose bbolt file does not fit removes the one that a rollback needs.
       const bool risks_rollback =
-          needs.export_bytes > 0 && free < kFreeForExtensions + needs.export_bytes;
+          needs.export_bytes > 0 && free < EtcdDatabaseWriter::kLeftBytes + needs.export_bytes;
       if (shortage && (last_resort || !risks_rollback)) RequestUnlock(end, now);
       return shortage;
     }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "server/bootstrap/etcd_database_writer.h"
 #include "tests/server/cluster_harness.h"
 #include "wal/segment.h"
 
@@ -99,6 +100,15 @@ TEST_F(WalPurgerTest, RisksTheBboltFileOnlyWhenWritesAreAboutToFail) {
   EXPECT_EQ(KeptWith(WalPurger::kFreeForExtensions), 2u);
   EXPECT_TRUE(requested_.empty());
   EXPECT_EQ(KeptWith(WalPurger::kFreeForExtensions - 1), 2u);
+  EXPECT_EQ(requested_.size(), 1u);
+}
+
+TEST_F(WalPurgerTest, RequestsASnapshotExactlyIfItsBboltFileFits) {
+  needs_.first_locked = 0;
+  needs_.export_bytes = 1'000'000;
+  KeptWith(EtcdDatabaseWriter::kLeftBytes + needs_.export_bytes - 1);
+  EXPECT_TRUE(requested_.empty());
+  KeptWith(EtcdDatabaseWriter::kLeftBytes + needs_.export_bytes);
   EXPECT_EQ(requested_.size(), 1u);
 }
 
