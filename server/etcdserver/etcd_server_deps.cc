@@ -36,6 +36,7 @@ DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
           .store = &state_->store(),
           .clock = deps_.clock,
           .log = &wal_,
+          .segment_bytes = config_.log_bounds.segment_bytes,
           .on_low = [this] {
             flush_job_->RunSoon();
             wal_purger_.RunSoon();
@@ -241,10 +242,12 @@ WalPurger::Deps EtcdServer::WalPurgerDeps() {
           .paths = DataPaths::Of(config_),
           .max_wals = config_.max_wals,
           .needs = needs,
-          .request_snapshot = [this](Index index) {
-            snapshots_.WantAt(index);
-            apply_.RequestCommit();
-          }};
+          .next_segment_fits = [this](uint64_t free) { return space_guard_.NextSegmentFits(free); },
+          .request_snapshot =
+              [this](Index index) {
+                snapshots_.WantAt(index);
+                apply_.RequestCommit();
+              }};
 }
 
 LeaseScheduler::Deps EtcdServer::LeaseSchedulerDeps() {

@@ -46,9 +46,8 @@ peer::Report EtcdServer::OwnReport() {
     if (voter.connected()) ++report.connected_voters;
   }
   for (const auto& [part, bytes] : space_guard_.usage().free_bytes()) {
-    // The WAL itself needs space only for its next segment, which it may have preallocated.
     const uint64_t segment = config_.log_bounds.segment_bytes;
-    report.nearly_full |= part == "wal" ? std::max(bytes, wal_.spare_bytes()) < segment
+    report.nearly_full |= part == "wal" ? !space_guard_.NextSegmentFits(bytes)
                                         : bytes < kNearlyFullSegments * segment;
   }
   health_.slowness().AddToReport(deps_.clock->Now(), &report);

@@ -7,7 +7,6 @@
 #include "server/bootstrap/etcd_database_writer.h"
 #include "wal/purge.h"
 #include "wal/segment.h"
-#include "wal/wal.h"
 
 namespace kvorum::server {
 
@@ -44,9 +43,7 @@ StatusOr<bool> WalPurger::Purge(const Needs& needs, bool routine, TimePoint now)
   }
   // It is measured once, because some file systems report freed space only seconds later.
   uint64_t free = env.FreeBytes(dir).value_or(Env::kUnlimitedBytes);
-  // On a file system of its own, the WAL needs space only for its next segment.
-  const uint64_t needed_for_writes =
-      OnSameFileSystem(env, dir, deps_.paths.snap) ? kFreeForExtensions : wal::kSegmentBytes;
+  const bool shares_disk = OnSameFileSystem(env, dir, deps_.paths.snap);
   for (size_t i = 0; i + 1 < segments.size(); ++i) {
     const Index end = segments[i + 1].first_index;
     const bool surplus = segments.size() - i > deps_.max_wals;
@@ -57,7 +54,9 @@ StatusOr<bool> WalPurger::Purge(const Needs& needs, bool routine, TimePoint now)
                          free < kFreeForMaxWals + needs.export_bytes / 2;
     if (!expired && !shortage && !crowded) return false;
 
-    const bool last_resort = refusals_ > 1 || free + needs.spare_bytes < needed_for_writes;
+    const bool writes_fit = shares_disk ? free + needs.spare_bytes >= kFreeForExtensions
+                                        : deps_.next_segment_fits(free);
+    const bool last_resort = refusals_ > 1 || !writes_fit;
     if (segments[i].seq >= needs.first_locked) {
       // A snapshot whose bbolt file does not fit removes the one that a rollback needs.
       const bool risks_rollback =

@@ -52,6 +52,7 @@ class WalPurger final : public Job {
     DataPaths paths;
     size_t max_wals = 0;
     std::function<Needs()> needs;
+    std::function<bool(uint64_t)> next_segment_fits;  // See DiskSpaceGuard::NextSegmentFits.
     // Requests a local snapshot as soon as the given entry is applied.
     std::function<void(Index)> request_snapshot;
   };

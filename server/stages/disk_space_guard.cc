@@ -9,9 +9,10 @@
 namespace kvorum::server {
 namespace {
 
-bool SegmentFits(Env& env, const std::string& dir) {
-  return env.FreeBytes(dir).value_or(0) >= wal::kSegmentBytes &&
-         env.FreeInodes(dir).value_or(std::nullopt) != uint64_t{0};
+// Returns the space that a new file in `dir` can use.
+uint64_t SpaceForNewFile(Env& env, const std::string& dir) {
+  if (env.FreeInodes(dir).value_or(std::nullopt) == uint64_t{0}) return 0;
+  return env.FreeBytes(dir).value_or(0);
 }
 
 }  // namespace
@@ -53,6 +54,10 @@ uint64_t DiskSpaceGuard::AssuredWalBytes() const {
   return (std::max(log.free_bytes(), excluded) - excluded) / 2;
 }
 
+bool DiskSpaceGuard::NextSegmentFits(uint64_t free_bytes) const {
+  return options_.log->spare_bytes() > 0 || free_bytes >= options_.segment_bytes;
+}
+
 void DiskSpaceGuard::ReclaimSpace() {
   if (wal_shares_disk_) options_.log->YieldSpareBytes();
 }
@@ -68,14 +73,14 @@ DiskSpaceGuard::Deficit DiskSpaceGuard::Measure(int64_t left) {
   const bool wal_nearly_full = log.free_bytes() < kReservedWalBytes;
   if (wal_nearly_full && shared)
     lacking = std::max(lacking, int64_t{wal::kSegmentBytes} + 1 - left);
-  const bool of_wal =
-      wal_nearly_full && !shared && lacking <= 0 && !SegmentFits(*options_.env, options_.paths.wal);
+  const bool of_wal = wal_nearly_full && !shared && lacking <= 0 &&
+                      !NextSegmentFits(SpaceForNewFile(*options_.env, options_.paths.wal));
   Deficit lack{.low = lacking > 0 || of_wal,
                .directory = of_wal ? options_.paths.wal : store_directory_};
   if (!lack.low) return !shared && log.writes_need_space() ? MeasureWalDisk() : lack;
   lack.free_bytes = options_.env->FreeBytes(lack.directory).value_or(0);
   lack.needed_bytes =
-      of_wal ? wal::kSegmentBytes : lack.free_bytes + static_cast<uint64_t>(lacking);
+      of_wal ? options_.segment_bytes : lack.free_bytes + static_cast<uint64_t>(lacking);
   return lack;
 }
 
@@ -102,7 +107,8 @@ void DiskSpaceGuard::Update() {
   if (*left < 0) ReclaimSpace();  // The memtables would not fit.
   wal_disk_has_space_ = wal_shares_disk_ ? *left >= int64_t{wal::kSegmentBytes}
                                          : !options_.log->writes_need_space() ||
-                                               SegmentFits(*options_.env, options_.paths.wal);
+                                               SpaceForNewFile(*options_.env, options_.paths.wal) >=
+                                                   wal::kSegmentBytes;
   Deficit lack = Measure(*left);
   if (lack.low && lack.free_bytes >= lack.needed_bytes) {
     const std::optional<uint64_t> inodes =

@@ -46,6 +46,7 @@ class DiskSpaceGuard {
     const StoreSlot* store = nullptr;
     const Clock* clock = nullptr;
     WalStage* log = nullptr;
+    uint64_t segment_bytes = wal::kSegmentBytes;
     // Called when rejections start. Flushing the memtables and purging the WAL may end them.
     std::function<void()> on_low;
   };
@@ -63,6 +64,9 @@ class DiskSpaceGuard {
   // Returns the size of the entries that the WAL can store even if its disk now fills up. Does no
   // I/O. Thread-safe.
   uint64_t AssuredWalBytes() const;
+  // Returns true if the WAL has preallocated its next segment, or can do so with `free_bytes` on
+  // its file system. Does no I/O. Thread-safe.
+  bool NextSegmentFits(uint64_t free_bytes) const;
   // Makes the WAL release its spare segment if it shares the store's disk. Thread-safe.
   void ReclaimSpace();
   // The periodic job that checks the disk for the server log and for metrics. It may block.
