@@ -282,12 +282,7 @@ RaftLoop::Output EtcdServer::RaftOutput() {
           [this](MemberId id) {
             const Duration timeout = std::chrono::milliseconds(config_.election_timeout_ms);
             peer_view_.Poll(id, timeout);
-            const PeerFacts peer = peer_view_.Current()[id];
-            const peer::Report* const report = peer.FreshReport(timeout);
-            if (report == nullptr || peer.lacks_reports) return false;
-            const bool serves = report->fault.empty() || report->fault == peer::kStarvedFault ||
-                                report->fault == peer::kRecentlyStarvedFault;
-            return serves && report->applied > apply_.applied();
+            return ServesBeyond(peer_view_.Current()[id], apply_.applied(), timeout);
           },
       .install = [this](raft::SnapshotPtr snapshot) { apply_.Push(std::move(snapshot)); },
       .send = [this](std::vector<raft::Message> messages) { peers_.Send(std::move(messages)); },

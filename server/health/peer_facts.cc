@@ -14,11 +14,16 @@ bool ReportsStarvation(const peer::Report& report) {
   return report.fault == peer::kStarvedFault || report.fault == peer::kRecentlyStarvedFault;
 }
 
+// A starved member is slow, but still works.
+bool ReportsFailure(const peer::Report& report) {
+  return !report.fault.empty() && !ReportsStarvation(report);
+}
+
 // A result of kNo implies that there is a report.
 Unfit UnfitForAnyRole(const PeerFacts& peer, Duration timeout) {
   if (!peer.responds() || peer.timed_out) return Unfit::kSilent;
   const peer::Report* const report = peer.FreshReport(timeout);
-  if (report && !report->fault.empty() && !ReportsStarvation(*report)) return Unfit::kFaulty;
+  if (report && ReportsFailure(*report)) return Unfit::kFaulty;
   if (!peer.KeepsUp(timeout) || (report && peer.apply_lag >= 2 * timeout)) return Unfit::kLagging;
   return report ? Unfit::kNo : Unfit::kUnknown;
 }
@@ -32,6 +37,11 @@ const peer::Report* PeerFacts::FreshReport(Duration timeout) const {
 PeerMap VotersAmong(PeerMap peers) {
   std::erase_if(peers, [](const auto& entry) { return entry.second.is_learner; });
   return peers;
+}
+
+bool ServesBeyond(const PeerFacts& peer, Index applied, Duration timeout) {
+  const peer::Report* const report = peer.FreshReport(timeout);
+  return report && !peer.lacks_reports && !ReportsFailure(*report) && report->applied > applied;
 }
 
 std::string Explain(Unfit reason, const PeerFacts& peer) {

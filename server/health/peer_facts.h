@@ -51,6 +51,9 @@ using PeerMap = std::map<MemberId, PeerFacts>;
 
 PeerMap VotersAmong(PeerMap peers);
 
+// Returns true if the peer reports that it serves clients, and has applied more than `applied`.
+bool ServesBeyond(const PeerFacts& peer, Index applied, Duration timeout);
+
 // The reasons to withhold a role from a peer, from the least to the most serious.
 enum class Unfit { kNo, kUnknown, kFewerLinks, kStarved, kNearlyFull, kLagging, kFaulty, kSilent };
 // Returns the rest of a sentence about the peer, or an empty string for kNo.
