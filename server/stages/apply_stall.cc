@@ -5,9 +5,10 @@
 
 namespace kvorum::server {
 
-ApplyStall::State ApplyStall::Tick(const raft::RawNode& node, bool disk_stalled) {
+ApplyStall::State ApplyStall::Tick(const raft::RawNode& node, bool wal_stalled,
+                                   bool backend_stalled, absl::FunctionRef<bool()> leader_serves) {
   // The clients of a single voter have no other member to use.
-  if (!disk_stalled || (node.config().IsSingleton() && !node.IsLearner())) {
+  if ((!wal_stalled && !backend_stalled) || (node.config().IsSingleton() && !node.IsLearner())) {
     stall_.reset();
     return State::kNo;
   }
@@ -19,7 +20,9 @@ ApplyStall::State ApplyStall::Tick(const raft::RawNode& node, bool disk_stalled)
   const bool lags = node.applied() < std::max(node.committed(), stall.leader_commit);
   stall.lag_ticks = lags && !advanced ? stall.lag_ticks + 1 : 0;
   if (stall.lag_ticks < kLagTicks) return State::kNo;
-  return stall.quorum_ticks > 0 ? State::kQuorumServes : State::kAlone;
+  if (stall.quorum_ticks <= 0) return State::kAlone;
+  // Members with stalled backends still respond to heartbeats, so their quorum proves too little.
+  return !backend_stalled || leader_serves() ? State::kQuorumServes : State::kAlone;
 }
 
 void ApplyStall::OnProbe(uint64_t id) {

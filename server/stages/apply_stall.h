@@ -8,6 +8,8 @@
 // that the leader has a quorum. A member with a stalled WAL is not part of that quorum, because it
 // does not respond to heartbeats.
 
+#include <absl/functional/function_ref.h>
+
 #include <cstdint>
 #include <optional>
 
@@ -28,8 +30,9 @@ class ApplyStall {
 
   explicit ApplyStall(int election_timeout_ticks) : timeout_ticks_(election_timeout_ticks) {}
 
-  // Handles one tick. `disk_stalled` is true if a write to the WAL or the backend has stalled.
-  State Tick(const raft::RawNode& node, bool disk_stalled);
+  // Handles one tick. `leader_serves` is called only while the backend's disk blocks this member.
+  State Tick(const raft::RawNode& node, bool wal_stalled, bool backend_stalled,
+             absl::FunctionRef<bool()> leader_serves);
   // Returns true if the caller should send a ReadIndex request, and pass its fresh ID to OnProbe.
   bool WantsProbe() const { return stall_ && (!probe_ || stall_->probe_ticks >= timeout_ticks_); }
   void OnProbe(uint64_t id);

@@ -247,13 +247,8 @@ void RaftLoop::CheckDisks() {
   disk_stall_.Tick(node_, wal_stalled_);
   disk_full_.Tick(node_, output_.disk_full());
   backend_stall_.Tick(node_, backend_stalled_);
-  Blocked blocked = apply_stall_.Tick(node_, disk_stall_.BlocksRaft() || backend_stalled_);
-  // Members with stalled backends still respond to heartbeats, so their quorum proves too little.
-  if (blocked == Blocked::kQuorumServes && backend_stalled_ &&
-      !output_.peer_serves(node_.leader())) {
-    blocked = Blocked::kAlone;
-  }
-  blocked_.store(blocked);
+  blocked_.store(apply_stall_.Tick(node_, disk_stall_.BlocksRaft(), backend_stalled_,
+                                   [this] { return output_.peer_serves(node_.leader()); }));
   if (apply_stall_.WantsProbe() && node_.leader() != raft::kNone && node_.leader() != id_) {
     const uint64_t id = deps_.request_ids->Next();
     apply_stall_.OnProbe(id);
