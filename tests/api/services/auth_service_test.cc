@@ -477,6 +477,22 @@ class WatchUnderAuthTest : public AuthServiceTest {
   static etcdserverpb::WatchRequest Create(const std::string& text) {
     return Make<etcdserverpb::WatchRequest>("create_request { " + text + " }");
   }
+
+  // Fails the read index round that a watch with an unknown token waits for.
+  void ExpectTokenLookupAfter(Error error) {
+    Enable();
+    const auto context = With("abcdefghijklmnop.99");
+    server_.read_index_now = false;
+    server_.hold = true;
+    const auto watch = etcdserverpb::Watch::NewStub(channel_)->Watch(context.get());
+    ASSERT_TRUE(watch->Write(Create("key: 'a'")));
+    server_.AwaitHeld(1);
+    server_.Release(error);
+    etcdserverpb::WatchResponse response;
+    ASSERT_TRUE(watch->Read(&response));
+    EXPECT_THAT(response.cancel_reason(), EndsWith("invalid auth token"))
+        << "it is looked up again";
+  }
 };
 
 TEST_F(WatchUnderAuthTest, AWatchNeedsThePermissionToRead) {
@@ -495,31 +511,11 @@ TEST_F(WatchUnderAuthTest, AWatchNeedsThePermissionToRead) {
 }
 
 TEST_F(WatchUnderAuthTest, OutlastsAReadTimeoutWhileItsTokenIsUnknown) {
-  Enable();
-  const auto context = With("abcdefghijklmnop.99");
-  server_.read_index_now = false;
-  server_.hold = true;
-  const auto watch = etcdserverpb::Watch::NewStub(channel_)->Watch(context.get());
-  ASSERT_TRUE(watch->Write(Create("key: 'a'")));
-  server_.AwaitHeld(1);
-  server_.Release(Error::kTimeout);
-  etcdserverpb::WatchResponse response;
-  ASSERT_TRUE(watch->Read(&response));
-  EXPECT_THAT(response.cancel_reason(), EndsWith("invalid auth token")) << "it is looked up again";
+  ExpectTokenLookupAfter(Error::kTimeout);
 }
 
 TEST_F(WatchUnderAuthTest, OutlastsAStalledDiskWhileItsTokenIsUnknown) {
-  Enable();
-  const auto context = With("abcdefghijklmnop.99");
-  server_.read_index_now = false;
-  server_.hold = true;
-  const auto watch = etcdserverpb::Watch::NewStub(channel_)->Watch(context.get());
-  ASSERT_TRUE(watch->Write(Create("key: 'a'")));
-  server_.AwaitHeld(1);
-  server_.Release(Error::kDiskStalled);
-  etcdserverpb::WatchResponse response;
-  ASSERT_TRUE(watch->Read(&response));
-  EXPECT_THAT(response.cancel_reason(), EndsWith("invalid auth token")) << "it is looked up again";
+  ExpectTokenLookupAfter(Error::kDiskStalled);
 }
 
 TEST_F(WatchUnderAuthTest, IsCancelledWhenItsRoleIsRevoked) {
