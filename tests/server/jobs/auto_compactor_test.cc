@@ -126,7 +126,7 @@ TEST_F(AutoCompactorTest, FailureIsTriedAgainAfterAStep) {
   Pass(minutes(10), minutes(1));
   EXPECT_THAT(compacted_, ElementsAre(1));
   Pass(minutes(2), minutes(1));
-  EXPECT_THAT(compacted_, ElementsAre(1, 2, 3)) << "the window goes on meanwhile";
+  EXPECT_THAT(compacted_, ElementsAre(1, 2, 3)) << "the retention window advances between retries";
   result_ = Error::kOk;
   Pass(minutes(1), minutes(1));
   EXPECT_THAT(compacted_, ElementsAre(1, 2, 3, 4));
@@ -150,7 +150,7 @@ TEST_F(AutoCompactorTest, KeepsSamplingWhilePaused) {
   EXPECT_THAT(compacted_, IsEmpty());
   leads_ = true;
   Pass(minutes(1), minutes(1));
-  EXPECT_THAT(compacted_, ElementsAre(22)) << "of ten minutes ago, not of the start";
+  EXPECT_THAT(compacted_, ElementsAre(22)) << "the revision of ten minutes ago";
 }
 
 TEST_F(AutoCompactorTest, NoSecondCompactionWhileOneIsUnderWay) {
@@ -197,7 +197,7 @@ TEST_F(AutoCompactorTest, KeepsTheLastRevisions) {
   EXPECT_THAT(compacted_, ElementsAre(90));
   clock_.Advance(minutes(5));
   Settle();
-  EXPECT_THAT(compacted_, ElementsAre(90)) << "the same again is not asked for";
+  EXPECT_THAT(compacted_, ElementsAre(90)) << "a revision is not compacted twice";
   Pass(minutes(5), minutes(5));
   EXPECT_THAT(compacted_, ElementsAre(90, 91));
 }
@@ -253,7 +253,7 @@ TEST(CompactionRetentionTest, NumbersAreHoursOrRevisions) {
   EXPECT_EQ(Parse("periodic", "+2").period, hours(2));
   EXPECT_EQ(Parse("revision", "1000").revisions, 1000);
   EXPECT_EQ(Parse("periodic", "1m30s").period, seconds(90));
-  EXPECT_EQ(Parse("revision", "1us").revisions, 1000) << "the original's oddity";
+  EXPECT_EQ(Parse("revision", "1us").revisions, 1000) << "etcd counts nanoseconds as revisions";
 }
 
 TEST(CompactionRetentionTest, ZeroAndEmptyDisableIt) {
