@@ -115,8 +115,10 @@ struct FrontEndOptions {
 
 class FrontEnd {
  public:
-  // Binds and listens. Errors name the URL.
-  static StatusOr<std::unique_ptr<FrontEnd>> Listen(const FrontEndOptions& options);
+  // Binds and listens. Errors name the URL. It takes over the sockets of a `predecessor`, which
+  // must be running with the same URLs and keeps its connections. No client is refused meanwhile.
+  static StatusOr<std::unique_ptr<FrontEnd>> Listen(const FrontEndOptions& options,
+                                                    FrontEnd* predecessor = nullptr);
   // Validates the URLs and TLS files as Listen does, without binding. Returns one URL for each
   // socket that Listen would bind.
   static StatusOr<std::vector<std::string>> Check(const FrontEndOptions& options);
@@ -125,7 +127,8 @@ class FrontEnd {
   // of `reason`, which is called on an event loop. Only HTTP/1.1 is served. Do not call
   // ServeMetrics or Start.
   static StatusOr<std::unique_ptr<FrontEnd>> ServeWithoutMember(
-      FrontEndOptions options, const std::function<std::string()>& reason);
+      FrontEndOptions options, const std::function<std::string()>& reason,
+      FrontEnd* predecessor = nullptr);
   virtual ~FrontEnd() = default;
 
   // Return the bound addresses, such as "127.0.0.1:2379" or a socket path, in the order of the URLs

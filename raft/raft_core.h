@@ -99,6 +99,9 @@ class RaftCore {
   bool TermBeganByTransfer() const { return transfer_ticks_ > 0; }
   uint64_t uncommitted_bytes() const { return IsLeader() ? lead().uncommitted_bytes : 0; }
   const RaftLog& log() const { return log_; }
+  bool HasActiveLeader() const {
+    return leader() != kNone && election_elapsed_ < config_.election_timeout_ticks;
+  }
   const std::optional<LostLog>& lost_log() const { return lost_log_; }
   const tracker::Config& membership() const { return membership_; }
   const tracker::ProgressMap& progress() const { return progress_; }

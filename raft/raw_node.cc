@@ -191,6 +191,8 @@ const std::optional<LostLog>& RawNode::lost_log() const { return core_->lost_log
 bool RawNode::ConfChangePending() const { return core_->ConfChangePending(); }
 Index RawNode::committed() const { return core_->log().committed(); }
 Index RawNode::applied() const { return core_->log().applied(); }
+bool RawNode::HasActiveLeader() const { return core_->HasActiveLeader(); }
+const RaftLog& RawNode::log() const { return core_->log(); }
 Index RawNode::last_index() const { return core_->log().LastIndex(); }
 Index RawNode::stable_index() const { return core_->log().stable(); }
 Index RawNode::appliable_index() const { return core_->log().MaxAppliable(); }

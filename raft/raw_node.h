@@ -16,6 +16,7 @@
 namespace kvorum::raft {
 
 class RaftCore;
+class RaftLog;
 
 enum class [[nodiscard]] ProposeResult : uint8_t{
     kOk,               // Appended locally or forwarded to the leader. It may still be lost.
@@ -142,7 +143,10 @@ class RawNode {
   Term term() const;
   MemberId vote() const;
   MemberId leader() const;
+  // Returns true on a leader, and for one election timeout after a message from the leader.
+  bool HasActiveLeader() const;
   Role role() const;
+  const RaftLog& log() const;
   Index committed() const;
   Index applied() const;
   Index last_index() const;

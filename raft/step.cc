@@ -44,8 +44,7 @@ void RaftCore::Step(Message m) {
 bool RaftCore::AdmitHigherTerm(const Message& m) {
   if (IsVoteRequest(m)) {
     // A removed or partitioned member must not disrupt a leader that is still active.
-    const bool in_lease = config_.check_quorum && leader() != kNone &&
-                          election_elapsed_ < config_.election_timeout_ticks;
+    const bool in_lease = config_.check_quorum && HasActiveLeader();
     if (in_lease && m.context.view() != kCampaignTransfer) {
       Trace(TraceLevel::kInfo, " ignored ", Name(m.type), " from ", HexId(m.from), " at term ",
             term_.value(), ": lease is not expired (remaining ticks: ",
@@ -71,7 +70,7 @@ bool RaftCore::RevealsTransfer(const Message& m) const {
   if (IsLeader()) return lead().transferee != kNone;
   // A learner receives no vote request, and an append can overtake one. But only a transfer, or a
   // partial partition, replaces a leader that was still active.
-  return IsFromLeader(m) && leader() != kNone && election_elapsed_ < config_.election_timeout_ticks;
+  return IsFromLeader(m) && HasActiveLeader();
 }
 
 void RaftCore::RespondToLowerTerm(const Message& m) {

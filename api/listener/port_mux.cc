@@ -215,6 +215,11 @@ class PortMux::Listener {
       if (!error && descriptor_.is_open()) AcceptAll();
     });
   }
+  ListeningSocket Release() {
+    descriptor_.release();
+    pause_.cancel();
+    return socket_;
+  }
   void Close() {
     if (!descriptor_.is_open()) return;
     error_code ignored;
@@ -272,6 +277,12 @@ Status PortMux::Open(const std::string& url, const ListenOptions& options) {
   RETURN_IF_ERROR(listener->Open(), "listen " + url);
   listeners_.push_back(std::move(listener));
   return absl::OkStatus();
+}
+
+Status PortMux::TakeOver(PortMux& other, const ListenOptions& options) {
+  ListeningSocket socket;
+  other.loops_.RunOn(0, [&] { socket = other.listeners_.at(listeners_.size())->Release(); });
+  return listeners_.emplace_back(std::make_unique<Listener>(this, socket, options))->Open();
 }
 
 std::vector<std::string> PortMux::addresses() const {

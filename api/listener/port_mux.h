@@ -70,6 +70,8 @@ class PortMux {
   // unixs URLs are treated the same, because `options` selects TLS.
   Status Open(const std::string& url, const ListenOptions& options);
   Status Open(const std::string& url) { return Open(url, ListenOptions()); }
+  // Like Open, but takes the next socket of `other`, whose event loops must be running.
+  Status TakeOver(PortMux& other, const ListenOptions& options);
   std::vector<std::string> addresses() const;
   // `sinks` has one element for each event loop.
   void Start(std::vector<Sinks> sinks);

@@ -89,6 +89,12 @@ class FrontEndImpl final : public FrontEnd {
     for (const Endpoint& endpoint : endpoints_) RETURN_IF_ERROR(OpenEndpoint(endpoint, open));
     return absl::OkStatus();
   }
+  Status Bind(FrontEndImpl* predecessor) {
+    return OpenAll([&](PortMux* mux, const std::string& url, const PortMux::ListenOptions& listen) {
+      if (predecessor == nullptr) return mux->Open(url, listen);
+      return mux->TakeOver(mux == &mux_ ? predecessor->mux_ : predecessor->metrics_mux_, listen);
+    });
+  }
   std::vector<std::string> addresses() const override { return mux_.addresses(); }
   std::vector<std::string> metrics_addresses() const override { return metrics_mux_.addresses(); }
 
@@ -328,20 +334,18 @@ FrontEndOptions FrontEndOptions::Of(const server::Config& config) {
   return options;
 }
 
-StatusOr<std::unique_ptr<FrontEnd>> FrontEnd::Listen(const FrontEndOptions& options) {
+StatusOr<std::unique_ptr<FrontEnd>> FrontEnd::Listen(const FrontEndOptions& options,
+                                                     FrontEnd* predecessor) {
   auto front_end = std::make_unique<FrontEndImpl>(options);
-  const auto bind = [](PortMux* mux, const std::string& url, const PortMux::ListenOptions& listen) {
-    return mux->Open(url, listen);
-  };
-  RETURN_IF_ERROR(front_end->OpenAll(bind));
+  RETURN_IF_ERROR(front_end->Bind(static_cast<FrontEndImpl*>(predecessor)));
   return front_end;
 }
 
 StatusOr<std::unique_ptr<FrontEnd>> FrontEnd::ServeWithoutMember(
-    FrontEndOptions options, const std::function<std::string()>& reason) {
+    FrontEndOptions options, const std::function<std::string()>& reason, FrontEnd* predecessor) {
   options.event_loops = 1;
   options.tls.alpn.clear();
-  ASSIGN_OR_RETURN(std::unique_ptr<FrontEnd> front_end, Listen(options));
+  ASSIGN_OR_RETURN(std::unique_ptr<FrontEnd> front_end, Listen(options, predecessor));
   static_cast<FrontEndImpl&>(*front_end).StartWithoutMember(reason);
   return front_end;
 }

@@ -97,6 +97,8 @@ class EtcdServer final : public Server {
   void StartPeers() { peers_.Start(); }
   // Returns true once the member's attributes are applied. The non-blocking form of WaitReady.
   bool ready() const { return publisher_.ready(); }
+  // Makes WaitReady return, so that a member without a quorum can be stopped.
+  void CancelWaitReady() { publisher_.Stop(); }
   ReplicatedState& state() { return *state_; }
   Index applied() const { return apply_.applied(); }
   // For a caller on the thread that steps the raft loop.
