@@ -34,6 +34,7 @@ kvorum_library(kvorum_features
     join/members.cc
     join/messages.cc
     join/open_member.cc
+    join/recovery.cc
     join/replaced_members.cc
     join/replacement.cc
     join/replacement_status.cc

@@ -11,6 +11,7 @@
 #include "features/backup/catalog/catalog.h"
 #include "features/backup/restore/latest_timeline.h"
 #include "features/backup/restore/missing_entries.h"
+#include "features/backup/restore/reporting.h"
 
 namespace kvorum {
 namespace {
@@ -20,18 +21,27 @@ using BootstrapFlags = backup::Options::Bootstrap;
 // The highest revision that `snapshot restore` and the import of a snapshot accept.
 constexpr int64_t kMaxBumpedRevision = int64_t{1} << 62;
 
+struct FlagNames {
+  const char* timeline;
+  const char* revision;
+  const char* or_start_empty;
+};
+constexpr FlagNames kServerFlagNames = {"--backup-restore-timeline", "--backup-restore-revision",
+                                        ", or pass --backup-bootstrap=empty"};
+constexpr FlagNames kCommandFlagNames = {"--timeline", "--to-revision", ""};
+
 // REQUIRES: `timelines` is not empty.
 StatusOr<std::string> ChooseTimeline(backup::ObjectStore& store,
                                      const std::vector<std::string>& timelines,
-                                     const std::string& wanted) {
+                                     const std::string& wanted, const FlagNames& flags) {
   if (wanted == BootstrapFlags::kLatestTimeline || (wanted.empty() && timelines.size() == 1)) {
-    RETURN_IF_ERROR(backup::CheckLatestEndsLast(store, timelines), "--backup-restore-timeline");
+    RETURN_IF_ERROR(backup::CheckLatestEndsLast(store, timelines), flags.timeline);
     return timelines.back();
   }
   if (wanted.empty()) {
     return absl::FailedPreconditionError(
         StrCat("the backup has ", timelines.size(), " timelines, of which the latest is ",
-               timelines.back(), "; set --backup-restore-timeline to a name or to 'latest'"));
+               timelines.back(), "; set ", flags.timeline, " to a name or to 'latest'"));
   }
   if (std::ranges::find(timelines, wanted) != timelines.end()) return wanted;
   return absl::NotFoundError(StrCat("the backup has no timeline ", wanted));
@@ -39,12 +49,13 @@ StatusOr<std::string> ChooseTimeline(backup::ObjectStore& store,
 
 // Returns the last entry of the timeline. If that is not restorable, an operator must accept the
 // loss, because the missing objects may still exist elsewhere.
-StatusOr<Index> EndOfTimeline(backup::ObjectStore& store, const std::string& timeline) {
+StatusOr<Index> EndOfTimeline(backup::ObjectStore& store, const std::string& timeline,
+                              const FlagNames& flags) {
   ASSIGN_OR_RETURN(const auto bases, backup::ListBases(store, timeline));
   if (bases.empty()) {
     return absl::FailedPreconditionError(
         StrCat("timeline ", timeline, " has no base snapshot and cannot be restored; name another ",
-               "with --backup-restore-timeline, or pass --backup-bootstrap=empty"));
+               "with ", flags.timeline, flags.or_start_empty));
   }
   ASSIGN_OR_RETURN(const backup::Chain chain, backup::FollowChain(store, timeline, bases.back()));
   ASSIGN_OR_RETURN(const auto missing, backup::FindMissingEntries(store, timeline, chain.last));
@@ -52,7 +63,7 @@ StatusOr<Index> EndOfTimeline(backup::ObjectStore& store, const std::string& tim
   return absl::FailedPreconditionError(
       StrCat("entries ", missing->first.value(), " to ", missing->last.value(), " of timeline ",
              timeline, " are missing; to restore the state before them, without any later write, ",
-             "pass --backup-restore-revision=", chain.revision.value()));
+             "pass ", flags.revision, "=", chain.revision.value()));
 }
 
 std::string ProgressText(const backup::RestoreProgress& progress) {
@@ -83,6 +94,9 @@ StatusOr<std::string> BackupBootstrap::ChoosePoint() {
         StrCat("cannot determine whether a backup exists: ", timelines.status().message()));
   }
   if (timelines->empty()) {
+    if (for_command_) {
+      return absl::NotFoundError("there is no backup at --backup-url; check the URL and its mount");
+    }
     const bool named =
         !options_.timeline.empty() && options_.timeline != BootstrapFlags::kLatestTimeline;
     if (named || options_.revision != 0) {
@@ -99,12 +113,13 @@ StatusOr<std::string> BackupBootstrap::ChoosePoint() {
         StrCat("no member has data, but there is a backup at --backup-url (latest timeline: ",
                timelines->back(), ")"));
   }
-  ASSIGN_OR_RETURN(timeline_, ChooseTimeline(store, *timelines, options_.timeline));
+  const FlagNames& flags = for_command_ ? kCommandFlagNames : kServerFlagNames;
+  ASSIGN_OR_RETURN(timeline_, ChooseTimeline(store, *timelines, options_.timeline, flags));
   if (options_.revision > 0) {
     point_ = {.revision = Revision(options_.revision)};
     return StrCat("revision ", options_.revision, " of timeline ", timeline_);
   }
-  ASSIGN_OR_RETURN(const Index end, EndOfTimeline(store, timeline_));
+  ASSIGN_OR_RETURN(const Index end, EndOfTimeline(store, timeline_, flags));
   point_ = {.index = end};
   return StrCat("entry ", end.value(), " of timeline ", timeline_);
 }
@@ -125,7 +140,8 @@ StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
   request.on_progress = [&](const backup::RestoreProgress& progress) {
     return on_progress(ProgressText(progress));
   };
-  request.on_warning = [](const std::string& warning) {
+  request.on_warning = [&file](const std::string& warning) {
+    file.warnings.push_back(warning);
     LOG_WARN("the restore found a problem in the backup", {"detail", warning});
   };
   const auto log_retry = [](const Status& error) {
@@ -140,12 +156,42 @@ StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
       StrCat("timeline ", timeline_, " at entry ", restored.index.value(), ", revision ", revision);
   if (options_.bump_revision == 0) return file;
   if (options_.bump_revision > kMaxBumpedRevision - revision) {
-    return absl::InvalidArgumentError(
-        "--backup-restore-bump-revision would exceed the maximum revision");
+    return absl::InvalidArgumentError("the revision bump would exceed the maximum revision");
   }
   file.bump_to = Revision(revision + options_.bump_revision);
   StrAppend(&file.origin, " bumped to ", file.bump_to->value());
   return file;
+}
+
+std::unique_ptr<join::BackupSource> BackupBootstrap::ForCommand(
+    const server::LocalCommand& command) const {
+  const auto revision = [&command](const std::string& flag) {
+    return static_cast<int64_t>(std::min<uint64_t>(command.Number(flag), kMaxBumpedRevision));
+  };
+  const BootstrapFlags options{.mode = BootstrapFlags::Mode::kRestore,
+                               .timeline = command.Text("timeline"),
+                               .revision = revision("to-revision"),
+                               .bump_revision = revision("bump-revision")};
+  auto source =
+      std::make_unique<BackupBootstrap>(options, &target_, &env_, &clock_, memory_limit_bytes_);
+  source->for_command_ = true;
+  return source;
+}
+
+StatusOr<std::string> BackupBootstrap::DescribeTimelines() {
+  backup::ObjectStore& store = *target_.store;
+  ASSIGN_OR_RETURN(const auto timelines, backup::ListTimelines(store));
+  std::string text = StrCat("Timelines in the backup: ", timelines.size());
+  for (const std::string& timeline : timelines) {
+    StrAppend(&text, "\n  ", timeline);
+    ASSIGN_OR_RETURN(const auto newest,
+                     backup::ListNewestSegments(store, timeline, Index(0), /*limit=*/1));
+    for (const backup::SegmentName& end : newest) {
+      StrAppend(&text, " ends at ", backup::TimestampText(end.time), ", entry ", end.last.value(),
+                ", revision ", end.revision.value());
+    }
+  }
+  return text;
 }
 
 }  // namespace kvorum

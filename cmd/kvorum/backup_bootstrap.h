@@ -3,6 +3,7 @@
 // target, for a member that is about to found a cluster.
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -30,6 +31,8 @@ class BackupBootstrap final : public join::BackupSource {
   StatusOr<std::string> ChoosePoint() override;
   StatusOr<join::RestoredFile> Restore(const std::string& dir,
                                        const OnProgress& on_progress) override;
+  std::unique_ptr<BackupSource> ForCommand(const server::LocalCommand& command) const override;
+  StatusOr<std::string> DescribeTimelines() override;
 
  private:
   const backup::Options::Bootstrap options_;
@@ -37,6 +40,7 @@ class BackupBootstrap final : public join::BackupSource {
   Env& env_;
   const Clock& clock_;
   const int64_t memory_limit_bytes_;
+  bool for_command_ = false;  // If set, errors name the flags of kvorumutl.
   bool warned_empty_ = false;
   // The last choice.
   std::string timeline_;

@@ -7,6 +7,7 @@
 #include "base/net/lookup_host.h"
 #include "cmd/kvorum/backup_bootstrap.h"
 #include "cmd/kvorum/check_config.h"
+#include "cmd/kvorum/recovery_inbox.h"
 #include "cmd/kvorum/upgrade_guard.h"
 #include "features/activity/activity_service.h"
 #include "features/audit/attach.h"
@@ -130,6 +131,12 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::JoinCluster(
     hooks.backup = &bootstrap.emplace(flags_.backup.bootstrap, backup_target_.get(), deps.env,
                                       deps.clock, config.memory_limit_bytes);
   }
+  std::optional<RecoveryInbox> inbox;
+  hooks.take_recovery = [&] {
+    if (!inbox) inbox.emplace(server::DataPaths::Of(config).member);
+    return waiting ? inbox->Take() : nullptr;  // /livez must respond during a recovery.
+  };
+  hooks.on_recovered = [this](auto request) { backup_recovery_ = std::move(request); };
   return join::OpenMember(config, deps, flags_.join, &*join_port_, hooks);
 }
 
@@ -167,6 +174,14 @@ void Features::Register(api::Registry& registry) {
     registry.Add(std::make_unique<prefix_quota::PrefixQuotaCheck>(host.server, *prefix_quotas_));
   }
   if (flags_.console) registry.Add(std::make_unique<console::ConsoleEndpoint>(context.server));
+}
+
+void Features::OnServing() {
+  relay_.Start();
+  if (const auto request = std::exchange(backup_recovery_, nullptr)) {
+    request->Say("The cluster serves. Other hosts join by themselves; check `kvorumctl status`.");
+    request->Finish(absl::OkStatus());
+  }
 }
 
 void Features::OnStopped() { upgrade_guard_->RecordStop(); }

@@ -14,6 +14,7 @@
 #include "features/join/transport_port.h"
 #include "features/prefix_quota/prefix_quotas.h"
 #include "features/relay/relay.h"
+#include "server/datadir/local_request.h"
 #include "server/etcdserver/etcd_server.h"
 
 namespace kvorum {
@@ -51,7 +52,7 @@ class Features {
   // The value of FrontEndOptions::extend.
   void Register(api::Registry& registry);
   // These follow FrontEnd::Start and precede FrontEnd::Shutdown.
-  void OnServing() { relay_.Start(); }
+  void OnServing();
   void OnStopping() { relay_.Stop(); }
   // One of these is called after the member has stopped: OnRemoved if the cluster has removed it.
   // If RestartsAfterRemoval, the next start then finds out whether the member may join again.
@@ -69,6 +70,8 @@ class Features {
   relay::Relay relay_;
   std::optional<join::TransportPort> join_port_;   // Empty without --auto-join.
   std::unique_ptr<backup::Target> backup_target_;  // Null without --backup-url.
+  // The request that has created this member from the backup, until the member serves.
+  std::shared_ptr<server::LocalRequest> backup_recovery_;
 
   // Set by OpenMember. The pointers are null without their flags.
   std::optional<server::ExtensionHost> host_;

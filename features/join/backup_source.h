@@ -1,13 +1,16 @@
 #pragma once
 // BackupSource tells a founding member whether its cluster starts from a backup, and restores it.
-// cmd/kvorum/backup_bootstrap.h implements it. Both methods block on the network.
+// cmd/kvorum/backup_bootstrap.h implements it. Its methods block on the network.
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/status.h"
 #include "base/types.h"
+#include "server/datadir/local_request.h"
 
 namespace kvorum::join {
 
@@ -17,6 +20,7 @@ struct RestoredFile {
   // Describes the data. Founders with the same text get the same state. It is not empty.
   std::string origin;
   std::optional<Revision> bump_to;  // As in RestoreChanges (server/bootstrap/restored_directory.h).
+  std::vector<std::string> warnings;
 };
 
 class BackupSource {
@@ -32,6 +36,12 @@ class BackupSource {
   // Writes a snapshot file, with its SHA-256, into the empty directory `dir`.
   // REQUIRES: the last call of ChoosePoint has returned a point.
   virtual StatusOr<RestoredFile> Restore(const std::string& dir, const OnProgress& on_progress) = 0;
+
+  // Returns a source that restores what the flags of `kvorumutl recover-from-backup` select. It
+  // never chooses an empty start.
+  virtual std::unique_ptr<BackupSource> ForCommand(const server::LocalCommand& command) const = 0;
+  // Returns a text for the operator, which changes whenever a timeline begins or grows.
+  virtual StatusOr<std::string> DescribeTimelines() = 0;
 };
 
 }  // namespace kvorum::join

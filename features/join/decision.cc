@@ -42,16 +42,6 @@ const State& BestInformed(const std::vector<Responder>& peers) {
 
 constexpr std::string_view kOriginSeparator = " with the data of ";
 
-// The hash for a restored cluster includes the invalid ID 0. No member, whatever its release and
-// flags, can therefore mistake it for a cluster whose founders write an empty WAL.
-ClusterId ClusterIdOf(const std::vector<server::MemberInfo>& founders, bool restored) {
-  std::vector<MemberId> ids;
-  ids.reserve(founders.size() + 1);
-  if (restored) ids.emplace_back(0);
-  for (const server::MemberInfo& member : founders) ids.push_back(member.id);
-  return server::ComputeClusterId(std::move(ids));
-}
-
 class Decider {
  public:
   explicit Decider(const View& view) : view_(view), self_(view.self) {
@@ -86,12 +76,14 @@ class Decider {
   // ---- Helpers ----
 
   // The addresses of disposable hosts pass to other clusters, while lists and peers still name
-  // them.
+  // them. A newcomer does not prefer the cluster that it saw first, which may have been given up.
   void IgnoreOtherClusters() {
     const auto keep_only = [this](const auto& is_kept) {
       if (std::ranges::any_of(clusters_, is_kept)) std::erase_if(clusters_, std::not_fn(is_kept));
     };
-    keep_only([this](const auto& cluster) { return cluster.first == view_.known_cluster; });
+    if (self_.phase != Phase::kEmpty) {
+      keep_only([this](const auto& cluster) { return cluster.first == view_.known_cluster; });
+    }
     keep_only([](const auto& cluster) {
       return std::ranges::any_of(cluster.second,
                                  [](const Responder& peer) { return peer.response->same_token; });
@@ -529,6 +521,16 @@ std::string ConfirmationText(const View& view) {
   return view.origin->empty() ? list : StrCat(list, kOriginSeparator, *view.origin);
 }
 
+// The hash for a restored cluster includes the invalid ID 0. No member, whatever its release and
+// flags, can therefore mistake it for a cluster whose founders write an empty WAL.
+ClusterId ClusterIdOf(const std::vector<server::MemberInfo>& founders, bool restored) {
+  std::vector<MemberId> ids;
+  ids.reserve(founders.size() + 1);
+  if (restored) ids.emplace_back(0);
+  for (const server::MemberInfo& member : founders) ids.push_back(member.id);
+  return server::ComputeClusterId(std::move(ids));
+}
+
 bool AreFounders(const std::vector<server::MemberInfo>& members, ClusterId cluster) {
   return !members.empty() && ClusterIdOf(members, /*restored=*/false) == cluster;
 }
@@ -550,20 +552,23 @@ std::string_view NextStep(Reason reason) {
       return "check the list of members or the SRV records, and --auto-join-expect";
     case Reason::kNotListed:
       return "start the existing cluster, and check that it accepts this member's peer "
-             "certificate; to create a new cluster instead, add this member to the list";
+             "certificate; to create a new cluster instead, add this member to the list. "
+             "If all data is lost, run `kvorumutl recover-from-backup` on one host";
     case Reason::kSingleMember:
       return "list the other members in --initial-cluster, or pass --auto-join-bootstrap to create "
              "a new single-member cluster";
     case Reason::kPeerUnreachable:
       return "start that member, and check its DNS name and certificates; if it is gone "
-             "permanently, remove it from the list and restart this member";
+             "permanently, remove it from the list and restart this member. If all data is lost, "
+             "run `kvorumutl recover-from-backup` on one host; see docs/restore.md";
     case Reason::kSettingsDiffer:
       return "give all members the same --initial-cluster, --initial-cluster-token and "
              "--max-learners, and each its own --name";
     case Reason::kPeerHasData:
       return "recover the cluster from that member or from a backup; see docs/corruption.md";
     case Reason::kDifferentClusters:
-      return "list the cluster's current members in --initial-cluster, and restart this member; if "
+      return "if members from before a recovery have returned, stop them. Otherwise "
+             "list the cluster's current members in --initial-cluster, and restart this member; if "
              "another cluster uses one of these addresses, remove the address from that cluster, "
              "and give each cluster its own --initial-cluster-token";
     case Reason::kUnsupportedMember:
@@ -581,8 +586,8 @@ std::string_view NextStep(Reason reason) {
              "that only the lost members had are lost; see docs/auto-join.md#quorum-loss";
     case Reason::kClusterExists:
       return "check that the volumes of all members are mounted, restart the members that started "
-             "without them, and start the others; only if all data is lost, remove "
-             "--cluster-exists to restore the backup or to start empty";
+             "without them, and start the others; only if all data is lost, run `kvorumutl "
+             "recover-from-backup` on one host; see docs/restore.md";
     case Reason::kIdUnverified:
       return "if this persists, start those members; if they are permanently lost, see "
              "docs/auto-join.md#quorum-loss";

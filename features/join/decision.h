@@ -80,6 +80,8 @@ std::string ListText(const server::InitialCluster& list);
 // Returns what a founder confirms: its list, and the origin of the data if there is any.
 // REQUIRES: view.origin is set.
 std::string ConfirmationText(const View& view);
+// Returns the ID of a new cluster. `restored` tells whether it starts from a backup.
+ClusterId ClusterIdOf(const std::vector<server::MemberInfo>& founders, bool restored);
 // Returns true if `members` are exactly the founders of `cluster`, and it started empty.
 bool AreFounders(const std::vector<server::MemberInfo>& members, ClusterId cluster);
 // Like AreFounders, for a cluster that started from a backup.

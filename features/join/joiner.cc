@@ -60,9 +60,14 @@ class Joiner::Responder {
 
   StatusOr<std::string> Respond(const std::string& bytes) {
     ASSIGN_OR_RETURN(const Request request, ParseRequest(bytes));
-    if (request.sender.has_data) AddOthers(request.sender.peer_urls);
+    if (request.sender.has_data || request.sender.recovering) AddOthers(request.sender.peer_urls);
     absl::MutexLock lock(&mutex_);
-    return Encode(Response{.sender = state_, .same_token = request.token_digest == token_digest_});
+    Response response{.sender = state_, .same_token = request.token_digest == token_digest_};
+    if (request.sender.recovering) {
+      response.known_urls.assign(others_.begin(), others_.end());
+      response.known_urls.resize(std::min(others_.size(), kMaxListItems));
+    }
+    return Encode(response);
   }
 
   void AddOthers(const std::vector<std::string>& urls) {
@@ -75,6 +80,13 @@ class Joiner::Responder {
         state_.confirmed_list.clear();
       }
     }
+  }
+
+  // Adds the peers that `response` names.
+  void Learn(const Response& response) {
+    AddOthers(response.known_urls);
+    if (!response.sender.has_data) return;
+    for (const server::MemberInfo& member : response.sender.members) AddOthers(member.peer_urls);
   }
 
   // Forgets all other peers. A newcomer may wait for months, while the hosts come and go.
@@ -454,12 +466,12 @@ Status Joiner::DetermineOrigin() {
     return absl::AbortedError(StrCat("the backup has changed since this member restored ",
                                      restored_point_, "; another cluster may still write to it"));
   }
-  if (!restored_file_ && !point.empty()) return RestoreBackup(point);
+  if (!restored_file_ && !point.empty()) return RestoreBackup(*deps_.hooks.backup, point);
   view_.origin = restored_file_ ? restored_file_->origin : "";
   return absl::OkStatus();
 }
 
-Status Joiner::RestoreBackup(const std::string& point) {
+Status Joiner::RestoreBackup(BackupSource& backup, const std::string& point) {
   const server::DataPaths paths = server::DataPaths::Of(config_);
   RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, paths));
   RETURN_IF_ERROR(CreateDurableDirs(*deps_.env, RestoreDir(paths)));
@@ -467,13 +479,14 @@ Status Joiner::RestoreBackup(const std::string& point) {
   RETURN_IF_ERROR(Wait(Reason::kRestoring, point).status());
   TimePoint next_report = deps_.clock->Now() + kRestoreLogInterval;
   StatusOr<RestoredFile> file =
-      deps_.hooks.backup->Restore(RestoreDir(paths), [&](const std::string& progress) -> Status {
-        if (responder_->others() != view_.others) {
+      backup.Restore(RestoreDir(paths), [&](const std::string& progress) -> Status {
+        if (!recovery_ && responder_->others() != view_.others) {
           return absl::CancelledError("a member of a cluster has contacted this member");
         }
         if (deps_.clock->Now() < next_report) return absl::OkStatus();
         next_report = deps_.clock->Now() + kRestoreLogInterval;
         logged_reason_.reset();
+        if (recovery_) recovery_->request()->Say("Restoring: " + progress);
         return Wait(Reason::kRestoring, StrCat(point, ": ", progress)).status();
       });
   if (!file.ok()) {
@@ -482,6 +495,80 @@ Status Joiner::RestoreBackup(const std::string& point) {
   }
   restored_file_ = *std::move(file);
   restored_point_ = point;
+  return absl::OkStatus();
+}
+
+// ---- Recovery from a total loss -----------------------------------------------------------------
+
+void Joiner::BeginRecovery() {
+  const std::shared_ptr<server::LocalRequest> request = deps_.hooks.take_recovery();
+  if (request == nullptr) return;
+  if (deps_.hooks.backup == nullptr) {
+    return request->Finish(absl::FailedPreconditionError(
+        "this server has no --backup-url; to restore a snapshot, see docs/restore.md"));
+  }
+  if (view_.self.phase != Phase::kEmpty) {
+    return request->Finish(absl::FailedPreconditionError(
+        "this host has a WAL, which a recovery never replaces. If its data is useless, stop the "
+        "server, move its directories aside, start it, and repeat the command"));
+  }
+  next_lookup_ = deps_.clock->Now();
+  SetRecovery(Recovery(request, deps_.hooks.backup->ForCommand(request->command())));
+}
+
+void Joiner::SetRecovery(std::optional<Recovery> recovery) {
+  recovery_ = std::move(recovery);
+  restored_file_.reset();
+  RemoveRestoreFiles(*deps_.env, server::DataPaths::Of(config_)).IgnoreError();
+  view_.origin.reset();
+  view_.proposed.clear();
+  view_.self.confirmed_list.clear();
+  view_.self.recovering = recovery_.has_value();
+  responder_->Publish(view_.self, view_.others);
+}
+
+StatusOr<Duration> Joiner::ContinueRecovery() {
+  using Action = Recovery::Action;
+  const std::shared_ptr<server::LocalRequest> request = recovery_->request();
+  Responses peers = view_.responses;
+  peers.insert(by_address_.begin(), by_address_.end());
+  const StatusOr<Action> action = recovery_->Next(peers, is_listed_, restored_file_, *deps_.clock);
+  Status status = action.status();
+  switch (action.value_or(Action::kSurvey)) {
+    case Action::kSurvey:
+      break;
+    case Action::kRestore:
+      request->Say("Restoring the backup, and checking that no cluster writes to it.");
+      status = RestoreBackup(recovery_->backup(), recovery_->point());
+      break;
+    case Action::kWait:
+      return Recovery::kQuietTime / 5;
+    case Action::kFound:
+      status = FoundAlone();
+      if (status.ok()) break;
+      request->Finish(status);
+      return status;  // The next start removes the incomplete files.
+  }
+  if (!status.ok()) {
+    LOG_WARN("auto-join did not recover from the backup", {"error", status});
+    SetRecovery(std::nullopt);
+    request->Finish(status);
+  }
+  return Duration::zero();
+}
+
+Status Joiner::FoundAlone() {
+  record_is_deferred_ = false;
+  RETURN_IF_ERROR(SaveWithNewId(record_, /*promotable=*/true));
+  const std::vector<server::MemberInfo> members = {
+      {.id = record_.id, .name = config_.name, .peer_urls = view_.self.peer_urls}};
+  const ClusterId cluster = ClusterIdOf(members, /*restored=*/true);
+  recovery_->request()->Say(
+      StrCat("Starting cluster ", HexId(cluster), " from ", restored_file_->origin, "."));
+  RETURN_IF_ERROR(
+      CreateLog({.cluster = cluster, .self = record_.id, .members = members}, /*restores=*/true));
+  outcome_.emplace();
+  deps_.hooks.on_recovered(recovery_->request());
   return absl::OkStatus();
 }
 
@@ -518,7 +605,8 @@ void Joiner::ResolveList() {
 }
 
 Responses Joiner::SurveyAndWait(const std::set<std::string>& urls, const Request& request,
-                                Duration timeout, const Addresses& addresses) {
+                                Duration timeout, const Addresses& addresses,
+                                Responses* by_address) {
   Responses result;
   Notification done;
   Survey(
@@ -527,7 +615,7 @@ Responses Joiner::SurveyAndWait(const std::set<std::string>& urls, const Request
         result = std::move(responses);
         done.Notify();
       },
-      addresses);
+      addresses, by_address);
   done.Wait();
   return result;
 }
@@ -544,14 +632,24 @@ bool Joiner::SurveyPeers() {
     urls.insert(founder.peer_urls.begin(), founder.peer_urls.end());
   }
   for (const std::string& own : view_.self.peer_urls) urls.erase(own);
+  by_address_.clear();
   view_.responses =
       SurveyAndWait(urls, {.sender = view_.self, .token_digest = responder_->token_digest()},
-                    SurveyTimeout(config_), addresses_);
-  std::erase_if(view_.responses, [this](const auto& entry) {
+                    SurveyTimeout(config_), addresses_, &by_address_);
+  const auto is_self = [this](const auto& entry) {
     // A clone of this directory has the same ID, but other URLs.
     return entry.second.ok() && entry.second->sender.id == view_.self.id &&
            ShareUrl(entry.second->sender.peer_urls, view_.self.peer_urls);
-  });
+  };
+  is_listed_ =
+      std::erase_if(view_.responses, is_self) + std::erase_if(by_address_, is_self) > 0 ||
+      std::ranges::any_of(view_.list, [this](const auto& listed) {
+        return listed.first == config_.name || ShareUrl(listed.second, view_.self.peer_urls);
+      });
+  // One name may lead to two clusters.
+  for (const auto& [address, response] : by_address_) {
+    if (response.ok() && response->same_token) responder_->Learn(*response);
+  }
   for (auto& [url, response] : view_.responses) {
     if (absl::IsUnimplemented(response.status())) {
       const StatusOr<server::Peers::Cluster> cluster = deps_.query_members(url);
@@ -561,10 +659,7 @@ bool Joiner::SurveyPeers() {
                                      .has_data = true,
                                      .members = cluster->members}};
     }
-    if (!response.ok() || !response->sender.has_data) continue;
-    for (const server::MemberInfo& member : response->sender.members) {
-      responder_->AddOthers(member.peer_urls);
-    }
+    if (response.ok()) responder_->Learn(*response);
   }
   return responder_->others() == view_.others;
 }
@@ -584,11 +679,13 @@ StatusOr<bool> Joiner::BindToList() {
 }
 
 StatusOr<Duration> Joiner::Step() {
+  if (deps_.hooks.take_recovery && !recovery_) BeginRecovery();
   RefreshList();
   if (!SurveyPeers()) {
     view_.proposed.clear();
     return Duration::zero();
   }
+  if (recovery_) return ContinueRecovery();
   const Decision decision = Decide(view_);
   if (decision.own_cluster != ClusterId(0)) view_.known_cluster = decision.own_cluster;
   view_.proposed.clear();

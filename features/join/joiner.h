@@ -24,6 +24,7 @@
 #include "features/join/directory.h"
 #include "features/join/join_port.h"
 #include "features/join/options.h"
+#include "features/join/recovery.h"
 #include "server/config.h"
 #include "server/exit_on_corruption.h"
 #include "server/peer/peers.h"
@@ -42,6 +43,10 @@ struct Hooks {
   std::function<void()> on_removed;
   // Consulted before the member founds a cluster. If it is null, a new cluster starts empty.
   BackupSource* backup = nullptr;
+  // Returns a new request of `kvorumutl recover-from-backup`, or null.
+  std::function<std::shared_ptr<server::LocalRequest>()> take_recovery;
+  // Receives that request, unfinished, once the member has its files. Required with take_recovery.
+  std::function<void(std::shared_ptr<server::LocalRequest>)> on_recovered;
 };
 
 // The result of joining, with which the member starts Raft.
@@ -94,7 +99,8 @@ class Joiner {
   void RefreshList();
   void ResolveList();
   Responses SurveyAndWait(const std::set<std::string>& urls, const Request& request,
-                          Duration timeout, const Addresses& addresses = {});
+                          Duration timeout, const Addresses& addresses = {},
+                          Responses* by_address = nullptr);
   // Fills in the responses of `view_`. Returns false if more peers were found meanwhile.
   bool SurveyPeers();
   // Returns false if the ID has confirmed another list, and had to be replaced.
@@ -112,7 +118,13 @@ class Joiner {
   StatusOr<Duration> CheckBackup();
   // Sets view_.origin, or restores the backup so that the next call can set it.
   Status DetermineOrigin();
-  Status RestoreBackup(const std::string& point);
+  Status RestoreBackup(BackupSource& backup, const std::string& point);
+
+  void BeginRecovery();
+  // Starts or ends a recovery, and tells the peers.
+  void SetRecovery(std::optional<Recovery> recovery);
+  StatusOr<Duration> ContinueRecovery();
+  Status FoundAlone();
 
   const Deps deps_;
   const server::Config& config_;
@@ -123,7 +135,9 @@ class Joiner {
   bool record_is_deferred_ = false;  // True if `record_` has not been written yet.
   Status damage_;
   View view_;
-  Addresses addresses_;  // Those of the listed URLs.
+  Addresses addresses_;     // Those of the listed URLs.
+  Responses by_address_;    // The last survey's responses from each of `addresses_`.
+  bool is_listed_ = false;  // Whether the list led to this member in the last survey.
   TimePoint began_;
   TimePoint next_lookup_;
   std::optional<Reason> logged_reason_;
@@ -135,6 +149,7 @@ class Joiner {
   std::string restored_point_;  // The result of BackupSource::ChoosePoint for `restored_file_`.
   Status backup_error_;         // The result of the last check of the backup.
   TimePoint next_backup_check_;
+  std::optional<Recovery> recovery_;
 };
 
 // Returns true for the error with which a start ends after RecordRemoval, if an operator has

@@ -17,8 +17,6 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr size_t kMaxListItems = 128;
-
 // Each array has the order of its enum.
 constexpr std::array<std::string_view, 4> kPhaseNames = {"empty", "prepared", "running", "damaged"};
 constexpr std::array<std::string_view, 5> kVerdictNames = {"wait", "confirm_former", "removed",
@@ -155,6 +153,7 @@ Json JsonOfState(const State& state) {
           {"leader", state.leader.value()},
           {"members", std::move(members)},
           {"confirmed_list", state.confirmed_list},
+          {"recovering", state.recovering},
           {"replaying", state.replaying},
           {"cluster_exists", state.cluster_exists},
           {"size", state.size},
@@ -170,6 +169,7 @@ State ReadState(const FieldReader& in) {
               .has_data = in.Bool("has_data"),
               .leader = MemberId(in.Number("leader")),
               .confirmed_list = in.Text("confirmed_list"),
+              .recovering = in.OptionalBool("recovering"),
               .replaying = in.OptionalBool("replaying"),
               .cluster_exists = in.OptionalBool("cluster_exists"),
               .size = in.OptionalNumber("size"),
@@ -219,6 +219,7 @@ std::string Encode(const Response& response) {
   const bool full = verdict.reason == Reason::kClusterFull;
   return DumpMessage({{"sender", JsonOfState(response.sender)},
                       {"same_token", response.same_token},
+                      {"known_urls", response.known_urls},
                       {"verdict", kVerdictNames.at(static_cast<size_t>(verdict.kind))},
                       {"member", JsonOfMember(verdict.member)},
                       {"reason", NameOf(full ? Reason::kRefused : verdict.reason)},
@@ -251,6 +252,7 @@ StatusOr<Response> ParseResponse(std::string_view json) {
                                 .member = ReadMember(in.Object("member")),
                                 .reason = in.Choice<Reason>("reason", kReasonNames),
                                 .detail = in.Text("detail")}};
+  if (parsed.contains("known_urls")) response.known_urls = in.Texts("known_urls");
   if (in.OptionalBool("cluster_full")) response.verdict.reason = Reason::kClusterFull;
   RETURN_IF_ERROR(error);
   return response;

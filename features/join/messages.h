@@ -16,6 +16,8 @@
 
 namespace kvorum::join {
 
+inline constexpr size_t kMaxListItems = 128;
+
 enum class Phase {
   kEmpty,     // The member has no WAL.
   kPrepared,  // It has a WAL without data, and has not started Raft.
@@ -37,7 +39,8 @@ struct State {
   // In kEmpty: ConfirmationText (decision.h), if the member is willing to found a cluster.
   std::string confirmed_list;
   // Earlier releases send none of these.
-  bool replaying = false;  // In kRunning: `members` may lack changes that the WAL has committed.
+  bool recovering = false;  // In kEmpty: see recovery.h.
+  bool replaying = false;   // In kRunning: `members` may lack changes that the WAL has committed.
   bool cluster_exists = false;     // In kEmpty and kPrepared: it has --cluster-exists.
   uint64_t size = 0;               // --auto-join-size.
   std::vector<MemberId> replaced;  // In kRunning: see replaced_members.h.
@@ -103,6 +106,7 @@ struct Verdict {
 struct Response {
   State sender;
   bool same_token = false;
+  std::vector<std::string> known_urls;  // For a recovering member: the sender's View::others.
   Verdict verdict;
 };
 

@@ -7,6 +7,8 @@
 #include <tuple>
 #include <utility>
 
+#include "base/strings.h"
+
 namespace kvorum::join {
 
 namespace {
@@ -22,14 +24,18 @@ auto RankOf(const StatusOr<Response>& response, MemberId sender) {
 
 class SurveyResults {
  public:
-  SurveyResults(MemberId sender, size_t requests, std::function<void(Responses)> done)
-      : sender_(sender), done_(std::move(done)), missing_(requests) {}
+  SurveyResults(MemberId sender, size_t requests, std::function<void(Responses)> done,
+                Responses* by_address)
+      : sender_(sender), done_(std::move(done)), by_address_(by_address), missing_(requests) {}
 
-  void Add(const std::string& url, const StatusOr<std::string>& body) {
+  void Add(const std::string& url, const std::string& address, const StatusOr<std::string>& body) {
     const StatusOr<Response> response = body.ok() ? ParseResponse(*body) : body.status();
     Responses all;
     {
       absl::MutexLock lock(&mutex_);
+      if (by_address_ != nullptr && !address.empty()) {
+        by_address_->emplace(StrCat(url, " at ", address), response);
+      }
       const auto [known, is_first] = responses_.emplace(url, response);
       if (!is_first && RankOf(response, sender_) > RankOf(known->second, sender_)) {
         known->second = response;
@@ -44,6 +50,7 @@ class SurveyResults {
   const MemberId sender_;
   const std::function<void(Responses)> done_;
   absl::Mutex mutex_;
+  Responses* const by_address_ ABSL_PT_GUARDED_BY(mutex_);
   size_t missing_ ABSL_GUARDED_BY(mutex_);
   Responses responses_ ABSL_GUARDED_BY(mutex_);
 };
@@ -51,7 +58,8 @@ class SurveyResults {
 }  // namespace
 
 void Survey(JoinPort& port, const std::set<std::string>& urls, const Request& request,
-            Duration timeout, std::function<void(Responses)> done, const Addresses& addresses) {
+            Duration timeout, std::function<void(Responses)> done, const Addresses& addresses,
+            Responses* by_address) {
   if (urls.empty()) return done({});
   std::vector<std::pair<std::string, std::string>> targets;
   for (const std::string& url : urls) {
@@ -62,12 +70,12 @@ void Survey(JoinPort& port, const std::set<std::string>& urls, const Request& re
     }
     for (const std::string& address : several->second) targets.emplace_back(url, address);
   }
-  const auto results =
-      std::make_shared<SurveyResults>(request.sender.id, targets.size(), std::move(done));
+  const auto results = std::make_shared<SurveyResults>(request.sender.id, targets.size(),
+                                                       std::move(done), by_address);
   const std::string bytes = Encode(request);
   for (const auto& [url, address] : targets) {
     port.SendJoinRequest(url, address, bytes, timeout,
-                         std::bind_front(&SurveyResults::Add, results, url));
+                         std::bind_front(&SurveyResults::Add, results, url, address));
   }
 }
 

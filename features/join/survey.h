@@ -21,8 +21,10 @@ using Addresses = std::map<std::string, std::vector<std::string>>;
 
 // Calls `done` once, on any thread, when every URL has responded or `timeout` has passed. A URL in
 // `addresses` is surveyed at each of them, and yields the response that says most about a cluster.
+// If `by_address` is not null, it receives each of those responses before `done` is called.
 void Survey(JoinPort& port, const std::set<std::string>& urls, const Request& request,
-            Duration timeout, std::function<void(Responses)> done, const Addresses& addresses = {});
+            Duration timeout, std::function<void(Responses)> done, const Addresses& addresses = {},
+            Responses* by_address = nullptr);
 
 // The unit of all times in the protocol.
 inline Duration ElectionTimeout(const server::Config& config) {

@@ -10,11 +10,13 @@ kvorum_test(join_test PROGRAM features_tests
     join/joiner_test.cc
     join/messages_test.cc
     join/newcomer_test.cc
+    join/recovery_test.cc
     join/replacement_test.cc
     join/settings_test.cc
   DEPS kvorum_features kvorum_testing
   SLOW_CASES
     JoinerTest.*AfterACrashAtAnyPoint
+    TotalLossTest.*AfterAnyCrash
     BackupJoinerTest.*SurvivesACrashAtEveryStep)
 kvorum_test(leadership_test PROGRAM features_tests
   SOURCES leadership/starvation_policy_test.cc leadership/transfer_policy_test.cc

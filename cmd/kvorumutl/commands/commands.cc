@@ -73,6 +73,13 @@ cli::Command EtcdutlCommands(const std::string& name) {
     root.commands.push_back(CheckCommand());
     root.commands.push_back(ExportCommand());
     root.commands.push_back(RecoveryCommand(
+        "recover-from-backup", "Starts a new cluster from the backup after all members are lost",
+        {{.name = "timeline", .help = "Timeline to use, or latest; required if there are several"},
+         {.name = "to-revision",
+          .kind = cli::FlagKind::kUint,
+          .initial = "0",
+          .help = "Stop right after the write that created this revision (default: latest)"}}));
+    root.commands.push_back(RecoveryCommand(
         "recover-quorum", "Makes a running survivor the only member of its cluster"));
     root.commands.push_back(UsageCommand());
   }

@@ -103,6 +103,36 @@ TEST_F(BackupBootstrapTest, WritesInAGapAtTheEndAreNotDroppedSilently) {
   EXPECT_THAT(Choose({.mode = kRestore}).value(), HasSubstr("entry 500"));
 }
 
+TEST_F(BackupBootstrapTest, ACommandIgnoresTheServersFlagsAndNeverGuesses) {
+  const BackupBootstrap source({.mode = Flags::Mode::kEmpty, .timeline = "latest"}, &target_,
+                               &PosixEnv(), &SystemClock());
+  const auto choose = [&source](const std::map<std::string, std::string>& flags) {
+    const StatusOr<std::string> point = source.ForCommand({.flags = flags})->ChoosePoint();
+    return point.value_or(point.status().ToString());
+  };
+  EXPECT_THAT(choose({}), HasSubstr("no backup"));
+  AddBase(kOlder, 4);
+  AddSegment(kOlder, 5, 9);
+  AddSegment(kOlder, 12, 20);
+  AddBase(kNewer, 4);
+  EXPECT_THAT(choose({}), HasSubstr("set --timeline"));
+  EXPECT_THAT(choose({{"timeline", kOlder}}), HasSubstr("pass --to-revision=9"));
+  EXPECT_EQ(choose({{"timeline", kOlder}, {"to-revision", "9"}}),
+            std::string("revision 9 of timeline ") + kOlder);
+}
+
+TEST_F(BackupBootstrapTest, TheDescriptionChangesWhenAnyTimelineBeginsOrGrows) {
+  BackupBootstrap source({}, &target_, &PosixEnv(), &SystemClock());
+  AddSegment(kOlder, 5, 9);
+  const std::string first = source.DescribeTimelines().value();
+  EXPECT_EQ(source.DescribeTimelines().value(), first);
+  AddBase(kNewer, 4);
+  const std::string second = source.DescribeTimelines().value();
+  EXPECT_NE(second, first);
+  AddSegment(kOlder, 10, 10);
+  EXPECT_NE(source.DescribeTimelines().value(), second);
+}
+
 TEST_F(BackupBootstrapTest, LatestIsAmbiguousIfAnOlderTimelineEndsLater) {
   const auto write = [this](const char* timeline, uint64_t index, int second, uint64_t request) {
     Add(backup::SegmentName{.first = Index(index),

@@ -30,9 +30,9 @@ class JoinerTest : public testing::Test {
  protected:
   struct Host : JoinPort {
     void ServeJoins(Handlers given) override { handlers = std::move(given); }
-    void SendJoinRequest(const std::string& url, const std::string&, std::string request, Duration,
-                         Done done) override {
-      done(test->Deliver(url, request));
+    void SendJoinRequest(const std::string& url, const std::string& address, std::string request,
+                         Duration, Done done) override {
+      done(test->Deliver(address.empty() ? url : address, request));
     }
     server::DataPaths paths() const { return server::DataPaths::Of(config); }
     bool HasWal() { return wal::Exists(*env, paths().wal); }
@@ -70,6 +70,15 @@ class JoinerTest : public testing::Test {
     }
     running_.clear();
     cluster_ = HealthyCluster(3);
+  }
+  // Gives host `n` a list with one name, which resolves to `hosts`. Their URLs serve as addresses.
+  void UseSeed(uint64_t n, const std::vector<uint64_t>& hosts) {
+    hosts_[n].config.initial_cluster = "seed=http://seed:2380";
+    hosts_[n].hooks.resolve = [hosts](const std::string&) {
+      std::vector<std::string> addresses(hosts.size());
+      std::ranges::transform(hosts, addresses.begin(), UrlOf);
+      return addresses;
+    };
   }
   void Stop(uint64_t n) { hosts_[n].joiner.reset(); }
   void Wipe(uint64_t n) {
@@ -205,20 +214,20 @@ class JoinerTest : public testing::Test {
     if (const auto member = running_.find(n); member != running_.end()) {
       if (!member->second.has_flag) return absl::UnimplementedError("404");
       ASSIGN_OR_RETURN(const Request request, ParseRequest(bytes));
-      return Encode(
-          Response{.sender = {.phase = Phase::kRunning,
-                              .id = MemberId(n),
-                              .name = NameOfMember(n),
-                              .peer_urls = {url},
-                              .cluster = member->second.cluster,
-                              .has_data = true,
-                              .leader = cluster_.self,
-                              .members = member->second.stale_members.value_or(Listing().members),
-                              .replaying = member->second.replaying,
-                              .size = cluster_.size,
-                              .replaced = member->second.replaced},
-                   .same_token = request.token_digest == cluster_.token_digest,
-                   .verdict = request.join ? Lead(request) : Verdict()});
+      return Encode(Response{
+          .sender = {.phase = Phase::kRunning,
+                     .id = MemberId(n),
+                     .name = NameOfMember(n),
+                     .peer_urls = {url},
+                     .cluster = member->second.cluster,
+                     .has_data = true,
+                     .leader = cluster_.self,
+                     .members = member->second.stale_members.value_or(Listing().members),
+                     .replaying = member->second.replaying,
+                     .size = cluster_.size,
+                     .replaced = member->second.replaced},
+          .same_token = member->second.has_token && request.token_digest == cluster_.token_digest,
+          .verdict = request.join ? Lead(request) : Verdict()});
     }
     StatusOr<std::string> response = absl::UnavailableError("connection refused");
     if (hosts_[n].joiner) {
@@ -237,6 +246,7 @@ class JoinerTest : public testing::Test {
     std::optional<std::vector<server::MemberInfo>> stale_members;
     bool replaying = false;
     std::vector<MemberId> replaced;
+    bool has_token = true;
   };
   ManualClock clock_;
   const std::unique_ptr<Random> random_ = NewSeededRandom(1);

@@ -13,9 +13,9 @@
 #include "base/sha256.h"
 #include "features/join/members.h"
 #include "features/join/restored_member.h"
-#include "mvcc/boltfile/writer.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/start_plan.h"
+#include "tests/features/join/fake_backup.h"
 #include "tests/features/join/joiner_fixture.h"
 #include "tests/testing/captured_log.h"
 #include "tests/testing/expect_ok.h"
@@ -818,51 +818,6 @@ TEST_F(JoinerTest, TheInitialClusterStateIsIgnored) {
 }
 
 // ---- A first start from a backup ----
-
-// A backup whose every point is one empty database.
-class FakeBackup final : public BackupSource {
- public:
-  explicit FakeBackup(const std::unique_ptr<FaultEnv>* env) : env_(env) {}
-
-  StatusOr<std::string> ChoosePoint() override {
-    ++checks;
-    return point;
-  }
-  StatusOr<RestoredFile> Restore(const std::string& dir, const OnProgress& on_progress) override {
-    ++restores;
-    const RestoredFile file{.path = JoinPath(dir, "snapshot"), .origin = point.value()};
-    during_restore();
-    RETURN_IF_ERROR(on_progress("halfway"));
-    RETURN_IF_ERROR((*env_)->WriteFile(file.path, SnapshotBytes()));
-    return file;
-  }
-
-  StatusOr<std::string> point = "point 1";
-  std::function<void()> during_restore = [] {};
-  int checks = 0;
-  int restores = 0;
-
- private:
-  static std::string SnapshotBytes() {
-    const auto feed = [](mvcc::boltfile::Writer& writer) {
-      EXPECT_OK(writer.StartBucket("key"));
-      EXPECT_OK(writer.StartBucket("meta"));
-      return writer.Finish().value();
-    };
-    mvcc::boltfile::Writer sizing;
-    std::string bytes;
-    mvcc::boltfile::Writer writer(feed(sizing), [&bytes](std::string_view chunk) {
-      bytes += chunk;
-      return absl::OkStatus();
-    });
-    feed(writer);
-    Sha256 sum;
-    sum.Update(bytes);
-    return bytes + sum.Finish();
-  }
-
-  const std::unique_ptr<FaultEnv>* env_;
-};
 
 class BackupJoinerTest : public JoinerTest {
  protected:

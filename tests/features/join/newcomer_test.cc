@@ -56,8 +56,22 @@ TEST_F(NewcomerTest, IgnoresAnotherClusterThatTakesOverAnAddressWhileItWaits) {
   Start(4);
   Run();
   ExpectWaiting(4, "cluster_full");
-  running_[5] = {.cluster = ClusterId(0xc2)};
+  running_[5] = {.cluster = ClusterId(0xc2), .has_token = false};
   cluster_.size = 5;
+  Run();
+  ExpectJoined(4);
+}
+
+TEST_F(NewcomerTest, JoinsNeitherOfTwoClustersBehindOneName) {
+  UseSeed(4, {1, 5});
+  Start(4);
+  Run();
+  ExpectWaiting(4, "cluster_full");
+  running_[5] = {.cluster = ClusterId(0xc2), .stale_members = std::vector{StartedMember(5)}};
+  cluster_.size = 5;
+  Run();
+  ExpectWaiting(4, "different_clusters");
+  running_.erase(5);
   Run();
   ExpectJoined(4);
 }

@@ -1,0 +1,51 @@
+#pragma once
+// RecoveryInbox receives `kvorumutl recover-from-backup` while --auto-join waits, and passes one
+// request at a time to the joiner's thread.
+
+#include <absl/synchronization/mutex.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "server/datadir/local_request.h"
+
+namespace kvorum {
+
+class RecoveryInbox {
+ public:
+  using Request = std::shared_ptr<server::LocalRequest>;
+
+  explicit RecoveryInbox(const std::string& member_dir)
+      : listener_(member_dir, std::bind_front(&RecoveryInbox::Receive, this)) {}
+
+  // Returns null if no request is pending.
+  Request Take() {
+    absl::MutexLock lock(&mutex_);
+    return std::exchange(pending_, nullptr);
+  }
+
+ private:
+  void Receive(const Request& request) {
+    if (request->command().name != "recover-from-backup") {
+      return request->Finish(absl::FailedPreconditionError(
+          "this host has no running member, and waits to join a cluster. Run the command on a "
+          "survivor; if there is none, see docs/restore.md"));
+    }
+    if (!current_.expired()) {
+      return request->Finish(
+          absl::FailedPreconditionError("a recovery is already running on this host"));
+    }
+    current_ = request;
+    absl::MutexLock lock(&mutex_);
+    pending_ = request;
+  }
+
+  absl::Mutex mutex_;
+  Request pending_ ABSL_GUARDED_BY(mutex_);
+  Request::weak_type current_;  // Used only by the listener's thread.
+  server::LocalRequestListener listener_;
+};
+
+}  // namespace kvorum

@@ -1,0 +1,73 @@
+#include "features/join/recovery.h"
+
+#include "base/strings.h"
+
+namespace kvorum::join {
+namespace {
+
+// The token does not matter, because an earlier restore may have changed it.
+Status CheckPeerAllowsRecovery(const std::string& url, const State& peer) {
+  if (peer.has_data) {
+    return absl::FailedPreconditionError(StrCat(
+        url, " has data, which may be newer than the backup. If its cluster has no quorum, see ",
+        "docs/quorum-loss.md. If its data is useless, stop that member. If it belongs to another ",
+        "cluster, remove its address from the list of members, and restart the waiting hosts"));
+  }
+  if (peer.recovering || peer.phase == Phase::kRunning || !peer.members.empty()) {
+    return absl::FailedPreconditionError(
+        StrCat(url, " is already recovering or founding a cluster, which this host will join. If ",
+               "that fails, repeat the command on one host only"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+StatusOr<Recovery::Action> Recovery::Next(const Responses& peers, bool is_listed,
+                                          const std::optional<RestoredFile>& file,
+                                          const Clock& clock) {
+  for (const auto& [url, response] : peers) {
+    if (response.ok()) RETURN_IF_ERROR(CheckPeerAllowsRecovery(url, response->sender));
+  }
+  const TimePoint now = clock.Now();
+  ASSIGN_OR_RETURN(const std::string timelines, backup_->DescribeTimelines());
+  if (point_.empty()) {
+    timelines_ = timelines;
+    quiet_until_ = clock.Now() + kQuietTime;
+    request_->Say(timelines);
+    ASSIGN_OR_RETURN(point_, backup_->ChoosePoint());
+  } else if (timelines != timelines_) {
+    request_->Say(timelines);
+    return absl::FailedPreconditionError(
+        "the backup is still being written, so a cluster is running. Let this host reach that "
+        "cluster, or stop it");
+  }
+
+  const size_t confirmed = reported_.size();
+  const auto report = [this](const std::string& risk, std::string_view detail = "") {
+    if (reported_.insert(risk).second) request_->Say(StrCat(risk, detail));
+  };
+  report(StrCat("The new cluster starts from ", point_, ". All later writes are lost."));
+  for (const auto& [url, response] : peers) {
+    if (!response.ok())
+      report(StrCat("Not reached: ", url, ": "), ToStd(response.status().message()));
+  }
+  if (!is_listed) {
+    report(
+        "Warning: the list of members does not lead to this host. Until it does, other hosts may "
+        "find neither this recovery nor the new cluster.");
+  }
+  if (file) {
+    for (const std::string& warning : file->warnings) report("Warning: " + warning);
+  }
+  if (reported_.size() > confirmed) {
+    RETURN_IF_ERROR(request_->Confirm(
+        "An old member that returns would serve its old data. Are all old members and their "
+        "volumes permanently gone, and should the recovery continue?"));
+    return Action::kSurvey;
+  }
+  if (!file) return Action::kRestore;
+  return now < quiet_until_ ? Action::kWait : Action::kFound;
+}
+
+}  // namespace kvorum::join
