@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kvorum/tests/compat/accidents/volumes"
+	"kvorum/tests/compat/alerts"
 	"kvorum/tests/compat/cluster/netns"
 	"kvorum/tests/compat/peers"
 )
@@ -46,7 +47,7 @@ var procedures = slices.Concat(memberProcedures, volumeProcedures, migrationProc
 	moveProcedures, monitoringProcedures)
 
 func TestProcedures(t *testing.T) {
-	rules, subjects := loadAlertRules(t), []subject{onEtcd, onKvorum, onImage}
+	rules, subjects := alerts.Load(t), []subject{onEtcd, onKvorum, onImage}
 	runTrials(t, len(procedures)*len(subjects), func(number int) {
 		p, s := procedures[number/len(subjects)%len(procedures)], subjects[number%len(subjects)]
 		if p.only == nil || slices.Contains(p.only, s) {
@@ -59,14 +60,14 @@ func TestProcedures(t *testing.T) {
 type procedureTrial struct {
 	*trial
 	subject subject
-	rules   alertRules
+	rules   alerts.Rules
 	flags   []string
 	hosts   []*member // Every member that the trial has created.
 	// discarded holds the keys that the operator has given up by returning to a backup.
 	discarded map[string]bool
 }
 
-func runProcedure(t *testing.T, number int, p procedure, s subject, rules alertRules) {
+func runProcedure(t *testing.T, number int, p procedure, s subject, rules alerts.Rules) {
 	pt := &procedureTrial{subject: s, rules: rules, flags: p.flags, discarded: map[string]bool{}, trial: &trial{
 		T: t, shape: shape{separateWAL: p.separateWAL}, began: time.Now(), custody: custody{},
 		network: netns.New(t, p.size+1), rootFS: volumes.New(t), clients: newClients(t, nil),
@@ -220,6 +221,6 @@ func (pt *procedureTrial) expectNoAlert(activity func(), allowed ...string) {
 		before := scrapeMembers(pt.members)
 		activity()
 		pt.letPass(time.Second) // Background jobs count too.
-		return pt.rules.judge(before, scrapeMembers(pt.members), allowed...)
+		return pt.rules.Judge(before, scrapeMembers(pt.members), allowed...)
 	})
 }
