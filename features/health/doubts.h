@@ -19,7 +19,7 @@ struct Doubt {
 };
 using Doubts = std::vector<Doubt>;
 
-// Reports the doubts that are `ineffective`.
+// Reports the doubts that are `ineffective`. The metric includes those that a feature raises later.
 class IneffectiveSettings final : public server::Extension {
  public:
   IneffectiveSettings(const Doubts& doubts, server::Conditions& conditions);
@@ -27,7 +27,7 @@ class IneffectiveSettings final : public server::Extension {
   void CollectMetrics(metrics::Samples* samples) const override;
 
  private:
-  size_t count_ = 0;
+  const server::Conditions& conditions_;
 };
 
 }  // namespace kvorum::health

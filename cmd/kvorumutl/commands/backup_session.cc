@@ -61,6 +61,9 @@ StatusOr<std::unique_ptr<backup::ObjectStore>> OpenBackupStore(const cli::Invoca
                    backup::OpenObjectStore(
                        invocation.args[0],
                        {.use_proxy_environment = invocation.flags.Bool("use-proxy-environment")}));
+  if (const std::string text = store->Warning(); !text.empty()) {
+    *context.err << "Warning: " << text << "\n";
+  }
   const auto warn = [&context](const Status& error) {
     *context.err << StrCat("Warning: ", error.message(), "; retrying each request for up to ",
                            FormatGoDuration(kRestoreRetryTimeout), "\n");

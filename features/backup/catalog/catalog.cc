@@ -116,20 +116,41 @@ StatusOr<std::vector<Chain>> BuildChains(ObjectStore& store, const std::string& 
   return chains;
 }
 
+// Returns false only if `directory` provably holds nothing but directories and hidden files, such
+// as the folder marker ".keep".
+StatusOr<bool> HoldsObjects(ObjectStore& store, const std::string& directory, int levels = 4) {
+  if (levels == 0) return true;
+  const StatusOr<std::vector<ListedObject>> children = store.List(directory, "");
+  if (absl::IsPermissionDenied(children.status())) return true;
+  RETURN_IF_ERROR(children.status());
+  for (const ListedObject& child : *children) {
+    if (child.name.starts_with('.')) continue;
+    if (!child.is_directory) return true;
+    StatusOr<bool> holds = HoldsObjects(store, StrCat(directory, "/", child.name), levels - 1);
+    if (holds.value_or(true)) return holds;
+  }
+  return false;
+}
+
 }  // namespace
 
-StatusOr<std::vector<std::string>> ListTimelines(ObjectStore& store) {
+StatusOr<std::vector<std::string>> ListTimelines(ObjectStore& store, const std::string& unchecked) {
   ASSIGN_OR_RETURN(const std::vector<ListedObject> children,
                    store.List(std::string(kLayoutDirectory), ""));
   std::vector<std::string> timelines;
   for (const ListedObject& child : children) {
-    if (child.is_directory && TimelineStart(child.name)) timelines.push_back(child.name);
+    if (!child.is_directory || !TimelineStart(child.name)) continue;
+    const std::string path = StrCat(kLayoutDirectory, "/", child.name);
+    ASSIGN_OR_RETURN(const bool exists, child.name <= unchecked ? true : HoldsObjects(store, path));
+    if (exists) timelines.push_back(child.name);
   }
   if (!timelines.empty()) return timelines;
 
   ASSIGN_OR_RETURN(const std::vector<ListedObject> layouts, store.List("", ""));
   for (const ListedObject& layout : layouts) {
-    if (layout.is_directory && ParseLayoutDirectory(layout.name).value_or(0) > kLayout) {
+    if (!layout.is_directory || ParseLayoutDirectory(layout.name).value_or(0) <= kLayout) continue;
+    ASSIGN_OR_RETURN(const bool exists, HoldsObjects(store, layout.name));
+    if (exists) {
       return absl::UnimplementedError(
           StrCat("the backup has the newer layout ", layout.name, "; upgrade kvorum to use it"));
     }

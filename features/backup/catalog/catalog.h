@@ -16,9 +16,12 @@
 
 namespace kvorum::backup {
 
-// These return the oldest first. A listed timeline may hold no object. ListTimelines returns
-// Unimplemented if the target holds only a backup in a newer layout.
-StatusOr<std::vector<std::string>> ListTimelines(ObjectStore& store);
+// Returns the timelines, oldest first, or Unimplemented if the target holds only a newer layout.
+// It omits directories without an object, which some stores list long after a deletion. That costs
+// listings, so the names up to `unchecked` are returned in any case.
+StatusOr<std::vector<std::string>> ListTimelines(ObjectStore& store,
+                                                 const std::string& unchecked = "");
+// These return the oldest first.
 StatusOr<std::vector<BaseName>> ListBases(ObjectStore& store, const std::string& timeline);
 StatusOr<std::vector<CheckpointName>> ListCheckpoints(ObjectStore& store,
                                                       const std::string& timeline);

@@ -20,6 +20,11 @@ namespace {
 // An empty result means that the step is not configured, so the chain continues.
 using ChainStep = std::optional<StatusOr<CredentialProvider>>;
 
+// With these settings, the AWS tools use another identity than the profile's keys.
+constexpr const char* kIdentitySettings[] = {"role_arn", "sso_session", "sso_start_url"};
+constexpr char kIdentityRemedy[] =
+    "use a profile with credential_process = aws configure export-credentials --profile NAME";
+
 class CredentialChain {
  public:
   explicit CredentialChain(const CredentialSettings& settings)
@@ -81,12 +86,26 @@ class CredentialChain {
     StatusOr<AwsProfile> profile = ReadProfile(AwsFile::kCredentials);
     if (profile.ok()) {
       file_profile_ = *std::move(profile);
-      return FromKeysOf(file_profile_);
+      ChainStep keys = FromKeysOf(file_profile_);
+      if (keys && keys->ok()) (*keys)->warning = DescribeIgnoredIdentity();
+      return keys;
     }
     // A file that is being replaced must not select another identity.
     const std::string named = variable_("AWS_SHARED_CREDENTIALS_FILE");
     if (named.empty() || named == "/dev/null") return std::nullopt;
     return WithContext(profile.status(), "AWS_SHARED_CREDENTIALS_FILE");
+  }
+
+  // Refusing such keys would stop a backup that works.
+  std::string DescribeIgnoredIdentity() {
+    AwsProfile config = ReadProfile(AwsFile::kConfig).value_or(AwsProfile());
+    for (const char* const setting : kIdentitySettings) {
+      if (file_profile_[setting].empty() && config[setting].empty()) continue;
+      return StrCat("The backup ignores ", setting, " in the AWS profile ", GoQuote(ProfileName()),
+                    ", and signs with the profile's keys. Remove ", setting, ", or ",
+                    kIdentityRemedy, ".");
+    }
+    return "";
   }
 
   ChainStep FromProfile() {
@@ -98,12 +117,10 @@ class CredentialChain {
                                           profile["role_session_name"]})) {
       return role;
     }
-    // Skipping these settings would select another identity than the AWS tools use.
-    for (const char* const setting : {"role_arn", "sso_session", "sso_start_url"}) {
+    for (const char* const setting : kIdentitySettings) {
       if (profile[setting].empty()) continue;
       return absl::FailedPreconditionError(
-          StrCat(origin, " uses ", setting, ", which is not supported; use a profile with ",
-                 "credential_process = aws configure export-credentials --profile NAME"));
+          StrCat(origin, " uses ", setting, ", which is not supported; ", kIdentityRemedy));
     }
     if (const std::string& command = profile["credential_process"]; !command.empty()) {
       return NewProcessProvider(command);

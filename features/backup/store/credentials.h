@@ -33,6 +33,7 @@ struct CredentialProvider {
   // Blocks for a bounded time. Returns Unavailable or DeadlineExceeded if a retry may succeed.
   std::function<StatusOr<IssuedCredentials>(Cancellation&)> fetch;
   bool is_static = false;  // True if `fetch` only returns keys from a file or from variables.
+  std::string warning;     // See ObjectStore::Warning.
 };
 
 // Returns InvalidArgument if a key is missing, or if the credentials do not fit in HTTP headers.

@@ -40,6 +40,7 @@ class GatedStore final : public ObjectStore {
     RETURN_IF_ERROR(TryToOpen());
     return store_->LatentError();
   }
+  std::string Warning() override { return store_->Warning(); }
   void Cancel() override { store_->Cancel(); }
 
  private:

@@ -86,6 +86,8 @@ class ObjectStore {
   // credentials that are still valid, server-side encryption that the target has ignored, or an
   // unusable key file.
   virtual Status LatentError() { return absl::OkStatus(); }
+  // Returns sentences about a setting that the store ignores, or "". It does not block.
+  virtual std::string Warning() { return ""; }
 
   // Makes all current and later calls fail promptly, even if the target does not respond.
   virtual void Cancel() = 0;

@@ -1,5 +1,7 @@
 #include "features/backup/store/s3_client.h"
 
+#include <absl/strings/match.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -30,12 +32,24 @@ ConnectionOptions ConnectionOptionsOf(const S3Location& location, const GetVaria
           .resolver = options.resolver};
 }
 
-// Some services ignore headers that they do not implement.
-Status CheckEncryptionConfirmed(const http::Reply& reply) {
-  if (http::FindHeader(reply.headers, kSseHeader) != nullptr) return absl::OkStatus();
+// Some services ignore headers that they do not implement, and may apply their default instead.
+Status CheckEncryptionConfirmed(const S3Location& location, const http::Reply& reply) {
+  const std::string* const sse = http::FindHeader(reply.headers, kSseHeader);
+  const std::string* const key = http::FindHeader(reply.headers, kSseKeyHeader);
+  const std::string& wanted = location.sse_kms_key_id;
+  // KMS satisfies a request for AES256, and aws:kms:dsse one for aws:kms.
+  const bool has_kind =
+      sse != nullptr &&
+      (sse->starts_with(location.sse) || (location.sse == "AES256" && sse->starts_with("aws:kms")));
+  // An ARN ends with the key's ID. The key behind an alias is unknown.
+  const bool has_key = key == nullptr || key->ends_with(wanted) || wanted.ends_with(*key) ||
+                       absl::StrContains(wanted, "alias/");
+  if (has_kind && has_key) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "the service stored an object without confirming server-side encryption; remove sse from the "
-      "backup URL, and encrypt with --backup-key-file");
+      StrCat("the service stored an object without confirming server-side encryption with ",
+             has_kind ? "the key " + wanted : location.sse,
+             "; correct or remove the sse parameters of the backup URL, and encrypt with ",
+             "--backup-key-file"));
 }
 
 }  // namespace
@@ -49,16 +63,25 @@ S3Client::S3Client(S3Location location, const GetVariable& variable, S3Options o
     : location_(std::move(location)),
       options_(std::move(options)),
       connection_(ConnectionOptionsOf(location_, variable, options_)),
-      choose_provider_([settings = CredentialSettings{variable, location_.region, connection_}] {
-        return ChooseCredentialProvider(settings);
-      }),
-      credentials_(choose_provider_),
+      variable_(variable),
       timeouts_(options_) {}
 
 S3Client::~S3Client() = default;
 
+StatusOr<CredentialProvider> S3Client::ChooseProvider() {
+  auto provider = ChooseCredentialProvider({variable_, location_.region, connection_});
+  absl::MutexLock lock(&mutex_);
+  if (provider.ok()) warning_ = provider->warning;
+  return provider;
+}
+
+std::string S3Client::Warning() {
+  absl::MutexLock lock(&mutex_);
+  return warning_;
+}
+
 Status S3Client::CheckLocalSettings() {
-  if (const Status status = choose_provider_().status(); !status.ok()) {
+  if (const Status status = ChooseProvider().status(); !status.ok()) {
     return absl::FailedPreconditionError(StrCat("no S3 credentials: ", status.message()));
   }
   return Http().status();
@@ -192,7 +215,7 @@ StatusOr<S3Response> S3Client::Attempt(S3Request& request, const Digests& digest
   RETURN_IF_ERROR(response.status());
   timeouts_.Record(request.body.size(), latency);
   if (request.creates_object && request.method == "PUT" && !location_.sse.empty()) {
-    encryption_error_ = CheckEncryptionConfirmed(response->reply);
+    encryption_error_ = CheckEncryptionConfirmed(location_, response->reply);
     RETURN_IF_ERROR(encryption_error_);
   }
   return response;

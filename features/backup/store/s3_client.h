@@ -70,6 +70,7 @@ class S3Client {
   // These implement the methods of ObjectStore.
   void SetRetryPolicy(RetryPolicy policy);
   Status LatentError();
+  std::string Warning();
   void Cancel();
 
   Status CheckCancelled() const { return cancellation_.status(); }
@@ -80,6 +81,7 @@ class S3Client {
  private:
   struct Digests;
 
+  StatusOr<CredentialProvider> ChooseProvider();
   // Creates the client on first use, so that a CA bundle may appear after the start.
   StatusOr<BlockingClient*> Http();
   S3Timeouts::Limits TimeoutsOf(const S3Request& request, int attempt);
@@ -96,8 +98,7 @@ class S3Client {
   const S3Location location_;
   const S3Options options_;
   const ConnectionOptions connection_;
-  const CredentialSource::ChooseProvider choose_provider_;
-  CredentialSource credentials_;
+  const GetVariable variable_;
   Cancellation cancellation_;
 
   absl::Mutex mutex_;
@@ -109,6 +110,9 @@ class S3Client {
   // Set if the last PUT did not confirm its encryption. The PUT's own error is soon forgotten,
   // because the uploader then finds the object in a listing.
   Status encryption_error_ ABSL_GUARDED_BY(mutex_);
+  std::string warning_ ABSL_GUARDED_BY(mutex_);
+  // This is last, because its thread uses the other members.
+  CredentialSource credentials_{[this] { return ChooseProvider(); }};
 };
 
 }  // namespace kvorum::backup

@@ -84,6 +84,7 @@ class S3Store final : public ObjectStore {
 
   void SetRetryPolicy(const RetryPolicy& policy) override { client_->SetRetryPolicy(policy); }
   Status LatentError() override { return client_->LatentError(); }
+  std::string Warning() override { return client_->Warning(); }
   void Cancel() override { client_->Cancel(); }
 
  private:
@@ -101,6 +102,7 @@ class S3Store final : public ObjectStore {
       RETURN_IF_ERROR(page.status());
       for (const XmlElement& entry : page->result.children) RETURN_IF_ERROR(visit(entry));
       if (page->result.Text("IsTruncated") != "true") return absl::OkStatus();
+      request.query.erase("start-after");  // S3Proxy rejects it beside a continuation token.
       std::string position;
       for (const auto& [parameter, element] : markers) {
         position += request.query[parameter] = page->result.Text(element);
@@ -127,7 +129,8 @@ class S3Store final : public ObjectStore {
     if (children->size() == kMaxListedObjects) {
       return absl::ResourceExhaustedError("the listing has too many objects");
     }
-    children->emplace(child.name, child);
+    // A folder marker without a trailing slash must not hide its directory.
+    if (ListedObject& listed = (*children)[child.name]; !listed.is_directory) listed = child;
     return absl::OkStatus();
   }
 

@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "features/backup/target.h"
 #include "server/bootstrap/data_paths.h"
+#include "server/conditions.h"
 #include "server/error_text.h"
 #include "server/server.h"
 #include "server/wal_progress.h"
@@ -21,6 +22,7 @@ struct LocalMember {
   Env* env = nullptr;
   const Clock* clock = nullptr;
   const server::WalProgress* wal = nullptr;
+  server::Conditions* conditions = nullptr;
   server::DataPaths paths;
   MemberId id;
   // The position of the store at startup.

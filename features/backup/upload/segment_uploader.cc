@@ -44,6 +44,17 @@ bool HasNotice(const std::vector<NoticeName>& notices, const NoticeName& wanted)
   });
 }
 
+void ReportStoreWarning(const LocalMember& member) {
+  constexpr auto kType = server::ConditionType::kSettingIneffective;
+  const std::string subject = "--backup-url#store";
+  const std::string warning = member.target->store->Warning();
+  if (warning.empty()) return member.conditions->Clear(kType, subject);
+  if (!member.conditions->Has(kType, subject)) {
+    LOG_WARN("a setting of the backup has no effect", {"detail", warning});
+  }
+  member.conditions->Raise({.type = kType, .subject = subject, .detail = warning});
+}
+
 }  // namespace
 
 SegmentUploader::SegmentUploader(const LocalMember& member, ApplyHistory& history,
@@ -67,6 +78,7 @@ TimePoint SegmentUploader::Step(TimePoint now) {
   const bool may_work = leads || member_.ready();
   if (may_work) progress_.BeginFirstCheck();
   progress_.Report(Progress::Activity::kLatent, member_.target->store->LatentError());
+  ReportStoreWarning(member_);
   if (std::exchange(led_, leads) != leads) next_check_ = retry_at_ = now;
   if (now < retry_at_ && !finishing) return std::min(retry_at_, now + interval);
 

@@ -45,7 +45,7 @@ StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(Index known)
   using Kind = NoticeName::Kind;
   if (!remembered_) RETURN_IF_ERROR(Load());
   ObjectStore& store = *member_.target->store;
-  ASSIGN_OR_RETURN(const std::vector<std::string> timelines, ListTimelines(store));
+  ASSIGN_OR_RETURN(const std::vector<std::string> timelines, ListTimelines(store, matched_));
   newest_listed_ = timelines.empty() ? "" : timelines.back();
   undecided_ = false;
   notice_.reset();

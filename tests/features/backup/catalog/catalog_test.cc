@@ -56,6 +56,28 @@ TEST_F(CatalogTest, ListsTimelinesAndReportsANewerLayout) {
   EXPECT_THAT(ListTimelines(store_).value(), ElementsAre("20210101T000000Z-ffffffff", kTimeline));
 }
 
+TEST_F(CatalogTest, ADirectoryWithoutObjectsIsNoTimeline) {
+  model_.AddRaw("v2/.keep");
+  model_.AddRaw("v1/20300101T000000Z-00000000/.keep");
+  model_.AddRaw("v1/20300101T000000Z-00000000/log/0000000000000000/.keep");
+  model_.AddRaw("v1/" + kTimeline + "/base/.keep");
+  EXPECT_THAT(ListTimelines(store_).value(), IsEmpty());
+  model_.AddSegment(1, 1, 1);
+  EXPECT_THAT(ListTimelines(store_).value(), ElementsAre(kTimeline));
+}
+
+TEST_F(CatalogTest, ATimelineThatCannotBeListedIsNotEmpty) {
+  model_.AddBase(1, 1);
+  Status error = absl::PermissionDeniedError("denied");
+  MemoryObjectStore store(model_.bucket(), [&](Call, const std::string& name) {
+    return name.ends_with("/base") ? error : Status();
+  });
+  EXPECT_THAT(ListTimelines(store).value(), ElementsAre(kTimeline));
+  error = absl::UnavailableError("down");
+  EXPECT_CODE(kUnavailable, ListTimelines(store));
+  EXPECT_THAT(ListTimelines(store, /*unchecked=*/kTimeline).value(), ElementsAre(kTimeline));
+}
+
 TEST_F(CatalogTest, IgnoresUnknownAndMisplacedNames) {
   const BaseName base = model_.AddBase(1, 1);
   const SegmentName segment = model_.AddSegment(2, 3, 3);

@@ -167,6 +167,53 @@ TEST_F(S3StoreTest, RequestsEncryptionOnlyWhenAnUploadBegins) {
   EXPECT_OK(store_->LatentError());
 }
 
+TEST_F(S3StoreTest, OnlyTheRequestedEncryptionOrAStrongerOneCountsAsConfirmed) {
+  const auto confirms = [this](const std::string& wanted, const char* sse, const char* key = "") {
+    server_.Add(200, "",
+                {{"x-amz-server-side-encryption", sse},
+                 {"x-amz-server-side-encryption-aws-kms-key-id", key}});
+    const auto store = *Open(StrCat("sse=", wanted, "&endpoint=http://", server_.address()));
+    return PutObject(*store, "a", "0").ok();
+  };
+  EXPECT_FALSE(confirms("aws:kms", "AES256"));
+  EXPECT_FALSE(confirms("aws:kms:dsse", "aws:kms"));
+  EXPECT_FALSE(confirms("AES256", "none"));
+  EXPECT_TRUE(confirms("AES256", "AES256"));
+  constexpr char kArn[] = "arn:aws:kms:us-east-1:1:key/one";
+  EXPECT_TRUE(confirms("AES256", "aws:kms", kArn));
+  EXPECT_TRUE(confirms("aws:kms", "aws:kms:dsse", kArn));
+  EXPECT_TRUE(confirms("aws:kms&sse-kms-key-id=one", "aws:kms", kArn));
+  EXPECT_TRUE(confirms("aws:kms&sse-kms-key-id=alias/backup", "aws:kms", kArn));
+  EXPECT_FALSE(confirms("aws:kms&sse-kms-key-id=two", "aws:kms", kArn));
+}
+
+TEST_F(S3StoreTest, AFolderMarkerDoesNotHideItsDirectory) {
+  server_.Add(200, PageXml("<Contents><Key>p/d</Key><Size>0</Size></Contents>"
+                           "<CommonPrefixes><Prefix>p/d/</Prefix></CommonPrefixes>"));
+  EXPECT_EQ(Listing(*store_, ""), "d/");
+}
+
+TEST_F(S3StoreTest, KeysBesideARoleAreUsedWithAWarning) {
+  const TempDir dir;
+  variables_ = {{"AWS_SHARED_CREDENTIALS_FILE", dir / "keys"}, {"AWS_CONFIG_FILE", dir / "config"}};
+  const auto warning_for = [&](const std::string& beside_keys, const std::string& config) {
+    EXPECT_OK(PosixEnv().WriteFile(
+        dir / "keys",
+        "[default]\naws_access_key_id=base\naws_secret_access_key=s\n" + beside_keys));
+    EXPECT_OK(PosixEnv().WriteFile(dir / "config", config));
+    Reopen();
+    return store_->Warning();
+  };
+  EXPECT_EQ(warning_for("", "[profile other]\nrole_arn=r"), "");
+  EXPECT_THAT(warning_for("", "[default]\nsso_session=s"), HasSubstr("ignores sso_session"));
+  EXPECT_THAT(warning_for("", "[default]\nrole_arn=r"), HasSubstr("ignores role_arn"));
+  EXPECT_THAT(warning_for("role_arn=r", ""), HasSubstr("ignores role_arn"));
+  server_.Add(204);
+  EXPECT_OK(store_->Delete("a"));
+  EXPECT_THAT(server_.Take().at(0).HeaderText("Authorization"), HasSubstr("Credential=base/"));
+  EXPECT_OK(store_->LatentError());
+}
+
 TEST_F(S3StoreTest, RecognizesARejectedSessionToken) {
   for (const char* code : {"InvalidToken", "InvalidTokenId"}) {
     server_.Add(403, ErrorXml(code));
@@ -257,9 +304,11 @@ TEST_F(S3StoreTest, SortsAndFiltersAllPages) {
   server_.Add(200, PageXml("", "t2"));
   server_.Add(200, PageXml("<CommonPrefixes><Prefix>p/d/c/</Prefix></CommonPrefixes>"));
   EXPECT_EQ(Listing(*store_, "d", "a"), "c/ z:1");
-  EXPECT_EQ(Requests().at(1),
-            "GET /bucket?continuation-token=t%2F1&delimiter=%2F&list-type=2&prefix=p%2Fd%2F&"
-            "start-after=p%2Fd%2Fa");
+  EXPECT_THAT(
+      Requests(),
+      ElementsAre("GET /bucket?delimiter=%2F&list-type=2&prefix=p%2Fd%2F&start-after=p%2Fd%2Fa",
+                  "GET /bucket?continuation-token=t%2F1&delimiter=%2F&list-type=2&prefix=p%2Fd%2F",
+                  "GET /bucket?continuation-token=t2&delimiter=%2F&list-type=2&prefix=p%2Fd%2F"));
 }
 
 TEST_F(S3StoreTest, InvalidListingIsNeverEmpty) {

@@ -176,6 +176,22 @@ TEST_F(TimelineFinderTest, TheRemainsOfAnEarlierUnmountDoNotHideTheNextOne) {
   }
 }
 
+TEST_F(TimelineFinderTest, TheEmptyDirectoryOfAnotherClustersTimelineIsNotReported) {
+  BackUpTenEntries();
+  Fork(c_);
+  RunSeconds(15);
+  c_.jobs.reset();
+  const std::string other = Timelines().back();
+  ASSERT_EQ(a_.status().problems.newer_timeline, other);
+  DeleteObjects("v1/" + other);
+  {
+    absl::MutexLock lock(&bucket_->mutex);
+    bucket_->objects["v1/" + other + "/.keep"];
+  }
+  RunSeconds(11);
+  EXPECT_EQ(a_.status().problems, BackupProblems());
+}
+
 TEST_F(TimelineFinderTest, AForkOfAMemberThatNeverHadABackupWritesNoFile) {
   LeaveTimeline(a_.disk.env, a_.disk.paths, /*has_backup=*/false);
   EXPECT_FALSE(a_.disk.env.Exists("/member/BACKUP"));

@@ -129,6 +129,7 @@ struct UploadMember {
   Revision revision;
   TestWal disk;
   Target target;
+  server::Conditions conditions;
   std::unique_ptr<UploadJobs> jobs;  // Null while the member makes no backup.
 };
 
@@ -162,6 +163,7 @@ class UploadFixture : public ::testing::Test {
             .env = &member.disk.env,
             .clock = &clock_,
             .wal = &member.disk.progress,
+            .conditions = &member.conditions,
             .paths = member.disk.paths,
             .id = member.id,
             .start = member.applied,
