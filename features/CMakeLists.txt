@@ -13,6 +13,7 @@ kvorum_library(kvorum_features
     backup/upload/committed_log.cc
     backup/upload/doubt_recorder.cc
     backup/upload/drill_monitor.cc
+    backup/upload/handover.cc
     backup/upload/history_matcher.cc
     backup/upload/housekeeper.cc
     backup/upload/key_guard.cc

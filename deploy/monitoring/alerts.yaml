@@ -163,13 +163,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps failing to access its backup"
           description: "Its server log gives the error. See docs/backup.md#when-the-backup-is-behind."
-      - alert: kvorumBackupGap
-        expr: sum by (job) (increase(kvorum_backup_gaps_total[1h])) > 0
+      - alert: kvorumBackupGap # Release 0.3.0 has only the counter, which includes filled gaps.
+        expr: sum by (job) (kvorum_backup_recent_gap or increase(kvorum_backup_gaps_total[1h])) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The backup of {{ $labels.job }} has a gap, whose revisions cannot be restored"
-          description: "kvorumutl backup list shows the restorable ranges. See docs/backup.md#when-the-backup-is-behind."
+          description: "kvorumutl backup list shows the restorable ranges. See docs/backup.md#when-the-backup-has-a-gap."
       - alert: kvorumBackupDrillOld # A backup that has never been verified has the timestamp 0.
         expr: time() - max by (job) (kvorum_backup_last_verified_timestamp_seconds > 0) > 259200
         for: 5m
@@ -447,3 +447,10 @@ groups:
         annotations:
           summary: "A setting of {{ $labels.instance }} leaves a protection without effect"
           description: "Run `kvorumctl status` for details. Correct the setting, test it with `kvorum --check-config`, and restart the member. See docs/configuration.md#doubtful-settings."
+      - alert: kvorumBackupTimelinesDiffer
+        expr: max by (job) (kvorum_backup_timelines_differ) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The members of {{ $labels.job }} use different backup timelines"
+          description: "Run `kvorumctl status` for details. If this persists, check that --backup-url leads to the same storage on every member; a file URL needs a shared volume. See docs/backup.md#continuous-backup."

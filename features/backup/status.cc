@@ -30,6 +30,8 @@ void DescribeBackup(const BackupStatus& status, kvorumpb::Backup* out) {
   out->set_vanished_timeline(status.problems.vanished_timeline);
   out->set_forked_timeline(status.problems.forked_timeline);
   out->set_newer_timeline(status.problems.newer_timeline);
+  out->set_gap(status.gap);
+  out->set_gap_is_recent(status.gap_is_recent);
   out->set_time_ahead_milliseconds(status.time_ahead / std::chrono::milliseconds(1));
   out->set_revision(status.revision.value());
   out->set_age_milliseconds(std::chrono::floor<std::chrono::milliseconds>(status.age).count());

@@ -40,6 +40,8 @@ struct BackupStatus {
   Duration age{0};
   Duration time_ahead{0};  // How far the time of the newest segment is ahead of the clock.
   BackupProblems problems;
+  std::string gap;  // Why some revisions of the timeline cannot be restored, or "".
+  bool gap_is_recent = false;
   std::string error;  // The last failure, unless the operation has succeeded since.
   std::optional<DrillStatus> last_drill;
   std::optional<DrillStatus> last_verified_drill;

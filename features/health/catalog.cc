@@ -288,6 +288,12 @@ constexpr Fault kFaults[] = {
    .remedy = "Check the target, its free space and the credentials. The members retry by "
              "themselves.",
    .metric = "kvorum_backup_failures_total", .other_alerts = "kvorumBackupFailing"},
+  {.code = "backup-gap", .severity = kWarning, .page = "docs/backup.md#when-the-backup-has-a-gap",
+   .meaning = "Some revisions are missing from the backup. After an hour, this is a notice.",
+   .remedy = "Start any stopped member, which may still have the writes. `kvorumutl backup list` "
+             "shows the restorable ranges. A new base snapshot protects the current data, and the "
+             "warning ends after an hour.",
+   .metric = "kvorum_backup_recent_gap", .other_alerts = "kvorumBackupGap"},
   {.code = "backup-key-mismatch", .severity = kWarning, .page = "docs/backup.md#encryption",
    .meaning = "A member lacks the backup's key and refuses to upload, or another member uploads "
               "without encryption.",
@@ -401,7 +407,10 @@ constexpr Fault kFaults[] = {
    .page = "docs/backup.md#continuous-backup",
    .meaning = "The members use different backup timelines, as when a directory is not shared.",
    .remedy = "If this persists, check that --backup-url leads to the same storage on every "
-             "member; a file URL needs a shared volume."},
+             "member; a file URL needs a shared volume.",
+   .metric = "kvorum_backup_timelines_differ",
+   .alert = {"kvorumBackupTimelinesDiffer", kPerCluster, "> 0", "15m",
+             "The members of {{ $labels.job }} use different backup timelines"}},
   {.code = "replacement-settings-differ", .severity = kWarning,
    .page = "docs/disposable-hosts.md#status",
    .meaning = "The members differ in --auto-join-size or --auto-join-replace-after.",

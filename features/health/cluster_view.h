@@ -44,11 +44,13 @@ struct BackupState {
   std::string timeline;  // Empty until the member has found or started its timeline.
   Revision revision;
   int64_t age_milliseconds = 0;         // The age of the oldest write that may not be restorable.
-  int64_t time_ahead_milliseconds = 0;  // These five are the fields of kvorumpb.Backup.
+  int64_t time_ahead_milliseconds = 0;  // These seven are the fields of kvorumpb.Backup.
   std::string key_problem;
   std::string vanished_timeline;
   std::string forked_timeline;
   std::string newer_timeline;
+  std::string gap;
+  bool gap_is_recent = false;
   std::string error;
   std::optional<DrillState> last_drill;
   std::optional<DrillState> last_verified_drill;

@@ -57,6 +57,20 @@ void DiagnoseBackupTimelines(const ClusterView& view, Findings* findings) {
   }
 }
 
+void DiagnoseBackupGap(const ClusterView& view, Findings* findings) {
+  const BackupState* worst = nullptr;
+  for (const Member& member : view.members) {
+    if (!member.state || !member.state->backup || member.state->backup->gap.empty()) continue;
+    if (worst == nullptr || member.state->backup->gap_is_recent) worst = &*member.state->backup;
+  }
+  if (worst == nullptr) return;
+  findings->push_back(NewFinding(
+      "backup-gap", {},
+      StrCat("The backup has a gap, whose revisions cannot be restored: ", QuotedText(worst->gap),
+             ".")));
+  if (!worst->gap_is_recent) findings->back().severity = Severity::kNotice;
+}
+
 void DiagnoseBackupClock(const Member& reporter, Findings* findings) {
   const int64_t ahead = reporter.state->backup->time_ahead_milliseconds;
   if (ahead <= kMaxBackupTimeAheadMilliseconds) return;
@@ -112,6 +126,7 @@ void DiagnoseBackup(const ClusterView& view, Findings* findings) {
   DiagnoseBackupErrors(view, findings);
   DiagnoseBackupKeys(view, findings);
   DiagnoseBackupTimelines(view, findings);
+  DiagnoseBackupGap(view, findings);
   DiagnoseBackupClock(*reporter, findings);
   DiagnoseBackupSettings(view, findings);
 }

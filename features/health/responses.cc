@@ -102,6 +102,8 @@ void AddDescription(const kvorumpb::DescribeResponse& response, MemberState* sta
                      .vanished_timeline = backup.vanished_timeline(),
                      .forked_timeline = backup.forked_timeline(),
                      .newer_timeline = backup.newer_timeline(),
+                     .gap = backup.gap(),
+                     .gap_is_recent = backup.gap_is_recent(),
                      .error = backup.error()};
     if (backup.has_last_drill()) state->backup->last_drill = DrillStateOf(backup.last_drill());
     if (backup.has_last_verified_drill()) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -40,6 +41,8 @@ struct Report {
   MemberId yielded;
   uint64_t yields = 0;
   Duration yield_age{0};
+  // Short ASCII texts that extensions pass to their counterparts on the peers.
+  std::map<std::string, std::string> notes;
 
   friend bool operator==(const Report&, const Report&) = default;
 };

@@ -39,6 +39,15 @@ class TopicFields {
     if (!units) return std::nullopt;
     return static_cast<int64_t>(std::min(*units, kMaxWireDuration)) * kWireUnit;
   }
+  std::map<std::string, std::string> Texts(const char* key) const {
+    std::map<std::string, std::string> texts;
+    const auto found = json_.find(key);
+    if (found == json_.end() || !found->is_object()) return texts;
+    for (const auto& item : found->items()) {
+      if (item.value().is_string()) texts[item.key()] = item.value().get<std::string>();
+    }
+    return texts;
+  }
 
  private:
   const nlohmann::json json_;
@@ -77,6 +86,7 @@ std::string EncodeReport(const Report& report) {
   for (const auto& [key, field] : kDelayKeys) {
     if (const std::optional<Duration>& delay = report.*field) json[key] = *delay / kWireUnit;
   }
+  if (!report.notes.empty()) json["notes"] = report.notes;
   return json.dump();
 }
 
@@ -128,6 +138,7 @@ StatusOr<Report> ParseReport(const StatusOr<std::string>& json) {
                 .yields = fields.Get<uint64_t>("yields").value_or(0),
                 .yield_age = fields.Time("yield_age_us").value_or(Duration::zero())};
   for (const auto& [key, field] : kDelayKeys) report.*field = fields.Time(key);
+  report.notes = fields.Texts("notes");
   if (valid && report.priority == priority) return report;
   return absl::InvalidArgumentError("the response is not a valid report");
 }

@@ -389,8 +389,36 @@ tests:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: The backup of a has a gap, whose revisions cannot be restored
-              description: kvorumutl backup list shows the restorable ranges. See docs/backup.md#when-the-backup-is-behind.
+              description: kvorumutl backup list shows the restorable ranges. See docs/backup.md#when-the-backup-has-a-gap.
       - {eval_time: 70m, alertname: kvorumBackupGap}
+  - name: a gap that a former host has recorded, and one that a peer fills
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_backup_recent_gap{job="a", instance="a"}', values: 1x20}
+      - {series: 'kvorum_backup_gaps_total{job="a", instance="a"}', values: 0x20}
+      - {series: 'kvorum_backup_recent_gap{job="b", instance="b"}', values: 0x4 1 0x14}
+      - {series: 'kvorum_backup_gaps_total{job="b", instance="b"}', values: 0x4 1x15}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: kvorumBackupGap
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a}
+            exp_annotations:
+              summary: The backup of a has a gap, whose revisions cannot be restored
+              description: kvorumutl backup list shows the restorable ranges. See docs/backup.md#when-the-backup-has-a-gap.
+  - name: members with separate backup targets, and a rolling change of the target
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_backup_timelines_differ{job="a", instance="a"}', values: 1x20}
+      - {series: 'kvorum_backup_timelines_differ{job="b", instance="b"}', values: 0x10 1x9}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: kvorumBackupTimelinesDiffer
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a}
+            exp_annotations:
+              summary: The members of a use different backup timelines
+              description: "Run `kvorumctl status` for details. If this persists, check that --backup-url leads to the same storage on every member; a file URL needs a shared volume. See docs/backup.md#continuous-backup."
   - name: faults of a backup that last, and a key rotation that is over soon
     interval: 1m
     input_series:

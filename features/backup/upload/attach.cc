@@ -6,6 +6,7 @@
 #include "base/threads/notification.h"
 #include "features/backup/upload/timeline_finder.h"
 #include "server/bootstrap/replicated_state.h"
+#include "server/health/peer_view.h"
 #include "server/stages/apply_stage.h"
 #include "server/stages/raft_loop.h"
 #include "server/wait/internal_call.h"
@@ -23,6 +24,12 @@ server::Error AwaitReadIndex(server::Server& member, const Clock& clock) {
                    }));
   done.Wait();
   return error;
+}
+
+server::PeerMap PollPeerReports(server::PeerView* view, Duration max_age) {
+  server::PeerMap peers = view->Current();
+  for (const auto& [id, facts] : peers) view->Poll(id, max_age);
+  return peers;
 }
 
 }  // namespace
@@ -49,6 +56,7 @@ Service* Attach(const server::ExtensionHost& host, const Target* target,
       .ready = host.ready,
       .leader = [&raft = host.raft] { return raft.leader(); },
       .catch_up = [&member, clock = host.deps.clock] { return AwaitReadIndex(member, *clock); },
+      .poll_peers = std::bind_front(PollPeerReports, &host.peer_view),
       .revision = [&member] { return member.revision(); },
       .database_bytes = [&store = host.state.store()] { return store->size_in_use_bytes(); },
       .export_database = [&member] { return member.NewDatabaseExport(); },

@@ -9,7 +9,7 @@ inline constexpr server::DataFile kTimelineFile{
     .path = "member/BACKUP",
     .owner = "backup",
     .contents = "The member's [timeline](backup.md#retention-and-timelines).",
-    .if_damaged = "The member searches the target for its timeline.",
+    .if_damaged = "The member takes the timeline of its peers, or searches the target.",
     .survives_restore = false};
 inline constexpr server::DataFile kKeyIdFile{
     .path = "member/BACKUP-KEY",

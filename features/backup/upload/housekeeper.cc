@@ -128,7 +128,7 @@ Status Housekeeper::Audit(const TimelineState& timeline) {
   if (chain.last < timeline.last() && !timeline.NeedsBase()) {
     LOG_WARN("a segment is missing from the backup; taking a new base snapshot",
              {"timeline", timeline.name}, {"first-index", chain.last.value() + 1});
-    progress_.CountGap();
+    progress_.CountLoss();
     progress_.Learn({.name = timeline.name, .last_missing = timeline.last()});
     base_wanted_ = true;  // The missing object may be the newest base snapshot itself.
   }

@@ -14,12 +14,16 @@ namespace kvorum::backup {
 KeyGuard::KeyGuard(const LocalMember& member)
     : target_(*member.target), file_(*member.env, member.paths.member, kKeyIdFile) {}
 
+Status KeyGuard::Load() {
+  if (remembered_) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto saved, file_.Read());
+  remembered_ = saved.value_or("");
+  return absl::OkStatus();
+}
+
 StatusOr<KeyGuard::Verdict> KeyGuard::Check(const std::optional<TimelineFinder::Found>& found,
                                             const std::string& newest_listed) {
-  if (!remembered_) {
-    ASSIGN_OR_RETURN(const auto saved, file_.Read());
-    remembered_ = saved.value_or("");
-  }
+  RETURN_IF_ERROR(Load());
   std::vector<std::string> ids;
   if (found) {
     ASSIGN_OR_RETURN(ids, KeysOf(found->timeline, found->base, found->newest.back()));

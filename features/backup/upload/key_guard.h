@@ -28,6 +28,12 @@ class KeyGuard {
   // `member` must outlive this.
   explicit KeyGuard(const LocalMember& member);
 
+  // Reads member/BACKUP-KEY, unless that was done.
+  Status Load();
+  // Returns the ID of the required key, or "".
+  std::string remembered() const { return remembered_.value_or(""); }
+  void Remember(const std::string& key_id);
+
   // `found` and `newest_listed` are the results of a TimelineFinder.
   StatusOr<Verdict> Check(const std::optional<TimelineFinder::Found>& found,
                           const std::string& newest_listed);
@@ -49,7 +55,6 @@ class KeyGuard {
   Status ReadHeader(const std::string& path, Header* cached);
   bool IsRetired(const std::string& key_id) const;
   std::string RefusalFor(const std::string& key_id) const;
-  void Remember(const std::string& key_id);
 
   const Target& target_;
   server::StateFile file_;

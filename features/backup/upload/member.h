@@ -10,6 +10,7 @@
 #include "server/bootstrap/data_paths.h"
 #include "server/conditions.h"
 #include "server/error_text.h"
+#include "server/health/peer_facts.h"
 #include "server/server.h"
 #include "server/wal_progress.h"
 
@@ -36,6 +37,8 @@ struct LocalMember {
   std::function<MemberId()> leader;
   // Blocks until the member has applied all entries that were committed before the call.
   std::function<server::Error()> catch_up;
+  // Returns what is known of the peers, and requests the reports that are older than the argument.
+  std::function<server::PeerMap(Duration)> poll_peers;
   std::function<Revision()> revision;
   std::function<int64_t()> database_bytes;
   std::function<std::unique_ptr<server::DatabaseExport>()> export_database;

@@ -5,6 +5,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "features/backup/restore/reporting.h"
 
 namespace kvorum::backup {
 
@@ -19,6 +20,8 @@ void Progress::Learn(const TimelineState& learned, bool may_switch) {
   if (learned.name != timeline_.name) {
     if (!may_switch) return;
     timeline_ = {.name = learned.name};
+    unfilled_gap_.reset();
+    report_loss_until_ = TimePoint::min();
     restorable_ = Revision(0);
   }
   if (learned.last() > timeline_.last()) timeline_.tip = learned.tip;
@@ -154,6 +157,17 @@ void Progress::CountGap() {
   ++gaps_;
 }
 
+void Progress::CountLoss() {
+  absl::MutexLock lock(&mutex_);
+  ++gaps_;
+  report_loss_until_ = clock_.Now() + kGapIsRecentFor;
+}
+
+void Progress::SetUnfilledGap(const std::optional<GapName>& gap) {
+  absl::MutexLock lock(&mutex_);
+  unfilled_gap_ = gap;
+}
+
 std::string Progress::FirstError() const {
   const auto error = std::ranges::find_if(errors_, [](const auto& text) { return !text.empty(); });
   if (error != errors_.end()) return *error;
@@ -167,12 +181,21 @@ BackupStatus Progress::status() const {
   absl::MutexLock lock(&mutex_);
   if (unprotected_since_) since = unprotected_since_;
   const Timestamp time = TimestampNow(clock_);
+  const bool lost = clock_.Now() < report_loss_until_;
+  std::string gap;
+  if (lost) {
+    gap = "objects have disappeared from the target";
+  } else if (unfilled_gap_) {
+    gap = StrCat("some writes before ", TimestampText(unfilled_gap_->time), " were not uploaded");
+  }
   return {.uploading = uploading_,
           .timeline = timeline_.name,
           .revision = restorable_,
           .age = since ? clock_.Now() - *since : Duration::zero(),
           .time_ahead = timeline_.tip ? std::max(timeline_.tip->time, time) - time : Duration(0),
           .problems = problems_,
+          .gap = std::move(gap),
+          .gap_is_recent = lost || (unfilled_gap_ && time - unfilled_gap_->time < kGapIsRecentFor),
           .error = FirstError()};
 }
 
@@ -198,6 +221,9 @@ void Progress::CollectMetrics(metrics::Samples* samples) const {
   samples->AddGauge("kvorum_backup_target_shared",
                     "1 if another cluster has a newer timeline in the target, else 0.",
                     now.problems.newer_timeline.empty() ? 0 : 1);
+  samples->AddGauge("kvorum_backup_recent_gap",
+                    "1 if the timeline has an unfilled gap from the last hour, else 0.",
+                    now.gap_is_recent ? 1 : 0);
   samples->AddGauge("kvorum_backup_time_ahead_seconds",
                     "How far the time of the newest segment is ahead of this member's clock.",
                     Seconds(now.time_ahead).count());

@@ -41,6 +41,8 @@ class Progress {
   // A member knows nothing of its backup until it has checked the target once. A hung target fails
   // that check only after a minute or more, so the status shows an error after this time.
   static constexpr Duration kMaxFirstCheck = std::chrono::seconds(10);
+  // A gap can rarely be repaired, so it alerts only for this long.
+  static constexpr Duration kGapIsRecentFor = std::chrono::hours(1);
 
   // Both must outlive this.
   Progress(const Clock& clock, const ApplyHistory& history) : clock_(clock), history_(history) {}
@@ -52,7 +54,7 @@ class Progress {
   // Records that `base` has disappeared from the target.
   void ForgetBase(const BaseName& base);
 
-  // Records that a write from before the restart, at `since`, may not be restorable.
+  // Records that a write from before this process, at `since`, may not be restorable.
   void SetUnprotectedSince(TimePoint since);
 
   // The audit reports a timeline whose segments conflict, and SegmentUploader leaves it.
@@ -79,6 +81,9 @@ class Progress {
   void Dismiss(Activity activity);
   void CountUpload(uint64_t bytes);
   void CountGap();
+  // Counts objects that have disappeared from the timeline, and reports them as a recent gap.
+  void CountLoss();
+  void SetUnfilledGap(const std::optional<GapName>& gap);
 
   BackupStatus status() const;
   void CollectMetrics(metrics::Samples* samples) const;
@@ -102,6 +107,8 @@ class Progress {
   BackupProblems problems_ ABSL_GUARDED_BY(mutex_);
   std::array<std::string, 7> errors_ ABSL_GUARDED_BY(mutex_);  // By Activity.
   uint64_t failures_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::optional<GapName> unfilled_gap_ ABSL_GUARDED_BY(mutex_);
+  TimePoint report_loss_until_ ABSL_GUARDED_BY(mutex_) = TimePoint::min();
   uint64_t gaps_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t uploaded_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 };

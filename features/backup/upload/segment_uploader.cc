@@ -46,7 +46,7 @@ bool HasNotice(const std::vector<NoticeName>& notices, const NoticeName& wanted)
 
 void ReportStoreWarning(const LocalMember& member) {
   constexpr auto kType = server::ConditionType::kSettingIneffective;
-  const std::string subject = "--backup-url#store";
+  const std::string subject = "backup-url#store";
   const std::string warning = member.target->store->Warning();
   if (warning.empty()) return member.conditions->Clear(kType, subject);
   if (!member.conditions->Has(kType, subject)) {
@@ -58,11 +58,13 @@ void ReportStoreWarning(const LocalMember& member) {
 }  // namespace
 
 SegmentUploader::SegmentUploader(const LocalMember& member, ApplyHistory& history,
-                                 Progress& progress, std::unique_ptr<Random> random)
+                                 Progress& progress, Handover& handover,
+                                 std::unique_ptr<Random> random)
     : member_(member),
       schedule_(member.target->schedule),
       history_(history),
       progress_(progress),
+      handover_(handover),
       random_(std::move(random)),
       log_(member, history),
       matcher_(member, history, log_),
@@ -79,6 +81,8 @@ TimePoint SegmentUploader::Step(TimePoint now) {
   if (may_work) progress_.BeginFirstCheck();
   progress_.Report(Progress::Activity::kLatent, member_.target->store->LatentError());
   ReportStoreWarning(member_);
+  InheritFromPeers(now);
+  handover_.SetOwn(finder_.remembered(), keys_.remembered());
   if (std::exchange(led_, leads) != leads) next_check_ = retry_at_ = now;
   if (now < retry_at_ && !finishing) return std::min(retry_at_, now + interval);
 
@@ -105,6 +109,21 @@ void SegmentUploader::Finish(TimePoint deadline) {
   finished_.WaitUntil(deadline);
 }
 
+void SegmentUploader::InheritFromPeers(TimePoint now) {
+  // Check reports an unreadable file.
+  if (!finder_.Load().ok() || !keys_.Load().ok()) return;
+  if (finder_.forked() || !finder_.remembered().empty()) return;
+  const Handover::Timelines timelines = handover_.heard().timelines;
+  if (timelines.empty()) return;
+  const auto& [name, details] = *timelines.rbegin();
+  LOG_INFO("learned the timeline of the backup from a peer", {"timeline", name});
+  if (!details.key_id.empty()) keys_.Remember(details.key_id);
+  finder_.Inherit(name);
+  if (details.age > progress_.status().age) progress_.SetUnprotectedSince(now - details.age);
+  next_check_ = now;
+  no_gap_before_ = TimePoint::max();
+}
+
 StatusOr<bool> SegmentUploader::Work(TimePoint now, bool leads) {
   TimelineState timeline = progress_.timeline();
   if (IsIdle(now, leads, timeline)) return false;
@@ -128,6 +147,7 @@ StatusOr<bool> SegmentUploader::Work(TimePoint now, bool leads) {
   if (!more) {
     ASSIGN_OR_RETURN(more, FillGap(timeline.name));
   }
+  if (!more && now >= next_gap_review_) RETURN_IF_ERROR(ReviewGaps(now, timeline.name));
   progress_.Report(Progress::Activity::kSegments, absl::OkStatus());
   return more;
 }
@@ -139,7 +159,8 @@ Index SegmentUploader::LastToUpload(const TimelineState& timeline) const {
 }
 
 bool SegmentUploader::IsIdle(TimePoint now, bool leads, const TimelineState& timeline) const {
-  const int skipped = leads || has_problems_ ? 0 : kSkippedIdleChecks;
+  const int skipped =
+      leads || has_problems_ || progress_.status().gap_is_recent ? 0 : kSkippedIdleChecks;
   return now < next_check_ + skipped * schedule_.check_interval &&
          LastToUpload(timeline) <= timeline.end() && !timeline.NeedsBase() && open_gaps_.empty() &&
          leads == progress_.uploading() && !backoff_.active() && !unconfirmed_;
@@ -162,7 +183,7 @@ Status SegmentUploader::Check(bool leads) {
   bool upload = false;
   // A member appends to a timeline only after it has compared the newest objects with its WAL.
   for (bool confirmed = false; !confirmed;) {
-    ASSIGN_OR_RETURN(found, finder_.Find(known));
+    ASSIGN_OR_RETURN(found, finder_.Find(known, handover_.heard().timelines));
     upload = ShouldUpload(leads, found, known);
     if (!upload || !found) break;
     ASSIGN_OR_RETURN(confirmed, finder_.Confirm(*found));
@@ -201,6 +222,8 @@ void SegmentUploader::Adopt(const TimelineState& before, const std::optional<Fou
       LOG_INFO("found the timeline of the backup", {"timeline", learned.name});
     }
     finder_.Remember(learned.name);
+    no_gap_before_ =
+        std::min(no_gap_before_, member_.clock->Now() + schedule_.segment_interval * 3 / 2);
     pending_.reset();
     start_wanted_since_.reset();
   }
@@ -208,6 +231,10 @@ void SegmentUploader::Adopt(const TimelineState& before, const std::optional<Fou
   if (learned.name != before.name) open_gaps_.clear();
   for (const GapName& gap : gaps) {
     if (std::ranges::count(listed_gaps_, gap) == 0) open_gaps_.push_back(gap);
+  }
+  if (gaps != listed_gaps_) {
+    next_gap_review_ = TimePoint::min();
+    gap_reviews_.Reset();
   }
   listed_gaps_ = std::move(gaps);
   progress_.Learn(learned, /*may_switch=*/true);
@@ -225,7 +252,7 @@ void SegmentUploader::NoteLostObjects(const TimelineState& before, bool broken,
   const bool tip = learned->last() < before.last() && before.last_missing < before.last();
   if (!base && !tip && !broken) return;
   LOG_WARN("objects of the backup have disappeared or were replaced", {"timeline", before.name});
-  progress_.CountGap();
+  progress_.CountLoss();
   if (base) progress_.ForgetBase(*before.base);
   if ((tip || broken) && !vanished) {
     learned->last_missing = std::max(learned->end(), before.last());
@@ -291,6 +318,19 @@ StatusOr<bool> SegmentUploader::FillGap(const std::string& timeline) {
   return !open_gaps_.empty();
 }
 
+Status SegmentUploader::ReviewGaps(TimePoint now, const std::string& timeline) {
+  std::optional<GapName> unfilled;
+  for (auto gap = listed_gaps_.rbegin(); gap != listed_gaps_.rend() && !unfilled; ++gap) {
+    ASSIGN_OR_RETURN(const Index first, FirstUnfilled(*member_.target->store, timeline, *gap));
+    if (first <= gap->last) unfilled = *gap;
+  }
+  progress_.SetUnfilledGap(unfilled);
+  // A review lists many segments, and most gaps are filled at once or never.
+  const BackoffPolicy pauses{.min = schedule_.segment_interval, .max = schedule_.audit_interval};
+  next_gap_review_ = unfilled ? now + gap_reviews_.Next(pauses) : TimePoint::max();
+  return absl::OkStatus();
+}
+
 StatusOr<std::optional<Index>> SegmentUploader::RecentStart(Index from) {
   const Index last = history_.last_write();
   from = std::max(from, last - std::min(last.value(), kRecentEntries));
@@ -310,9 +350,12 @@ StatusOr<std::optional<Index>> SegmentUploader::RecentStart(Index from) {
 
 bool SegmentUploader::MayStartTimeline() {
   // Until the member is ready, its last request may belong to a history that it has left.
-  if (member_.ready() && !finder_.undecided()) return true;
-  if (finder_.forked()) return false;
-  // The next segment of another member would show whether its timeline matches.
+  if (finder_.forked()) return member_.ready();
+  const Handover::Heard heard = handover_.heard();
+  const bool is_new = finder_.remembered().empty();
+  if (is_new && !heard.timelines.empty()) return false;  // The next step inherits one.
+  if (member_.ready() && !finder_.undecided() && !(is_new && heard.incomplete)) return true;
+  // The next segment or report of another member would show whether its timeline matches.
   const TimePoint now = member_.clock->Now();
   if (!start_wanted_since_) start_wanted_since_ = now;
   const Duration wait = led_ ? schedule_.segment_interval * 3 / 2 : 2 * schedule_.check_interval;
@@ -368,7 +411,7 @@ StatusOr<bool> SegmentUploader::Continue(const TimelineState& timeline, bool che
     next_check_ = TimePoint::min();
     return true;
   }
-  RETURN_IF_ERROR(SkipMissingEntries(timeline));
+  if (member_.clock->Now() >= no_gap_before_) RETURN_IF_ERROR(SkipMissingEntries(timeline));
   return false;
 }
 
@@ -391,6 +434,7 @@ Status SegmentUploader::SkipMissingEntries(const TimelineState& timeline) {
   progress_.CountUpload(bytes);
   progress_.CountGap();
   progress_.Learn({.name = timeline.name, .last_missing = gap.last});
+  next_check_ = TimePoint::min();  // Lists and reports the gap.
   return absl::OkStatus();
 }
 

@@ -9,7 +9,7 @@
 // The uploader lists the end of its timeline before each segment and after the last one. If it
 // finds an object of another history, such as a clone's, it starts a new timeline with a notice.
 //
-// Every member fills the recorded gaps for which it still has the entries.
+// Every member fills the recorded gaps for which it still has the entries, and reports the others.
 //
 // The job blocks on the target and on the disk, so it needs a stage of its own.
 
@@ -37,7 +37,7 @@ class SegmentUploader : public server::Job {
  public:
   // The references must outlive this.
   SegmentUploader(const LocalMember& member, ApplyHistory& history, Progress& progress,
-                  std::unique_ptr<Random> random);
+                  Handover& handover, std::unique_ptr<Random> random);
 
   TimePoint Step(TimePoint now) override;
   // Makes the job upload the remaining entries and stop. Waits for that until `deadline`.
@@ -68,6 +68,10 @@ class SegmentUploader : public server::Job {
   StatusOr<bool> Continue(const TimelineState& timeline, bool checked);
   // Uploads at most one segment of the oldest open gap.
   StatusOr<bool> FillGap(const std::string& timeline);
+  // Reports the newest recorded gap that no member has filled.
+  Status ReviewGaps(TimePoint now, const std::string& timeline);
+  // Gives a member without a timeline that of its peers, with its key and its age.
+  void InheritFromPeers(TimePoint now);
 
   // Returns the last entry that the timeline should have.
   Index LastToUpload(const TimelineState& timeline) const;
@@ -100,6 +104,7 @@ class SegmentUploader : public server::Job {
   const Schedule& schedule_;
   ApplyHistory& history_;
   Progress& progress_;
+  Handover& handover_;
   const std::unique_ptr<Random> random_;
   CommittedLog log_;
   HistoryMatcher matcher_;
@@ -121,6 +126,10 @@ class SegmentUploader : public server::Job {
   std::optional<PendingTimeline> pending_;
   std::vector<GapName> listed_gaps_;
   std::deque<GapName> open_gaps_;  // Those that this member has not yet tried to fill.
+  TimePoint next_gap_review_ = TimePoint::max();
+  Backoff gap_reviews_;
+  // A new member gives its predecessor the time for one more segment before it records a gap.
+  TimePoint no_gap_before_ = TimePoint::min();
   Backoff backoff_;
   TimePoint retry_at_ = TimePoint::min();
   std::atomic<bool> finishing_ = false;

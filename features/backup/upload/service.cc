@@ -11,7 +11,7 @@ Service::Service(LocalMember member, const std::function<std::unique_ptr<Random>
       history_(*member_.clock, member_.start, member_.start_term),
       progress_(*member_.clock, history_),
       timekeeper_(member_, history_, progress_),
-      segments_(member_, history_, progress_, new_random()),
+      segments_(member_, history_, progress_, handover_, new_random()),
       bases_(member_, history_, progress_, timekeeper_, new_random()),
       clock_stage_(*member_.clock),
       segment_stage_(*member_.clock),
@@ -31,6 +31,20 @@ BackupStatus Service::status() const {
 void Service::CollectMetrics(metrics::Samples* samples) const {
   progress_.CollectMetrics(samples);
   drills_.CollectMetrics(samples);
+  samples->AddGauge("kvorum_backup_timelines_differ",
+                    "1 if a peer uses another timeline than this member, else 0.",
+                    handover_.TimelinesDiffer() ? 1 : 0);
+}
+
+void Service::AddToReport(server::peer::Report* report) const {
+  handover_.AddToReport(progress_.status().age, report);
+}
+
+void Service::OnPeerViewStep() {
+  const Schedule& schedule = member_.target->schedule;
+  const bool searches = progress_.timeline().name.empty();
+  handover_.Hear(
+      member_.poll_peers(searches ? schedule.segment_interval : schedule.check_interval));
 }
 
 void Service::Describe(kvorumpb::DescribeResponse* response) const {

@@ -31,6 +31,8 @@ class Service final : public server::Extension, public server::ApplyObserver {
   void Describe(kvorumpb::DescribeResponse* response) const override;
   // The last uploaded entry is needed too, as the anchor of the next segment.
   Index FirstNeededEntry() const override { return progress_.timeline().end(); }
+  void AddToReport(server::peer::Report* report) const override;
+  void OnPeerViewStep() override;
 
   void OnBatch(Index index) override { history_.OnApplied(index, member_.revision()); }
   void OnTermChanged(Index index, Term term, bool leads) override {
@@ -46,6 +48,7 @@ class Service final : public server::Extension, public server::ApplyObserver {
   const LocalMember member_;
   ApplyHistory history_;
   Progress progress_;
+  Handover handover_;
   Timekeeper timekeeper_;
   SegmentUploader segments_;
   BaseUploader bases_;

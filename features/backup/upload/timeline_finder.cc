@@ -41,13 +41,14 @@ void LeaveTimeline(Env& env, const server::DataPaths& paths, bool has_backup) {
 TimelineFinder::TimelineFinder(const LocalMember& member, HistoryMatcher& matcher)
     : member_(member), matcher_(matcher), file_(*member.env, member.paths.member, kTimelineFile) {}
 
-StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(Index known) {
+StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(
+    Index known, const Handover::Timelines& of_peers) {
   using Kind = NoticeName::Kind;
-  if (!remembered_) RETURN_IF_ERROR(Load());
+  RETURN_IF_ERROR(Load());
   ObjectStore& store = *member_.target->store;
   ASSIGN_OR_RETURN(const std::vector<std::string> timelines, ListTimelines(store, matched_));
   newest_listed_ = timelines.empty() ? "" : timelines.back();
-  undecided_ = false;
+  undecided_.clear();
   notice_.reset();
   if (forked()) return std::nullopt;
   // Older timelines count only if the remembered one has vanished, as when a mount has returned.
@@ -67,14 +68,15 @@ StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(Index known)
     }
     if (match == Match::kNo) {
       if (!notice_) notice_ = {.kind = Kind::kShared, .other = *name};
-    } else if (match == Match::kYes || remembered) {
+    } else if (match == Match::kYes || remembered || of_peers.contains(*name)) {
       matched_ = *name;
       ASSIGN_OR_RETURN(Found found, Describe(*name, std::move(newest)));
       found.broken = remembered && known > Index(0) && found.newest.size() < kListedSegments &&
                      HasLostSegments(found, known);
+      RecallSharing(found);
       return found;
     } else {
-      undecided_ = true;
+      undecided_.insert(*name);
     }
   }
   notice_.reset();
@@ -104,6 +106,13 @@ StatusOr<bool> TimelineFinder::WasStartedToAvoidUs(const std::string& timeline, 
   if (later.empty()) return false;
   ASSIGN_OR_RETURN(const Match match, matcher_.CompareSegments(*remembered_, later));
   return match == Match::kYes;
+}
+
+void TimelineFinder::RecallSharing(const Found& found) {
+  for (const NoticeName& notice : found.notices) {
+    if (notice_ || notice.kind != NoticeName::Kind::kShared) continue;
+    if (undecided_.contains(notice.other)) notice_ = {.kind = notice.kind, .other = notice.other};
+  }
 }
 
 StatusOr<TimelineFinder::Found> TimelineFinder::Describe(const std::string& timeline,
@@ -143,11 +152,17 @@ bool TimelineFinder::forked() const { return remembered_ == kStartNewTimeline; }
 
 void TimelineFinder::Remember(const std::string& timeline) {
   if (remembered_ == timeline && !unsaved_) return;
-  remembered_ = matched_ = timeline;
+  matched_ = timeline;
+  Inherit(timeline);
+}
+
+void TimelineFinder::Inherit(const std::string& timeline) {
+  remembered_ = timeline;
   unsaved_ = !file_.TryWrite(timeline);
 }
 
 Status TimelineFinder::Load() {
+  if (remembered_) return absl::OkStatus();
   if (member_.forked) {
     remembered_ = kStartNewTimeline;
     return absl::OkStatus();

@@ -3,7 +3,7 @@
 //
 // A timeline matches if its newest segments agree with this member's WAL. The newest match wins, so
 // all members converge on one timeline. If the WAL has lost those entries, only the timeline in the
-// file member/BACKUP is trusted. A missed match costs a new timeline, and no data.
+// file member/BACKUP and those that the peers use are trusted.
 //
 // Not thread-safe. All methods block.
 
@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "features/backup/upload/handover.h"
 #include "features/backup/upload/history_matcher.h"
 #include "features/backup/upload/member.h"
 #include "server/datadir/state_file.h"
@@ -37,10 +38,17 @@ class TimelineFinder {
   // Both must outlive this.
   TimelineFinder(const LocalMember& member, HistoryMatcher& matcher);
 
+  // Reads member/BACKUP, unless that was done.
+  Status Load();
+  // Returns the timeline in that file, or "".
+  std::string remembered() const { return forked() ? "" : remembered_.value_or(""); }
+  // Records the timeline of a peer, which Find has yet to compare with the WAL.
+  void Inherit(const std::string& timeline);
+
   // Returns nullopt if no timeline matches. `known` is an index that the remembered timeline has
   // reached, which shortens its listing. A timeline is compared with the WAL only until it has
   // matched in this process, because that is too expensive for every check of a follower.
-  StatusOr<std::optional<Found>> Find(Index known);
+  StatusOr<std::optional<Found>> Find(Index known, const Handover::Timelines& of_peers);
   // Returns false, and rejects the timeline, if an object of `found` is from another history.
   StatusOr<bool> Confirm(const Found& found);
   // Makes later calls of Find skip `timeline`, because another history has written to it.
@@ -58,7 +66,7 @@ class TimelineFinder {
   // Returns the newest timeline, or "".
   const std::string& newest_listed() const { return newest_listed_; }
   // Returns true if a timeline could not be compared with the WAL.
-  bool undecided() const { return undecided_; }
+  bool undecided() const { return !undecided_.empty(); }
   // Returns why the remembered timeline was not found, or that another history has a newer one than
   // the one that was found. Only the kind and the other timeline are set.
   const std::optional<NoticeName>& notice() const { return notice_; }
@@ -66,12 +74,13 @@ class TimelineFinder {
  private:
   using Match = HistoryMatcher::Match;
 
-  Status Load();
   StatusOr<Match> Compare(const std::string& timeline, const std::vector<SegmentName>& newest);
   // Returns true if the cluster of `timeline`, which ends at `last`, has left the remembered
   // timeline because of this member's entries. An idle cluster's log is a prefix of its clone's, so
   // the clone would otherwise follow it into every new timeline.
   StatusOr<bool> WasStartedToAvoidUs(const std::string& timeline, Index last);
+  // Reports an undecided timeline that an earlier uploader has found to be of another history.
+  void RecallSharing(const Found& found);
   StatusOr<Found> Describe(const std::string& timeline, std::vector<SegmentName> newest);
 
   const LocalMember& member_;
@@ -82,7 +91,7 @@ class TimelineFinder {
   std::string matched_;                    // The last timeline that matched.
   std::set<std::string> rejected_;
   std::string newest_listed_;
-  bool undecided_ = false;
+  std::set<std::string> undecided_;
   std::optional<NoticeName> notice_;
 };
 

@@ -16,6 +16,7 @@ import (
 var backupAlertConditions = map[string]func(value float64) bool{
 	"kvorum_backup_gaps_total":         func(v float64) bool { return v > 0 },
 	"kvorum_backup_key_mismatch":       func(v float64) bool { return v > 0 },
+	"kvorum_backup_recent_gap":         func(v float64) bool { return v > 0 },
 	"kvorum_backup_target_shared":      func(v float64) bool { return v > 0 },
 	"kvorum_backup_time_ahead_seconds": func(v float64) bool { return v > 3600 },
 	"kvorum_backup_timeline_forked":    func(v float64) bool { return v > 0 },

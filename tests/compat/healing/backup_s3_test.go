@@ -289,3 +289,23 @@ func TestS3CredentialsAndFaults(t *testing.T) {
 		verifyBackup(t, env, backupURL(t, gateway))
 	})
 }
+
+func TestS3RoleBesideKeysIsReportedUntilItIsRemoved(t *testing.T) {
+	t.Parallel()
+	target := newMinioTarget(t)
+	file := filepath.Join(t.TempDir(), "credentials")
+	keys := fmt.Sprintf("[default]\naws_access_key_id=%s\naws_secret_access_key=%s\n", s3User, s3Password)
+	replaceFile(t, file, keys+"role_arn=backup\n")
+	env := onlyVariables(t, "AWS_SHARED_CREDENTIALS_FILE="+file)
+	m := startS3Member(t, env, "--backup-url="+target.url)
+	m.putBackedUp("key", "value")
+	m.awaitStatusText("role_arn", true)
+	m.awaitMetric("kvorum_ineffective_settings", 1)
+	list := slices.Concat(env[1:], []string{peers.Kvorumutl(t), "backup", "list", target.url})
+	if out, err := exec.Command(env[0], list...).CombinedOutput(); err != nil || !strings.Contains(string(out), "role_arn") {
+		t.Errorf("kvorumutl does not warn (%v):\n%s", err, out)
+	}
+	replaceFile(t, file, keys)
+	m.awaitStatusText("role_arn", false)
+	m.awaitMetric("kvorum_ineffective_settings", 0)
+}

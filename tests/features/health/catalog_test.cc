@@ -122,7 +122,7 @@ TEST(FaultCatalogTest, TheGeneratedTableIsCurrent) {
 TEST(FaultCatalogTest, EveryRiskHasAnAlertOnItsMetric) {
   // These depend on the client or compare settings, which no single member can observe.
   const std::set<std::string_view> unobservable = {"backup-partial",
-                                                   "backup-timelines-differ",
+
                                                    "certificate-not-yet-valid",
                                                    "different-cluster",
                                                    "member-error",

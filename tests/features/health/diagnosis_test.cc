@@ -377,6 +377,8 @@ TEST_F(DiagnosisTest, ACurrentBackupWithProblemsIsNotHealthy) {
   EXPECT_EQ(codes_with({.vanished_timeline = "old"}), "backup-timeline-vanished!");
   EXPECT_EQ(codes_with({.forked_timeline = "old"}), "backup-timeline-forked!");
   EXPECT_EQ(codes_with({.newer_timeline = "new"}), "backup-target-shared!");
+  EXPECT_EQ(codes_with({.gap = "lost", .gap_is_recent = true}), "backup-gap!");
+  EXPECT_EQ(codes_with({.gap = "lost"}), "backup-gap");
   EXPECT_EQ(codes_with({.uploading = true, .time_ahead_milliseconds = 3'600'000}), "");
   EXPECT_EQ(codes_with({.uploading = true, .time_ahead_milliseconds = 3'600'001}),
             "backup-time-ahead!");

@@ -183,6 +183,13 @@ TEST(PeerReportTest, KeepsEveryFieldAndRejectsInvalidInput) {
   }
 }
 
+TEST(PeerReportTest, KeepsOnlyTheNotesThatAreTexts) {
+  const Report report{.notes = {{"name", "text"}}};
+  std::string json = EncodeReport(report);
+  json.insert(json.find("\"name\""), R"("number":1,)");
+  EXPECT_EQ(peer::ParseReport(json).value(), report);
+}
+
 TEST(PeerReportTest, AcceptsTheReportOfRelease03AndBoundsDurations) {
   const std::string fields = R"({"id":1,"priority":1,"fault":"","applied":2,"connected_voters":3,)"
                              R"("chosen_leader":0,"chosen_term":0)";

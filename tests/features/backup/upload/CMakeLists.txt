@@ -3,6 +3,7 @@ kvorum_test(backup_upload_test PROGRAM backup_tests
     apply_history_test.cc
     base_uploader_test.cc
     committed_log_test.cc
+    handover_test.cc
     history_matcher_test.cc
     housekeeper_test.cc
     key_guard_test.cc

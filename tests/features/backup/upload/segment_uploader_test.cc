@@ -92,6 +92,15 @@ TEST_F(SegmentUploaderTest, PurgedEntriesLeaveARecordedGapAndANewBase) {
   EXPECT_EQ(a_.status().revision, Revision(140));
 }
 
+TEST_F(SegmentUploaderTest, LostObjectsAreReportedAsAGapForAnHour) {
+  DeleteObjects("/base/");
+  RunSeconds(15);
+  EXPECT_EQ(a_.status().gap, "objects have disappeared from the target");
+  EXPECT_TRUE(a_.status().gap_is_recent);
+  clock_.Advance(Progress::kGapIsRecentFor);
+  EXPECT_EQ(a_.status().gap, "");
+}
+
 TEST_F(SegmentUploaderTest, ARestartedMemberFillsAGapOnce) {
   Restart(a_);
   b_.jobs.reset();

@@ -83,7 +83,7 @@ struct UploadJobs {
         history(*member.clock, member.start, member.start_term),
         progress(*member.clock, history),
         timekeeper(member, history, progress),
-        segments(member, history, progress, NewSeededRandom(2 * seed)),
+        segments(member, history, progress, handover, NewSeededRandom(2 * seed)),
         bases(member, history, progress, timekeeper, NewSeededRandom(2 * seed + 1)),
         stage(*member.clock) {
     stage.Add(timekeeper);
@@ -94,6 +94,7 @@ struct UploadJobs {
   const LocalMember member;
   ApplyHistory history;
   Progress progress;
+  Handover handover;
   Timekeeper timekeeper;
   SegmentUploader segments;
   BaseUploader bases;
@@ -193,10 +194,22 @@ class UploadFixture : public ::testing::Test {
     }
   }
 
+  void ExchangeReports() {
+    for (UploadMember* const member : reporting_) {
+      server::PeerMap peers;
+      for (const UploadMember* const peer : reporting_) {
+        if (peer == member || !peer->jobs) continue;
+        peer->jobs->handover.AddToReport(peer->status().age, &peers[peer->id].report.emplace());
+      }
+      if (member->jobs) member->jobs->handover.Hear(peers);
+    }
+  }
+
   // Runs the jobs, while `writers` apply one entry per second.
   void RunSeconds(int seconds, const Members& writers = {}) {
     for (int tick = 0; tick < 10 * seconds; ++tick) {
       if (tick % 10 == 0 && !writers.empty()) Write(writers, 1);
+      ExchangeReports();
       for (UploadMember* const member : all_) {
         for (int steps = 0; member->jobs && member->jobs->stage.Step(server::Wait::kNo); ++steps) {
           ASSERT_LT(steps, 1000) << "a job never pauses";
@@ -249,6 +262,7 @@ class UploadFixture : public ::testing::Test {
   UploadMember b_;
   UploadMember c_;
   const Members all_ = {&a_, &b_, &c_};
+  Members reporting_;  // The members that receive each other's reports.
 };
 
 }  // namespace kvorum::backup
