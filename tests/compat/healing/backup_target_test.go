@@ -44,7 +44,7 @@ func newDirectoryTarget(t *testing.T) backupTarget {
 func newMinioTarget(t *testing.T, env ...string) backupTarget {
 	program := filepath.Join(peers.SourceRoot(), "build", "minio", "bin", "minio")
 	if _, err := os.Stat(program); err != nil {
-		peers.Missing(t, "MinIO: tests/compat/backup/get-minio build/minio")
+		peers.Missing(t, "MinIO: tests/compat/backup/get-s3-server minio build/minio")
 	}
 	home, addr := t.TempDir(), peers.FreeAddr(t)
 	data := filepath.Join(home, "data")

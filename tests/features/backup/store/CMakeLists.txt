@@ -22,3 +22,7 @@ kvorum_test(backup_minio_test SLOW
   SOURCES minio_test.cc
   DEPS kvorum_backup_store kvorum_e2e
   LABELS e2e)
+kvorum_test(backup_seaweedfs_test SLOW
+  SOURCES seaweedfs_test.cc
+  DEPS kvorum_backup_catalog kvorum_backup_store kvorum_e2e
+  LABELS e2e)

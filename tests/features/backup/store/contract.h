@@ -121,6 +121,17 @@ inline void CheckConcurrentCalls(ObjectStore& store) {
   EXPECT_EQ(Listing(store, "shared/directory"), "");
 }
 
+// S3 returns at most 1,000 names on a page.
+inline void CheckLongListing(ObjectStore& store) {
+  RunThreads(8, [&](int thread) {
+    for (int i = thread; i < 1010; i += 8) EXPECT_OK(PutObject(store, StrCat("d/", 1000 + i), ""));
+  });
+  ASSERT_OK_AND_ASSIGN(const auto listed, store.List("d", "1004"));
+  ASSERT_EQ(listed.size(), 1005);
+  EXPECT_EQ(listed.front().name, "1005");
+  EXPECT_EQ(listed.back().name, "2009");
+}
+
 // Leaves `store` cancelled.
 inline void CheckContract(ObjectStore& store) {
   EXPECT_EQ(Listing(store, ""), "");

@@ -86,16 +86,7 @@ TEST_F(MinioTest, EncryptsSingleAndMultipartUploads) {
   }
 }
 
-TEST_F(MinioTest, ListsMoreThanOnePage) {
-  const auto store = Open(UrlOf("bucket/p"));
-  RunThreads(8, [&](int thread) {
-    for (int i = thread; i < 1010; i += 8) EXPECT_OK(PutObject(*store, StrCat("d/", 1000 + i), ""));
-  });
-  ASSERT_OK_AND_ASSIGN(const auto listed, store->List("d", "1004"));
-  ASSERT_EQ(listed.size(), 1005);
-  EXPECT_EQ(listed.front().name, "1005");
-  EXPECT_EQ(listed.back().name, "2009");
-}
+TEST_F(MinioTest, ListsMoreThanOnePage) { CheckLongListing(*Open(UrlOf("bucket/p"))); }
 
 TEST_F(MinioTest, ExplainsConfigurationErrors) {
   const auto no_bucket = Open(UrlOf("missing"));
