@@ -18,17 +18,23 @@ type Cluster []*Server
 // newCluster makes members whose directories are in dir. Nothing is started. secure: nil in plain text.
 func newCluster(binary, dir string, members, port int, secure *secure) Cluster {
 	var cluster Cluster
-	var urls []string
 	for i := range members {
 		name := fmt.Sprintf("bench%d", i)
 		member := &Server{name: name, binary: binary, dir: filepath.Join(dir, name), port: port + 2*i, secure: secure}
-		urls = append(urls, name+"="+member.peerURL())
 		cluster = append(cluster, member)
 	}
-	for _, member := range cluster {
+	cluster.setInitialCluster()
+	return cluster
+}
+
+func (c Cluster) setInitialCluster() {
+	var urls []string
+	for _, member := range c {
+		urls = append(urls, member.name+"="+member.advertisedPeerURL())
+	}
+	for _, member := range c {
 		member.initialCluster = strings.Join(urls, ",")
 	}
-	return cluster
 }
 
 // Start starts all members on their directories, and returns once each answered a linearizable read.

@@ -82,7 +82,7 @@ func parseFlags(args []string) (Plan, string, error) {
 		"would take the total time beyond "+quickBudget.String())
 	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
 	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
-		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"slow-disk\", \"k8s\" and \"growth\" (a plot, and the sweep \"growth-shape\")\n"+
+		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"slow-disk\", \"flood\", \"k8s\" and \"growth\" (a plot, and the sweep \"growth-shape\")\n"+
 		"run only if it contains that word")
 	phases := flags.String("phases", "", "comma-separated phases of \"deployed\", \"large\" or \"growth-shape\" to run, such as \"update\" (default all);\n"+
 		"the first phase, which stores the objects, always runs")
@@ -91,10 +91,10 @@ func parseFlags(args []string) (Plan, string, error) {
 	pods := flags.Int("pods", 0, fmt.Sprintf("number of pods in \"deployed\" (default %d, or %d with --quick)",
 		fullSizes.DeployedPods, quickSizes.DeployedPods))
 	rate := flags.Int("rate", fullSizes.DeployedRate, "updates per second in \"deployed\" and \"slow-disk\"")
-	window := flags.Duration("window", 0, fmt.Sprintf("duration of the updates in \"deployed\", \"large\" and \"slow-disk\"\n"+
-		"(default %v, %v and %v, or %v, %v and %v with --quick)",
-		fullSizes.DeployedWindow, fullSizes.LargeWindow, fullSizes.SlowDiskWindow,
-		quickSizes.DeployedWindow, quickSizes.LargeWindow, quickSizes.SlowDiskWindow))
+	window := flags.Duration("window", 0, fmt.Sprintf("duration of the updates in \"deployed\", \"large\", \"slow-disk\" and \"flood\"\n"+
+		"(default %v, %v, %v and %v, or %v, %v, %v and %v with --quick)",
+		fullSizes.DeployedWindow, fullSizes.LargeWindow, fullSizes.SlowDiskWindow, fullSizes.FloodWindow,
+		quickSizes.DeployedWindow, quickSizes.LargeWindow, quickSizes.SlowDiskWindow, quickSizes.FloodWindow))
 	largeGB := flags.Float64("large-gb", float64(fullSizes.LargeBytes)/1e9, "logical size of the \"large\" cluster, in GB")
 	nodes := flags.Int("nodes", fullSizes.LargeNodes, "number of Kubernetes nodes whose traffic the \"large\" cluster receives")
 	memberMiB := flags.Int64("member-mib", fullSizes.MemberBytes>>20, "memory limit of each member in \"large\", in MiB;\n"+
@@ -158,6 +158,7 @@ func parseFlags(args []string) (Plan, string, error) {
 	plan.Sizes.DeployedWindow = cmp.Or(*window, plan.Sizes.DeployedWindow)
 	plan.Sizes.LargeWindow = cmp.Or(*window, plan.Sizes.LargeWindow)
 	plan.Sizes.SlowDiskWindow = cmp.Or(*window, plan.Sizes.SlowDiskWindow)
+	plan.Sizes.FloodWindow = cmp.Or(*window, plan.Sizes.FloodWindow)
 	if !(*largeGB >= 0.001 && *largeGB <= 1000) || *nodes < 1 || *nodes > 1_000_000 || *memberMiB < 0 {
 		return Plan{}, "", fmt.Errorf("expected --large-gb from 0.001 to 1000, --nodes from 1 to 1000000 and "+
 			"--member-mib of at least 0, got %g, %d and %d", *largeGB, *nodes, *memberMiB)

@@ -155,6 +155,9 @@ func (p Plan) cleanUp(session Session, bed *Bed) error {
 	err := bed.Cluster.Stop()
 	for _, member := range bed.Cluster {
 		err = errors.Join(err, member.volume.remove(), member.cgroup.remove())
+		if member.peerProxy != nil {
+			member.peerProxy.Close()
+		}
 	}
 	if !p.keeps(session) {
 		err = errors.Join(err, os.RemoveAll(bed.dir))

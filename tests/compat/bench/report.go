@@ -55,8 +55,8 @@ func newReport(p Plan) *Report {
 	if len(selected) > 0 && !slices.ContainsFunc(selected, func(s Session) bool { return s[0].phase == "" }) {
 		report.Members, report.TLS = deployedMembers, p.usesTLS(selected[0])
 	}
-	if len(selected) > 0 && selected[0].keyword() == slowDiskKeyword { // These sessions come last.
-		report.Members = selected[0][0].members
+	if len(selected) > 0 && slices.Contains([]string{slowDiskKeyword, floodKeyword}, selected[0].keyword()) { // These sessions come last.
+		report.Members, report.TLS = selected[0][0].members, p.usesTLS(selected[0])
 	}
 	for _, session := range selected {
 		for _, workload := range session {

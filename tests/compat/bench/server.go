@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
+	"kvorum/tests/compat/cluster/delay"
 	"kvorum/tests/compat/slowdisk"
 )
 
@@ -50,11 +51,19 @@ type Server struct {
 
 	controlsSyncs bool // Each start sets disk.
 	disk          *slowdisk.Disk
+	peerProxy     *delay.Proxy // If it is not nil, peers connect through it.
 }
 
 func (s *Server) Addr() string { return fmt.Sprintf("127.0.0.1:%d", s.port) }
 
 func (s *Server) peerURL() string { return fmt.Sprintf("%s127.0.0.1:%d", s.secure.scheme(), s.port+1) }
+
+func (s *Server) advertisedPeerURL() string {
+	if s.peerProxy == nil {
+		return s.peerURL()
+	}
+	return s.secure.scheme() + s.peerProxy.Addr
+}
 
 func (s *Server) flags() []string {
 	client, peer := s.secure.scheme()+s.Addr(), s.peerURL()
@@ -65,7 +74,7 @@ func (s *Server) flags() []string {
 	return append(slices.Concat(s.secure.serverFlags(), s.authFlags(), s.metricsFlags(), s.ownFlags),
 		"--name="+s.name, "--data-dir="+s.dataDir(),
 		"--listen-client-urls="+client, "--advertise-client-urls="+client,
-		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer,
+		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+s.advertisedPeerURL(),
 		"--initial-cluster="+s.initialCluster, "--initial-cluster-state="+state,
 		fmt.Sprintf("--quota-backend-bytes=%d", s.quotaBytes))
 }

@@ -184,9 +184,9 @@ func (p Plan) sessions() []Session {
 	}
 	phased := []Session{deployedSession(p.Sizes), largeSession(p.Sizes)}
 	if p.TLS {
-		return slices.Concat(callSessions(p.Members), phased, slowDiskSessions())
+		return slices.Concat(callSessions(p.Members), phased, slowDiskSessions(), floodSessions())
 	}
-	return slices.Concat(sessions(p.Members), phased, slowDiskSessions())
+	return slices.Concat(sessions(p.Members), phased, slowDiskSessions(), floodSessions())
 }
 
 // callSessions are what encryption and authentication add to: calls, by few and by many.
@@ -217,7 +217,7 @@ func (r *Report) goals() []Goal {
 	}
 	all = slices.Concat(all, deployedGoals, largeGoals(), slowDiskGoals())
 	if r.AgainstKvorum {
-		return withRegressionGoals(all)
+		all = withRegressionGoals(all)
 	}
-	return all
+	return append(all, floodGoals(r.AgainstKvorum)...)
 }

@@ -22,7 +22,8 @@ const (
 
 // Proxy takes connections and passes on what they bring, either way.
 type Proxy struct {
-	Addr string // what to connect to
+	Addr  string // what to connect to
+	Close func() // It closes the listener and all connections.
 
 	Requests, Responses Direction // towards the server, and towards its clients
 
@@ -46,9 +47,19 @@ func NewProxy(t testing.TB, to string, delay time.Duration) *Proxy {
 // reading, so a fast sender sees TCP backpressure.
 func NewLimitedProxy(t testing.TB, to string, delay time.Duration, rate int) *Proxy {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	p, err := Listen(to, delay, rate)
 	if err != nil {
 		t.Fatal(err)
+	}
+	t.Cleanup(p.Close)
+	return p
+}
+
+// Listen is NewLimitedProxy for use outside of tests. The caller must call Close.
+func Listen(to string, delay time.Duration, rate int) (*Proxy, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
 	}
 	p := &Proxy{Addr: listener.Addr().String(), to: to, delay: delay, rate: rate, open: map[net.Conn]bool{}}
 	var running sync.WaitGroup
@@ -61,12 +72,12 @@ func NewLimitedProxy(t testing.TB, to string, delay time.Duration, rate int) *Pr
 			running.Go(func() { p.serve(conn) })
 		}
 	})
-	t.Cleanup(func() {
+	p.Close = func() {
 		listener.Close()
 		p.closeAll()
 		running.Wait()
-	})
-	return p
+	}
+	return p, nil
 }
 
 // serve joins a connection to one of its own to the other side, until either ends.
