@@ -54,6 +54,7 @@ kvorum_library(kvorum_api
     rpc/service.cc
     rpc/stream_registry.cc
     rpc/unserved_method.cc
+    rpc/write_window.cc
     services/auth_service.cc
     services/cluster_service.cc
     services/contender.cc

@@ -6,6 +6,8 @@
 #include "api/rpc/read_size.h"
 #include "api/wire/splice.h"
 #include "base/log/log.h"
+#include "base/metrics/metrics.h"
+#include "server/apply/quota.h"
 
 namespace kvorum::api {
 
@@ -26,12 +28,18 @@ constexpr int64_t kRowFramingBytes = 5;
 constexpr int64_t kJsonCopies = 3;
 // This is half of the raft loop's queue.
 constexpr uint64_t kProposalBudgetBytes = 32 << 20;
+// The work for a write of any size is counted as this many bytes.
+constexpr int64_t kWriteOverheadBytes = 1 << 10;
 constexpr int64_t kLargestChunkBytes = 16 << 20;
-// Interval at which a waiting request checks whether it has been cancelled.
+// Interval at which a waiting request checks whether it has been cancelled, or is stuck.
 constexpr Duration kCancelCheckInterval = std::chrono::milliseconds(250);
 // The allocator returns the memory of earlier reads to the kernel with a delay of about 100 ms.
 constexpr Duration kMemoryGracePeriod = std::chrono::seconds(1);
 constexpr Duration kMemoryCheckInterval = std::chrono::milliseconds(20);
+
+metrics::Counter& writes_delayed_total = metrics::Default().AddCounter(
+    "kvorum_writes_delayed_total",
+    "Total number of writes that waited for their turn to enter Raft.");
 
 bool IsShortRead(const mvcc::RangeSize& size) {
   return size.rows <= 1 || size.bytes <= kSmallResponseBytes;
@@ -64,8 +72,11 @@ AdmissionBudgets::AdmissionBudgets(int64_t range_bytes, const server::Config& co
                                    server::MemoryLimit* memory)
     : short_reads(range_bytes / 2),
       range_reads(range_bytes),
-      large_writes(static_cast<int64_t>(
+      writes(static_cast<int64_t>(
           std::min(kProposalBudgetBytes, config.log_bounds.uncommitted_bytes / 2))),
+      // As much may wait here as Raft would accept.
+      waiting_writes(config.log_bounds.uncommitted_bytes +
+                     static_cast<size_t>(config.log_bounds.proposal_bytes)),
       memory(*memory) {}
 
 Admission::Admission(server::Server* server, AdmissionBudgets* budgets, UnaryCall* call)
@@ -129,13 +140,38 @@ Task<Error> Admission::Admit(const Measure& measure, Encoding encoding) {
   co_return co_await EnterPool();
 }
 
-Task<Error> Admission::ReserveProposal(int64_t bytes) {
-  const TimePoint reject_at = SystemClock().Now() + server_.config().request_timeout();
-  return WaitForBudget(&budgets_.large_writes, bytes, reject_at);
+Task<Error> Admission::ReserveProposal(const etcdserverpb::InternalRaftRequest& request) {
+  const size_t bytes = request.ByteSizeLong();
+  if (!reservation_.Request(&budgets_.writes, static_cast<int64_t>(bytes) + kWriteOverheadBytes)) {
+    const bool grows = server::SpaceCost(request, server::KindOf(request)) > 0;
+    PartialMessage waiting(&budgets_.waiting_writes);
+    if ((grows && budgets_.memory.Refuses()) || !waiting.Resize(bytes)) {
+      co_return Error::kTooManyRequests;
+    }
+    writes_delayed_total.Add();
+    for (TimePoint since = SystemClock().Now();;) {
+      const Error error = co_await WaitForGrant(since + server_.config().request_timeout());
+      if (error == Error::kOk) break;
+      if (error != Error::kTooManyRequests) co_return error;
+      if (budgets_.write_window.last_applied() <= since) co_return Error::kTimeout;
+      since = budgets_.write_window.last_applied();
+    }
+    co_await loop_.Pace();  // A window that opens can release thousands of writes.
+  }
+  proposed_ = SystemClock().Now();
+  co_return Error::kOk;
+}
+
+void Admission::OnApplied() {
+  budgets_.write_window.OnApplied(reservation_, proposed_, SystemClock().Now());
 }
 
 Task<Error> Admission::WaitForBudget(ResponseBudget* budget, int64_t bytes, TimePoint reject_at) {
   if (reservation_.Request(budget, bytes)) co_return Error::kOk;
+  co_return co_await WaitForGrant(reject_at);
+}
+
+Task<Error> Admission::WaitForGrant(TimePoint reject_at) {
   on_read_pool_ = false;
   co_await loop_.Switch();
   for (;;) {
@@ -146,6 +182,8 @@ Task<Error> Admission::WaitForBudget(ResponseBudget* budget, int64_t bytes, Time
     const bool granted = co_await reservation_.Wait(&loop_, until);
     if (cancelled_()) co_return Error::kContextCanceled;
     if (granted) co_return Error::kOk;
+    // Proposals that were lost with a leader or a connection stay reserved until they time out.
+    reservation_.WriteOffIfStuck();
   }
 }
 

@@ -9,8 +9,8 @@
 // A request that finds no memory in its budget waits until its deadline or until it is cancelled.
 // It is rejected only if it is large and would exceed --memory-limit-bytes.
 //
-// Large writes have a third budget, so that a burst of them waits here instead of overflowing the
-// raft loop's queue.
+// Writes have a third budget, which they hold until they are applied. Its window (write_window.h)
+// makes a flood wait here instead of inside Raft.
 
 #include <atomic>
 #include <cstdint>
@@ -18,6 +18,8 @@
 #include <optional>
 
 #include "api/rpc/call.h"
+#include "api/rpc/write_window.h"
+#include "api/wire/message_budget.h"
 #include "api/wire/response_budget.h"
 #include "server/memory_limit.h"
 #include "server/server.h"
@@ -34,7 +36,9 @@ struct AdmissionBudgets {
 
   ResponseBudget short_reads;
   ResponseBudget range_reads;
-  ResponseBudget large_writes;
+  ResponseBudget writes;
+  WriteWindow write_window{&writes};
+  MessageBudget waiting_writes;
   server::MemoryLimit& memory;
   // Until this time, a request that exceeds the memory limit is rejected without a grace period.
   std::atomic<TimePoint> overloaded_until = TimePoint::min();
@@ -68,9 +72,12 @@ class Admission {
   // Calls Reserve and then EnterPool.
   Task<server::Error> Admit(const Measure& measure, Encoding encoding);
 
-  // Waits until a proposal of `bytes` may be made, instead of the calls above. Returns
-  // kTooManyRequests if that takes longer than the request timeout. May return on any thread.
-  Task<server::Error> ReserveProposal(int64_t bytes);
+  // Waits until `request` may be proposed, instead of the calls above. Returns kTimeout if no write
+  // succeeds for the request timeout, and kTooManyRequests if there is no memory to wait. If it has
+  // waited, it returns on the call's event loop.
+  Task<server::Error> ReserveProposal(const etcdserverpb::InternalRaftRequest& request);
+  // Reports that this request has succeeded.
+  void OnApplied();
 
   bool is_short() const { return is_short_; }
   ResponseBudget::Reservation& reservation() { return reservation_; }
@@ -79,6 +86,8 @@ class Admission {
   ResponseBudget* budget() { return is_short_ ? &budgets_.short_reads : &budgets_.range_reads; }
   Task<server::Error> WaitForBudget(ResponseBudget* budget, int64_t bytes,
                                     TimePoint reject_at = TimePoint::max());
+  // Returns kTooManyRequests at `reject_at`, and leaves the reservation in the queue.
+  Task<server::Error> WaitForGrant(TimePoint reject_at);
   Task<server::Error> WaitForMemoryLimit(int64_t bytes);
 
   server::Server& server_;
@@ -88,6 +97,7 @@ class Admission {
   const bool is_json_;
   const std::function<bool()> cancelled_;  // may only be called on the thread of loop_
   ResponseBudget::Reservation reservation_;
+  TimePoint proposed_;
   bool is_short_ = false;
   bool on_read_pool_ = false;
 };

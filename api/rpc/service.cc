@@ -135,6 +135,16 @@ Task<Reply> Service::Propose(UnaryCall& call, RaftRequest request) {
   return api::Propose(server(), interceptors(), call, std::move(request));
 }
 
+Task<Reply> Service::ProposeInTurn(UnaryCall& call, RaftRequest request) {
+  Admission admission(&server(), &budgets(), &call);
+  const server::Error error = co_await admission.ReserveProposal(*request);
+  if (error != server::Error::kOk) co_return error;
+  Reply reply = co_await Propose(call, std::move(request));
+  // An unknown lease is noticed only when the entry is applied.
+  if (reply.status.ok() || reply.status.error_code() == grpc::NOT_FOUND) admission.OnApplied();
+  co_return reply;
+}
+
 Task<Reply> Service::ProposeAsUser(UnaryCall& call, RaftRequest request) {
   const server::Error error = co_await authenticator().AttachUser(call, request.get());
   if (error != server::Error::kOk) co_return error;

@@ -126,6 +126,8 @@ class Service {
 
   // Proposes `request` as the RPC's user; see api::Propose.
   Task<Reply> Propose(UnaryCall& call, RaftRequest request);
+  // Like Propose, but waits while the client has its share of writes in flight.
+  Task<Reply> ProposeInTurn(UnaryCall& call, RaftRequest request);
 
  private:
   struct LazyMetrics {

@@ -7,6 +7,7 @@
 #include "api/rpc/read_size.h"
 #include "api/tracing/operation_spans.h"
 #include "api/wire/validate.h"
+#include "server/apply/compaction_claim.h"
 #include "server/auth/permissions.h"
 
 namespace kvorum::api {
@@ -22,8 +23,6 @@ constexpr size_t kLongFlatRequestBytes = 128 << 10;
 // A put with a value this large releases its request bytes while it waits for Raft. The entry can
 // then reuse that memory while it is still in the CPU cache.
 constexpr size_t kLargeValueBytes = 32 << 10;
-// Writes of at least this size wait for their share of the raft loop's queue.
-constexpr size_t kLargeWriteBytes = 16 << 10;
 
 // Measures the rows that a Put, DeleteRange or Txn can hold in memory.
 std::optional<mvcc::RangeSize> MeasureWrite(server::Server& server,
@@ -205,21 +204,12 @@ Task<Reply> KvService::Txn(UnaryCall& call) {
 // This is not a coroutine, which saves an ordinary write an allocation.
 Task<Reply> KvService::Write(UnaryCall& call, RaftRequest request) {
   const auto size = MeasureWrite(server(), *request, kInlineMeasureKeys);
-  if (size && size->bytes <= kUnchargedBytes) return ProposeInTurn(call, std::move(request));
-  return WriteWithLargeResponse(call, std::move(request));
-}
-
-Task<Reply> KvService::ProposeInTurn(UnaryCall& call, RaftRequest request) {
-  const bool large = call.put != nullptr || call.request.size() >= kLargeWriteBytes;
-  return large ? ProposeLarge(call, std::move(request)) : Propose(call, std::move(request));
-}
-
-Task<Reply> KvService::ProposeLarge(UnaryCall& call, RaftRequest request) {
-  Admission admission(&server(), &budgets(), &call);
-  const auto bytes = static_cast<int64_t>(request->ByteSizeLong());
-  const Error error = co_await admission.ReserveProposal(bytes);
-  if (error != Error::kOk) co_return error;
-  co_return co_await Propose(call, std::move(request));
+  if (!size || size->bytes > kUnchargedBytes) {
+    return WriteWithLargeResponse(call, std::move(request));
+  }
+  // Like the compaction that follows it, a claim does not wait for its client's other writes.
+  if (server::IsCompactionClaim(*request)) return Propose(call, std::move(request));
+  return ProposeInTurn(call, std::move(request));
 }
 
 // The memory is reserved before the proposal, because an applied write cannot be rejected.
@@ -230,7 +220,7 @@ Task<Reply> KvService::WriteWithLargeResponse(UnaryCall& call, RaftRequest reque
     const server::Permissions permissions(server().auth(), server().lessor(), user);
     if (denied == Error::kOk) denied = CheckWritePermission(permissions, *request);
     // An unauthorized request must not hold memory. The apply stage still decides its result.
-    if (denied != Error::kOk) co_return co_await Propose(call, std::move(request));
+    if (denied != Error::kOk) co_return co_await ProposeInTurn(call, std::move(request));
   }
   Admission admission(&server(), &budgets(), &call);
   const Admission::Measure measure = [&](int64_t keys) {

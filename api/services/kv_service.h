@@ -25,9 +25,6 @@ class KvService final : public Service {
   // Proposes a valid Put, DeleteRange or Txn.
   Task<Reply> Write(UnaryCall& call, RaftRequest request);
   Task<Reply> WriteWithLargeResponse(UnaryCall& call, RaftRequest request);
-  // Like Propose, but applies backpressure to large requests.
-  Task<Reply> ProposeInTurn(UnaryCall& call, RaftRequest request);
-  Task<Reply> ProposeLarge(UnaryCall& call, RaftRequest request);
   // Waits for the read index unless `request`, a range or a read-only txn, is serializable. Then
   // sets `*user` and checks that user's permissions. The wait is traced as a child of `parent`.
   template <typename Call, typename Request>

@@ -34,14 +34,15 @@ Task<Reply> LeaseService::Grant(UnaryCall& call) {
   if (request->lease_grant().id() == 0) {
     request->mutable_lease_grant()->set_id(server().NewLeaseId().value());
   }
-  co_return co_await Propose(call, std::move(request));
+  co_return co_await ProposeInTurn(call, std::move(request));
 }
 
 Task<Reply> LeaseService::Revoke(UnaryCall& call) {
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   const grpc::Status parsed = call.Parse(request->mutable_lease_revoke());
   if (!parsed.ok()) co_return parsed;
-  co_return co_await Propose(call, std::move(request));
+  if (server().config().priority_request) co_return co_await Propose(call, std::move(request));
+  co_return co_await ProposeInTurn(call, std::move(request));
 }
 
 // An unknown lease is not an error: its TTL is -1. A lease can have any number of keys.

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "api/rpc/admission.h"
 #include "api/wire/errors.h"
 #include "api/wire/validate.h"
 #include "base/serialize.h"
@@ -158,6 +159,9 @@ Task<Error> WaiterQueue::Identify() {
 
 Task<Error> WaiterQueue::ProposeAsClient(RaftRequest request, server::ApplyResponse* response,
                                          std::shared_ptr<server::TxnReceipt> receipt) {
+  Admission admission(&server_, state_.services.budgets, &call_);
+  const Error admitted = co_await admission.ReserveProposal(*request);
+  if (admitted != Error::kOk) co_return admitted;
   const Error identified = co_await Identify();
   if (identified != Error::kOk) co_return identified;
   if (call_.over()) co_return Error::kContextCanceled;
@@ -176,6 +180,7 @@ Task<Error> WaiterQueue::ProposeAsClient(RaftRequest request, server::ApplyRespo
   RaftRequest copy;
   if (call_.observed.has_active_observer()) copy = std::make_unique<InternalRaftRequest>(*request);
   co_await wait.Until([&] { server_.Propose(std::move(request), call_.deadline(), &wait); });
+  if (wait.error == Error::kOk) admission.OnApplied();
   if (copy != nullptr && wait.error == Error::kOk) {
     call_.observed.Notify(&RpcObserver::OnComposedWriteDone, *copy, wait.response);
   }

@@ -90,6 +90,23 @@ class ResponseBudget::Ledger {
     EraseIfIdle(client);
   }
 
+  void SetWindow(int64_t bytes) {
+    ShardedWriterLock lock(&mutex_);
+    window_ = bytes;
+    GrantWaiting();
+  }
+
+  void WriteOffIfStuck(Reservation* reservation) {
+    ShardedWriterLock lock(&mutex_);
+    if (window_ == 0 || !reservation->place_) return;
+    Account& account = AccountOf(reservation->client_);
+    if (account.waiting.front() != reservation) return;
+    if (!std::exchange(reservation->was_next_, true)) return;
+    account.written_off = account.held;
+    ++account.write_offs;
+    GrantWaiting();
+  }
+
   bool IsGranted(const Reservation& reservation) {
     ShardedReaderLock lock(&mutex_);
     return reservation.granted_;
@@ -136,8 +153,11 @@ class ResponseBudget::Ledger {
  private:
   struct Account {
     bool idle() const { return held == 0 && waiting.empty(); }
+    int64_t counted() const { return held - written_off; }
 
     int64_t held = 0;
+    int64_t written_off = 0;  // The part of `held` that was granted before the last write-off.
+    uint32_t write_offs = 0;
     std::list<Reservation*> waiting;
     std::list<Account*>::iterator turn;  // valid while `waiting` is not empty
   };
@@ -193,9 +213,11 @@ class ResponseBudget::Ledger {
 
   // These three express rules 4, 1 and 2 in the header.
   static bool IsGuaranteed(const Account& account, int64_t bytes) {
-    return account.held < kSmallResponseBytes && bytes <= kSmallResponseBytes;
+    return account.counted() < kSmallResponseBytes && bytes <= kSmallResponseBytes;
   }
-  bool HoldsItsShare(const Account& account) const {
+  bool HoldsItsShare(const Account& account, int64_t bytes) const {
+    if (window_ > 0 && account.counted() >= window_) return true;
+    if (window_ > 0 && bytes <= kSmallResponseBytes) return false;
     return account.held > 0 && account.held >= share_;
   }
   int64_t CapacityFor(int64_t bytes) const { return capacity_ - (bytes > share_ ? share_ : 0); }
@@ -205,7 +227,9 @@ class ResponseBudget::Ledger {
   bool TryGrantConcurrently(Account& account, Reservation* reservation) {
     const int64_t bytes = reservation->bytes_;
     const bool guaranteed = IsGuaranteed(account, bytes);
-    if (!guaranteed && HoldsItsShare(account)) return false;
+    if (!guaranteed && HoldsItsShare(account, bytes)) return false;
+    reservation->bytes_ahead_ = account.counted();
+    reservation->write_offs_ = account.write_offs;
     Book(account, /*overdraft=*/false, bytes);
     reservation->granted_ = guaranteed || pooled_.UpperBound() <= CapacityFor(bytes);
     if (!reservation->granted_) Book(account, /*overdraft=*/false, -bytes);
@@ -215,7 +239,9 @@ class ResponseBudget::Ledger {
   bool TryGrant(Account& account, Reservation* reservation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const int64_t bytes = reservation->bytes_;
     const bool guaranteed = IsGuaranteed(account, bytes);
-    if (!guaranteed && HoldsItsShare(account)) return false;
+    if (!guaranteed && HoldsItsShare(account, bytes)) return false;
+    reservation->bytes_ahead_ = account.counted();
+    reservation->write_offs_ = account.write_offs;
     const bool fits = guaranteed || !pooled_.Exceeds(CapacityFor(bytes) - bytes);
     // The remainder of an overdraft is too small to evict its client for, so it must not block.
     if (!fits && overdrawn_.load() > kSmallResponseBytes) return false;
@@ -243,6 +269,9 @@ class ResponseBudget::Ledger {
 
   void Refund(Account& account, Reservation* reservation) {
     if (reservation->granted_) Book(account, reservation->overdraft_, -reservation->bytes_);
+    if (reservation->granted_ && reservation->write_offs_ != account.write_offs) {
+      account.written_off -= reservation->bytes_;
+    }
     reservation->bytes_ = 0;
     reservation->granted_ = false;
     reservation->overdraft_ = false;
@@ -259,6 +288,7 @@ class ResponseBudget::Ledger {
   const int64_t share_;
   PageBlocks blocks_;
   ShardedMutex mutex_;
+  int64_t window_ = 0;     // 0 if there is none; guarded by `mutex_`
   ShardedCounter pooled_;  // bytes that count against the capacity
   std::atomic<int64_t> overdrawn_ = 0;
   Sharded<Bucket> buckets_;                            // selected by client, not by thread
@@ -324,6 +354,8 @@ struct ResponseBudget::ChargedBytes {
 ResponseBudget::ResponseBudget(int64_t capacity_bytes)
     : ledger_(std::make_shared<Ledger>(capacity_bytes)) {}
 
+void ResponseBudget::SetWindow(int64_t bytes) { ledger_->SetWindow(bytes); }
+
 int64_t ResponseBudget::held_bytes() const { return ledger_->held_bytes(); }
 
 ResponseBudget::Holders ResponseBudget::holders() const { return ledger_->holders(); }
@@ -349,6 +381,8 @@ void ResponseBudget::Reservation::Force(ResponseBudget* budget) {
 void ResponseBudget::Reservation::Release() {
   if (ledger_ != nullptr) std::exchange(ledger_, nullptr)->Release(this);
 }
+
+void ResponseBudget::Reservation::WriteOffIfStuck() { ledger_->WriteOffIfStuck(this); }
 
 bool ResponseBudget::Reservation::granted() const {
   return ledger_ != nullptr && ledger_->IsGranted(*this);

@@ -16,6 +16,9 @@
 //   4. A client that holds less than kSmallResponseBytes can always reserve that much.
 // The reservations of one client are granted in order, and waiting clients take turns.
 //
+// The budget of writes also has a window. A client that holds that much waits, and rule 1 then
+// applies only to reservations above kSmallResponseBytes.
+//
 // Thread-safe. While no reservation waits and the budget is far from exhausted, the requests of
 // different clients share no lock. Slices may outlive the budget.
 
@@ -55,6 +58,9 @@ class ResponseBudget {
 
   explicit ResponseBudget(int64_t capacity_bytes);
 
+  // REQUIRES: `bytes` is at least kSmallResponseBytes, and no slices are charged to this budget.
+  void SetWindow(int64_t bytes);
+
   int64_t held_bytes() const;
   // Returns the clients that hold more than kSmallResponseBytes.
   Holders holders() const;
@@ -88,7 +94,14 @@ class ResponseBudget::Reservation {
   // Leaves the queue, and releases the bytes that no slice has taken over.
   void Release();
 
+  // Call this periodically while the reservation waits. If it has been its client's next one since
+  // the previous call, the client's granted reservations no longer count against the window.
+  void WriteOffIfStuck();
+
   bool granted() const;
+  // These two require granted(). They return the size, and the client's use of the window before.
+  int64_t bytes() const { return bytes_; }
+  int64_t bytes_ahead() const { return bytes_ahead_; }
   // REQUIRES: a preceding Request.
   // Suspends until the reservation is granted or `until` has passed, and then resumes on `loop`.
   // Does not suspend if it is granted already. The result of co_await is granted().
@@ -129,6 +142,9 @@ class ResponseBudget::Reservation {
 
   // The ledger's lock guards these while the reservation is queued.
   int64_t bytes_ = 0;  // requested, or granted and not yet taken over by a slice
+  int64_t bytes_ahead_ = 0;
+  uint32_t write_offs_ = 0;  // The account's count at the time of the grant.
+  bool was_next_ = false;
   bool granted_ = false;
   bool overdraft_ = false;
   std::optional<std::list<Reservation*>::iterator> place_;  // in the client's queue

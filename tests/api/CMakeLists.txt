@@ -28,6 +28,8 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     rpc/metrics_test.cc
     rpc/request_stats_test.cc
     rpc/response_compressor_test.cc
+    rpc/write_admission_test.cc
+    rpc/write_window_test.cc
     services/auth_service_test.cc
     services/snapshot_stream_test.cc
     services/cluster_service_test.cc

@@ -47,6 +47,8 @@ var ownMetrics = map[string]string{
 	"kvorum_leader_priority_transfers_total":     "etcd has no priorities",
 	"kvorum_log_lines_dropped_total":             "lines that no output has taken",
 	"kvorum_memory_allocated_bytes":              "what is in use of the resident memory",
+	"kvorum_write_window_bytes":                  "etcd has no fair admission",
+	"kvorum_writes_delayed_total":                "etcd has no fair admission",
 	"kvorum_client_evictions_total":              "etcd evicts no clients",
 	"kvorum_memory_limit_refused_total":          "requests refused at the limit that is ours",
 	"kvorum_mvcc_index_bytes":                    "what the key index takes of the memory",
