@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "base/url_credentials.h"
 #include "features/health/diagnosis_rules.h"
 
 namespace kvorum::health {
@@ -99,9 +100,9 @@ std::string ListText(const std::vector<std::string>& items) {
 
 std::string QuotedText(const std::string& text) {
   constexpr size_t kMaxBytes = 500;
-  std::string quoted = text.substr(0, kMaxBytes);
+  std::string quoted = MaskUrlCredentials(text);  // A truncated URL cannot be masked.
   std::ranges::replace(quoted, '`', '\'');
-  return text.size() > quoted.size() ? quoted + "..." : quoted;
+  return quoted.size() > kMaxBytes ? quoted.substr(0, kMaxBytes) + "..." : quoted;
 }
 
 std::string CountText(uint64_t count, std::string_view noun) {

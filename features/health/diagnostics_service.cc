@@ -7,6 +7,7 @@
 #include "api/rpc/await_server.h"
 #include "base/build_info.h"
 #include "base/strings.h"
+#include "base/url_credentials.h"
 #include "base/utf8.h"
 #include "net/tls/reload_status.h"
 #include "proto/kvorum.pb.h"
@@ -63,6 +64,32 @@ void DescribeCertificate(const tls::CertificateInUse& used, kvorumpb::Certificat
   out->set_not_before(used.validity.not_before);
   out->set_not_after(used.validity.not_after);
   out->set_is_ca(used.file.is_ca_bundle);
+}
+
+// Any feature's text may quote a URL, so this covers all strings of a message.
+void MaskAllUrls(google::protobuf::Message* message) {
+  using google::protobuf::FieldDescriptor;
+  const google::protobuf::Reflection& values = *message->GetReflection();
+  std::vector<const FieldDescriptor*> fields;
+  values.ListFields(*message, &fields);
+  for (const FieldDescriptor* const field : fields) {
+    const bool nested = field->type() == FieldDescriptor::TYPE_MESSAGE;
+    if (!nested && field->type() != FieldDescriptor::TYPE_STRING) continue;
+    if (field->is_repeated()) {
+      for (int i = 0; i < values.FieldSize(*message, field); ++i) {
+        if (nested) {
+          MaskAllUrls(values.MutableRepeatedMessage(message, field, i));
+        } else {
+          const std::string text = values.GetRepeatedString(*message, field, i);
+          values.SetRepeatedString(message, field, i, MaskUrlCredentials(text));
+        }
+      }
+    } else if (nested) {
+      MaskAllUrls(values.MutableMessage(message, field));
+    } else {
+      values.SetString(message, field, MaskUrlCredentials(values.GetString(*message, field)));
+    }
+  }
 }
 
 }  // namespace
@@ -124,6 +151,7 @@ api::Task<api::Reply> DiagnosticsService::Describe(api::UnaryCall& call) {
       DescribeCertificate(used, response.add_certificates());
     }
   }
+  MaskAllUrls(&response);
   co_return response;
 }
 

@@ -27,7 +27,10 @@ kvorum_test(relay_test PROGRAM features_tests
   SOURCES relay/relay_test.cc traffic/history_test.cc
   DEPS kvorum_features)
 kvorum_test(feature_services_test PROGRAM api_tests
-  SOURCES console/console_endpoint_test.cc lease_keys/lease_keys_service_test.cc
+  SOURCES
+    console/console_endpoint_test.cc
+    health/diagnostics_service_test.cc
+    lease_keys/lease_keys_service_test.cc
   DEPS kvorum_api_testing kvorum_features
   LABELS unit asan)
 kvorum_test(join_port_test PROGRAM network_tests

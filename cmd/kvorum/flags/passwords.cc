@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/url_credentials.h"
 #include "cmd/kvorum/flags/flag_values.h"
 
 namespace kvorum::flags {
@@ -60,6 +61,7 @@ std::vector<std::string> WithoutPasswords(std::vector<std::string> args) {
       args[i + 1] = WithoutPassword(secret, args[i + 1]);
     }
   }
+  for (std::string& arg : args) arg = MaskUrlCredentials(arg);
   return args;
 }
 
