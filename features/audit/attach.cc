@@ -14,6 +14,7 @@
 #include "features/audit/destination.h"
 #include "features/audit/rpc_auditor.h"
 #include "proto/kvorum.pb.h"
+#include "server/bootstrap/replicated_state.h"
 #include "server/health/watched_disk.h"
 #include "server/stages/raft_loop.h"
 
@@ -95,6 +96,7 @@ class AuditExtension final : public server::Extension {
 StatusOr<AuditLog*> Attach(const server::ExtensionHost& host, const Options& options) {
   if (options.path.empty()) return nullptr;
   server::Server& member = host.server;
+  const auto removed = [&state = host.state] { return state.membership().Removed().size(); };
   ASSIGN_OR_RETURN(std::unique_ptr<AuditLog> opened,
                    AuditLog::Open(member.config(), options,
                                   {.env = host.deps.env,
@@ -102,7 +104,8 @@ StatusOr<AuditLog*> Attach(const server::ExtensionHost& host, const Options& opt
                                    .member = member.member_id(),
                                    .cluster = member.cluster_id(),
                                    .committed = host.recovered_commit,
-                                   .revision = [&member] { return member.revision(); }}));
+                                   .revision = [&member] { return member.revision(); },
+                                   .removed_members = removed}));
   AuditLog* const log = opened.get();
   host.extensions.Add(std::make_unique<AuditExtension>(host, std::move(opened)));
   host.extensions.Observe(log);

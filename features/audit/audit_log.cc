@@ -77,10 +77,13 @@ StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(const server::Config& config,
                                                    const Options& options, Deps deps) {
   const bool to_stream = AuditStreamOf(options.path).has_value();
   StatusOr<std::optional<StartupGap>> found = std::optional<StartupGap>();
+  StatusOr<LastRun> last = LastRun();
   if (!to_stream) {
+    last = FindLastRun(*deps.env, options.path, deps.member);
     found = FindStartupGap(*deps.env, options.path, deps.committed, deps.clock->WallNow());
   }
   if (!found.ok()) return CannotOpen(found.status());
+  if (!last.ok()) return CannotOpen(last.status());
   Subject start;
   AppendNameField(&start.fields, "name", config.name);
   AppendNameField(&start.fields, "member", HexId(deps.member));
@@ -92,7 +95,17 @@ StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(const server::Config& config,
   // The gap is written now, without its end, because the member may never catch up.
   audit->startup_gap_ = *found;
   if (*found) audit->writer_.AddGap((*found)->reason, (*found)->gap);
+  if (last->other_member) {
+    // After a restore, the logs of all other former members are missing too.
+    const Revision end = std::max(*last->other_member, audit->applied_revision_);
+    audit->writer_.AddGap("earlier member", {.from = WallTime(),
+                                             .to = audit->deps_.clock->WallNow(),
+                                             .first_revision = Revision(1),
+                                             .last_revision = end});
+  }
   audit->writer_.Append(audit->NewRecord("start", nullptr, 0, std::move(start)));
+  audit->removed_members_ = last->removed_members.value_or(audit->deps_.removed_members());
+  audit->RecordRemovals();
   const Status written = audit->writer_.WriteQueued(/*sync=*/true);
   if (!written.ok() && !to_stream && !absl::IsResourceExhausted(written))
     return CannotOpen(written);
@@ -103,7 +116,7 @@ StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(const server::Config& config,
 void AuditLog::Close(Index committed) {
   if (!writer_.WriteQueued(/*sync=*/true).ok()) return;
   Subject stop{.fields = StrCat(R"(,"commit_index":)", committed.value(), R"(,"unresolved":)",
-                                pending_.size())};
+                                pending_.size(), R"(,"removed_members":)", removed_members_)};
   writer_.Append(NewRecord("stop", nullptr, 0, std::move(stop)));
   writer_.WriteQueued(/*sync=*/true).IgnoreError();
 }
@@ -117,7 +130,13 @@ void AuditLog::OnCaughtUp() {
   startup_gap_.reset();
 }
 
+void AuditLog::RecordRemovals() {
+  const size_t before = std::exchange(removed_members_, deps_.removed_members());
+  if (removed_members_ > before) writer_.Append(NewRecord("removal", nullptr, 0, {}));
+}
+
 void AuditLog::OnSnapshot(Index, Term) {
+  RecordRemovals();
   const Revision before = std::exchange(applied_revision_, deps_.revision());
   const std::optional<TimePoint> oldest = pending_.oldest();
   if (!oldest) return;
@@ -221,6 +240,7 @@ void AuditLog::OnRequest(const etcdserverpb::InternalRaftRequest& request,
 }
 
 void AuditLog::OnConfChange(const raftpb::ConfChange& change, server::Error error) {
+  RecordRemovals();
   const std::optional<PendingProposals::Taken> own = pending_.Take(change.id());
   if (!own) return;
   const bool changed = error == server::Error::kOk;

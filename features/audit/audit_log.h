@@ -43,6 +43,7 @@ class AuditLog final : public server::ApplyObserver, public server::ProposalGate
     ClusterId cluster;
     Index committed;                     // The commit index at startup.
     std::function<Revision()> revision;  // Returns the store's current revision.
+    std::function<size_t()> removed_members = [] { return 0; };  // Returns their number.
   };
 
   // Records the start, and a gap if the last run left one. Fails if the file cannot be written,
@@ -91,6 +92,8 @@ class AuditLog final : public server::ApplyObserver, public server::ProposalGate
   void ProposeAfterIntent(const Record& intent, size_t bytes, TimePoint deadline, Proceed proceed);
   // Removes the operations that are not audited, and moves the reads to the result.
   std::vector<KeyOp> SplitOffReads(Subject* subject) const;
+  // Records that members have been removed, if that is news. Their logs are no longer searched.
+  void RecordRemovals();
 
   const Options options_;
   const Deps deps_;
@@ -100,6 +103,7 @@ class AuditLog final : public server::ApplyObserver, public server::ProposalGate
   // Accessed only by the apply stage.
   std::optional<StartupGap> startup_gap_;
   Revision applied_revision_;
+  size_t removed_members_ = 0;
 };
 
 }  // namespace kvorum::audit

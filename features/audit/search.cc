@@ -185,6 +185,11 @@ class LogSearch {
     cursor_.revision = PeekNumber(line, "revision");
     cursor_.time = PeekText(line, "time");
     if (type == "start") VisitStart(line);
+    if (type == "removal" && cursor_.revision > 1) {
+      AuditGap gap = GapFromTheStart("removed member", cursor_.revision);
+      gap.set_to_unix_micros(MicrosOf(cursor_.time));
+      AddGap(std::move(gap));
+    }
     if (type != "change") return true;
     if (cursor_.revision < request_.min_revision()) return false;
     if (cursor_.revision <= max_revision_ && cursor_.time >= since_ && cursor_.time <= until_) {

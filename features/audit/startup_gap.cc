@@ -1,5 +1,8 @@
 #include "features/audit/startup_gap.h"
 
+#include <absl/strings/numbers.h>
+
+#include "base/strings.h"
 #include "features/audit/log_file.h"
 #include "features/audit/reverse_reader.h"
 
@@ -43,6 +46,29 @@ StatusOr<std::optional<StartupGap>> FindStartupGap(Env& env, const std::string& 
   return std::optional(StartupGap{
       .reason = stopped ? "restart" : "crash",
       .gap = {.from = from, .to = now, .first_revision = revision.value_or(Revision(0))}});
+}
+
+StatusOr<LastRun> FindLastRun(Env& env, const std::string& path, MemberId self) {
+  ASSIGN_OR_RETURN(ReverseReader reader, ReverseReader::Open(env, path));
+  LastRun run;
+  for (size_t scanned = 0; scanned < kMaxStartupScanBytes;) {
+    ASSIGN_OR_RETURN(const std::string_view line, reader.Next());
+    if (line.empty()) break;
+    scanned += line.size();
+    const std::string_view type = IsIntact(line) ? PeekText(line, "type") : "";
+    if (type == "stop") run.removed_members = PeekNumber(line, "removed_members");
+    // The start record may be gigabytes away, but request IDs begin with 16 bits of the member ID.
+    const bool is_start = type == "start";
+    if (!is_start && type != "change") continue;
+    const std::string_view hex = PeekText(line, is_start ? "member" : "request");
+    uint64_t id = 0;
+    if (!absl::SimpleHexAtoi(ToAbsl(hex), &id)) continue;
+    if (is_start ? id != self.value() : id >> 48 != (self.value() & 0xffff)) {
+      run.other_member = Revision(PeekNumber(line, "revision"));
+    }
+    break;
+  }
+  return run;
 }
 
 }  // namespace kvorum::audit

@@ -21,4 +21,12 @@ struct StartupGap {
 StatusOr<std::optional<StartupGap>> FindStartupGap(Env& env, const std::string& path,
                                                    Index committed, WallTime now);
 
+// What the newest records show about the process that wrote them.
+struct LastRun {
+  // If another member wrote them, as before a restore or a rejoin, its last revision.
+  std::optional<Revision> other_member;
+  std::optional<size_t> removed_members;  // Known only after a clean stop.
+};
+StatusOr<LastRun> FindLastRun(Env& env, const std::string& path, MemberId self);
+
 }  // namespace kvorum::audit

@@ -112,7 +112,7 @@ func TestRecordsOfEachKindOfRequest(t *testing.T) {
 	m.Stop()
 	expect("backup root Snapshot ok", "change root Compact ok",
 		"change root Alarm ok ACTIVATE", "change root Alarm ok DEACTIVATE",
-		"intent root MemberAdd", "change root MemberAdd ok", "intent root MemberRemove", "change root MemberRemove ok",
+		"intent root MemberAdd", "change root MemberAdd ok", "intent root MemberRemove", "removal", "change root MemberRemove ok",
 		"change root UserChangePassword ok alice", "stop")
 	if strings.Contains(string(check(os.ReadFile(path))(t)), token) {
 		t.Error("the log contains a token")

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "features/audit/attach.h"
+#include "features/audit/search.h"
 #include "tests/features/audit/log_fixture.h"
 #include "tests/server/cluster_harness.h"
 #include "tests/testing/temp_dir.h"
@@ -105,6 +106,33 @@ TEST_F(AuditLogTest, AStopWithAnUnresolvedProposalLeavesAGap) {
   member_.Stop();
   member_.OpenAndWaitReady();
   EXPECT_EQ(Records("gap").at(0)["reason"], "restart");
+}
+
+TEST_F(AuditLogTest, AStartNoticesRemovalsAndTheRecordsOfAnotherMember) {
+  member_.OpenAndWaitReady();
+  const MemberId self = member_.server->member_id();
+  ASSERT_EQ(Put("k"), server::Error::kOk);
+  member_.Stop();
+  EXPECT_EQ(FindLastRun(member_.env, kLogPath, MemberId(7))->other_member, Revision(2));
+  // Runs the log of a recovered member, and returns the gaps that a search reports.
+  const auto run = [&](MemberId id, int64_t revision) {
+    const AuditLog::Deps deps = {.env = &member_.env,
+                                 .clock = &member_.clock,
+                                 .member = id,
+                                 .revision = [revision] { return Revision(revision); },
+                                 .removed_members = [] { return 2; }};
+    AuditLog::Open(member_.config, options_, deps).value()->Close(Index(0));
+    kvorumpb::AuditSearchResponse response;
+    const auto never = [] { return false; };
+    EXPECT_OK(SearchLog(member_.env, options_, {}, {}, never, &response));
+    std::string gaps;
+    for (const auto& gap : response.gaps())
+      StrAppend(&gaps, gap.reason(), " ", gap.last_revision(), ";");
+    return gaps;
+  };
+  EXPECT_EQ(run(self, 10), "removed member 10;");
+  EXPECT_EQ(run(self, 20), "removed member 10;");
+  EXPECT_EQ(run(MemberId(7), 30), "earlier member 30;removed member 10;");
 }
 
 TEST_F(AuditLogTest, AFullDiskStopsNeitherTheStartNorWrites) {
@@ -221,6 +249,29 @@ TEST_F(AuditClusterTest, OnlyTheProposerRecordsAChangeAfterItsTimeout) {
   ProposeAndFallBehind(0);
   for (size_t i = 0; i < 3; ++i) ASSERT_EQ(Records(i, "change").size(), i == follower_ ? 1u : 0u);
   EXPECT_EQ(Records(follower_, "change")[0]["user"], "alice");
+}
+
+TEST_F(AuditClusterTest, EveryMemberRecordsARemovalEvenFromASnapshot) {
+  ProposeAndFallBehind(0);
+  cluster_.StepFor(std::chrono::seconds(6));  // An addition requires stable connections.
+  const size_t leader = cluster_.leader();
+  const size_t behind = (leader + 1) % 3;
+  using Kind = server::MemberChange::Kind;
+  ASSERT_EQ(cluster_.Change(leader, {.kind = Kind::kAddLearner,
+                                     .id = MemberId(7),
+                                     .peer_urls = {"http://10.0.0.9:2380"}}),
+            server::Error::kOk);
+  const MemberId id = cluster_.IdOf(behind);
+  cluster_.network.lose = [id](const raft::Message& message) { return message.to == id; };
+  ASSERT_EQ(cluster_.Change(leader, {.kind = Kind::kRemove, .id = MemberId(7)}),
+            server::Error::kOk);
+  for (int i = 0; i < 300; ++i) ASSERT_EQ(cluster_.Put(leader, "x", "v"), server::Error::kOk);
+  cluster_.network.lose = [](const raft::Message&) { return false; };
+  ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.at(behind).revision() == Revision(302); }));
+  for (size_t i = 0; i < 3; ++i) {
+    ASSERT_EQ(Records(i, "removal").size(), 1u);
+    EXPECT_EQ(Records(i, "removal")[0]["revision"] > 2, i == behind);
+  }
 }
 
 TEST_F(AuditClusterTest, AChangeThatArrivesInASnapshotIsInAGap) {
