@@ -4,6 +4,10 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
+
 #include <cstdlib>
 #include <iostream>
 #include <string>
@@ -41,5 +45,10 @@ int main(int argc, char** argv) {
                                             .err_is_terminal = isatty(STDERR_FILENO) != 0};
   const int code = kvorum::ctl::Run(std::vector<std::string>(argv, argv + argc), host, context);
   std::cout.flush();
-  return std::cout.good() ? code : kvorum::cli::kExitError;
+#ifdef __SANITIZE_ADDRESS__
+  __lsan_do_leak_check();
+#endif
+  // An abandoned connection attempt keeps gRPC's threads running, and they cannot be joined. Exit
+  // handlers would free the state of OpenSSL while those threads use it.
+  std::_Exit(std::cout.good() ? code : kvorum::cli::kExitError);
 }
