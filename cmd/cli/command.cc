@@ -54,6 +54,13 @@ std::vector<const FlagSpec*> AllFlags(const CommandPath& path) {
 
 }  // namespace
 
+FlagSpec ImpliedPrefixFlag() {
+  return {.name = "prefix",
+          .kind = FlagKind::kBool,
+          .initial = "false",
+          .help = "accepted as in etcdctl; the argument is always a prefix"};
+}
+
 Ending ErrorEnding(const Status& status, int code) {
   return {.code = code, .error = std::string(ToStd(status.message()))};
 }

@@ -32,7 +32,12 @@ struct FlagSpec {
   // Hints for completing the value: it is a directory, or one of `choices`.
   bool directory = false;
   std::vector<std::string> choices = {};
+  // If set, `VALUE --name` means `--name VALUE`, as with etcdctl's `KEY --prefix`.
+  bool may_follow_value = false;
 };
+
+// Returns --prefix for a command whose argument is a prefix anyway.
+FlagSpec ImpliedPrefixFlag();
 
 // The context in which a command runs: its file system, clock and output streams. They must all
 // outlive the command.
@@ -106,6 +111,8 @@ struct Command {
   int exact_args = -1;                       // Required argument count, or -1 if `run` checks it.
   // Runs the command. If it is empty, the command prints its usage.
   std::function<Ending(const Invocation&, const CommandContext&)> run = {};
+  // For the root: maps the commands that users may expect here to the programs that have them.
+  std::map<std::string, std::string> other_programs = {};
 };
 
 // These return the flags that the command defines and those that it inherits, sorted by name.

@@ -71,6 +71,10 @@ size_t Distance(std::string_view a, std::string_view b) {
 
 std::string Suggestions(const Command& command, const std::string& typed) {
   const std::string lower = absl::AsciiStrToLower(typed);
+  if (const auto other = command.other_programs.find(lower);
+      other != command.other_programs.end()) {
+    return StrCat("; use `", other->second, " ", lower, "`");
+  }
   std::string list;
   for (const Command& child : command.commands) {
     if (child.name == kHelpCommand) continue;
@@ -143,6 +147,10 @@ void FlagParser::TakeLong(std::string_view word) {
   if (flag == nullptr) return Fail(StrCat("unknown flag: --", name));
   if (equals != std::string_view::npos) return Set(*flag, name_and_value.substr(equals + 1));
   if (IsBoolFlag(flag)) return Set(*flag, "true");
+  if (flag->may_follow_value && !result_.args.empty()) {
+    Set(*flag, result_.args.back());
+    return result_.args.pop_back();
+  }
   const std::optional<std::string_view> value = NextWord();
   if (!value) return Fail(StrCat("flag needs an argument: --", name));
   Set(*flag, *value);

@@ -158,6 +158,7 @@ std::vector<FlagSpec> SpaceReportFlags() {
            .kind = FlagKind::kInt,
            .initial = "50",
            .help = "number of child prefixes to list, at most 2000"},
+          ImpliedPrefixFlag(),
           {.name = "separator", .initial = "/", .help = "character that ends a level of a key"},
           {.name = "top-keys",
            .kind = FlagKind::kInt,

@@ -74,18 +74,16 @@ cli::Command KvorumctlCommands(const Host& host) {
        .exact_args = 0,
        .run = Online(RunConsole, host)},
       {.name = "history",
-       .use = "history <key>",
+       .use = "history [key] [--prefix]",
        .summary =
            "Shows the changes of a key or a prefix, with times and users from the audit logs",
        .flags = HistoryFlags(),
-       .exact_args = 1,
        .run = Online(RunHistory, host)},
       {.name = "restore-keys",
-       .use =
-           "restore-keys --prefix <prefix> (--from-revision <revision> | --from-snapshot <file>)",
-       .summary = "Puts the keys of a prefix back, from an earlier revision or a snapshot",
+       .use = "restore-keys [key] [--prefix] (--deleted-at <revision> | --from-revision <revision> "
+              "| --from-snapshot <file>)",
+       .summary = "Undoes a delete, or puts a key or a prefix back from a revision or a snapshot",
        .flags = RestoreKeysFlags(),
-       .exact_args = 0,
        .run = Online(RunRestoreKeys, host)},
       {.name = "status",
        .use = "status",
@@ -107,6 +105,16 @@ cli::Command KvorumctlCommands(const Host& host) {
        .summary = "Prints the version of kvorumctl",
        .run = PrintVersion},
   };
+  for (const char* const name :
+       {"alarm",    "auth", "compaction", "defrag", "del",         "downgrade", "elect",
+        "endpoint", "get",  "lease",      "lock",   "make-mirror", "member",    "move-leader",
+        "put",      "role", "snapshot",   "txn",    "user",        "watch"}) {
+    root.other_programs[name] = "etcdctl";
+  }
+  for (const char* const name : {"backup", "check", "export", "hashkv", "migrate",
+                                 "recover-from-backup", "recover-quorum"}) {
+    root.other_programs[name] = "kvorumutl";
+  }
   cli::AddStandardCommands(&root);
   return root;
 }

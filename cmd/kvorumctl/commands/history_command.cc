@@ -21,8 +21,8 @@ namespace {
 
 StatusOr<history::Query> HistoryQueryOf(const cli::Invocation& invocation, WallTime now) {
   const cli::FlagValues& flags = invocation.flags;
-  history::Query query = {.key = invocation.args.front(),
-                          .prefix = flags.Bool("prefix"),
+  history::Query query = {.key = invocation.args.empty() ? "" : invocation.args.front(),
+                          .prefix = flags.Bool("prefix") || invocation.args.empty(),
                           .user = flags.Text("by-user")};
   if (query.key.empty() && !query.prefix) return absl::InvalidArgumentError("the key is empty");
   if (flags.changed("by-user") && query.user.empty()) {
@@ -140,19 +140,25 @@ std::vector<cli::FlagSpec> HistoryFlags() {
 cli::Ending RunHistory(const OnlineInvocation& online) {
   const StatusOr<history::Query> query = HistoryQueryOf(online.invocation, SystemClock().WallNow());
   if (!query.ok()) return cli::ErrorEnding(query.status(), cli::kExitBadArgs);
+  const cli::FlagValues& flags = online.invocation.flags;
+  const size_t keys = online.invocation.args.size();
+  if (keys > 1 || (keys == 0 && !query->needs_audit() && !flags.Bool("prefix"))) {
+    return {.code = cli::kExitError,
+            .error = "history takes one key, or for all keys a filter such as --since 1h"};
+  }
   // Two timeouts allow another attempt after an endpoint that does not respond.
   const Duration timeout = online.client.NewCallOptions().deadline - SystemClock().Now();
   Session session(online.client, 2 * timeout);
   if (const Status status = session.Open(); !status.ok()) {
     return cli::ErrorEnding(status, kExitBadConnection);
   }
-  const cli::FlagValues& flags = online.invocation.flags;
   history::RemoteKey source(session, *query);
   const auto read = query->prefix || query->needs_audit() ? HistoryFromAudit : HistoryOfKey;
   StatusOr<history::History> found = read(online.client, source, *query, flags.Int("rev"),
                                           static_cast<size_t>(flags.Int("limit")));
   if (!found.ok()) return cli::ErrorEnding(found.status());
-  history::AddUndoCommands(source, ConnectionWords(online.invocation), &*found);
+  history::RemoteKey all_keys(session, {.prefix = true});
+  history::AddUndoCommands(source, all_keys, ConnectionWords(online.invocation), &*found);
   *online.context.out << (online.format == OutputFormat::kJson ? history::HistoryJson(*found)
                                                                : history::HistoryText(*found));
   return {.code = history::HasFailure(*found) ? kExitWarning : 0};

@@ -6,6 +6,7 @@
 
 #include "base/strings.h"
 #include "cmd/kvorumctl/client/session.h"
+#include "cmd/kvorumctl/history/remote_key.h"
 #include "cmd/kvorumctl/restore/apply.h"
 #include "cmd/kvorumctl/restore/report.h"
 
@@ -16,29 +17,42 @@ using restore::Plan;
 using restore::State;
 
 Status CheckSourceFlags(const cli::FlagValues& flags) {
-  if (flags.changed("from-revision") == flags.changed("from-snapshot")) {
+  const int sources =
+      flags.changed("deleted-at") + flags.changed("from-revision") + flags.changed("from-snapshot");
+  if (sources != 1) {
     return absl::InvalidArgumentError(
-        "exactly one of --from-revision and --from-snapshot is required");
+        "exactly one of --deleted-at, --from-revision and --from-snapshot is required");
   }
-  if (flags.changed("from-revision") && flags.Int("from-revision") <= 0) {
-    return absl::InvalidArgumentError("--from-revision must be positive");
+  for (const char* const flag : {"deleted-at", "from-revision"}) {
+    if (!flags.changed(flag) || flags.Int(flag) > 0) continue;
+    return absl::InvalidArgumentError(StrCat("--", flag, " must be positive"));
   }
   return absl::OkStatus();
 }
 
-StatusOr<Plan> ReadAndCompare(const cli::FlagValues& flags, Env& env, restore::Cluster& cluster) {
-  const std::string& prefix = flags.Text("prefix");
+StatusOr<Plan> ReadAndCompare(const cli::Invocation& invocation, Env& env, Session& session) {
+  const auto& [path, flags, keys] = invocation;
+  restore::RemoteCluster cluster(session);
+  restore::Selection selection = {.prefix = flags.Text("prefix"),
+                                  .keys = {keys.begin(), keys.end()}};
+  int64_t revision = flags.Int("from-revision");
+  if (flags.changed("deleted-at")) {
+    history::RemoteKey selected(
+        session, {.key = keys.empty() ? selection.prefix : keys[0], .prefix = keys.empty()});
+    ASSIGN_OR_RETURN(selection.keys, selected.DeletedAt(flags.Int("deleted-at")));
+    revision = flags.Int("deleted-at") - 1;
+  }
   const restore::Policy policy{.overwrite = flags.Bool("overwrite"), .prune = flags.Bool("prune")};
   ASSIGN_OR_RETURN(restore::KeySet source,
-                   flags.changed("from-revision")
-                       ? restore::ReadRevision(cluster, prefix, flags.Int("from-revision"))
-                       : restore::ReadSnapshot(env, flags.Text("from-snapshot"), prefix));
+                   flags.changed("from-snapshot")
+                       ? restore::ReadSnapshot(env, flags.Text("from-snapshot"), selection)
+                       : restore::ReadRevision(cluster, selection, revision));
   if (policy.prune && source.keys.empty()) {
     return absl::FailedPreconditionError(
-        "--prune is refused because the source is empty: it has no keys with this prefix, so every "
-        "current key would be deleted");
+        "--prune is refused because the source is empty: it has none of the selected keys, so all "
+        "of them would be deleted");
   }
-  ASSIGN_OR_RETURN(restore::KeySet current, restore::ReadCurrent(cluster, prefix));
+  ASSIGN_OR_RETURN(restore::KeySet current, restore::ReadCurrent(cluster, selection));
   Plan plan = restore::MakePlan(std::move(source), std::move(current), policy);
   RETURN_IF_ERROR(restore::SkipExpiredLeases(cluster, &plan));
   return plan;
@@ -89,6 +103,10 @@ std::vector<cli::FlagSpec> RestoreKeysFlags() {
         .name = name, .kind = cli::FlagKind::kBool, .initial = "false", .help = help};
   };
   return {
+      {.name = "deleted-at",
+       .kind = cli::FlagKind::kInt,
+       .initial = "0",
+       .help = "restore exactly the keys that this revision deleted; a key or prefix is optional"},
       toggle("dry-run", "list all differences and write nothing"),
       {.name = "from-revision",
        .kind = cli::FlagKind::kInt,
@@ -99,8 +117,8 @@ std::vector<cli::FlagSpec> RestoreKeysFlags() {
              "also revert keys whose value or lease has changed; by default, only "
              "missing keys are re-created"),
       {.name = "prefix",
-       .help = "restore the keys with this prefix; an empty prefix selects all keys",
-       .required = true},
+       .help = "restore the keys with this prefix, which may also precede the flag; '' selects all",
+       .may_follow_value = true},
       toggle("prune", "also delete keys that the source does not have"),
       toggle("yes", "write without asking; required without a terminal"),
   };
@@ -109,6 +127,12 @@ std::vector<cli::FlagSpec> RestoreKeysFlags() {
 cli::Ending RunRestoreKeys(const OnlineInvocation& online) {
   // These flags come from the command line only, so that no variable can imply --yes or --prune.
   const cli::FlagValues& flags = online.invocation.flags;
+  const std::vector<std::string>& keys = online.invocation.args;
+  const size_t selectors = keys.size() + flags.changed("prefix");
+  if (selectors > 1 || (selectors == 0 && !flags.changed("deleted-at")) ||
+      (!keys.empty() && keys[0].empty())) {
+    return {.code = cli::kExitError, .error = "restore-keys takes either KEY or KEY --prefix"};
+  }
   if (const Status status = CheckSourceFlags(flags); !status.ok()) {
     return cli::ErrorEnding(status, cli::kExitBadArgs);
   }
@@ -117,12 +141,15 @@ cli::Ending RunRestoreKeys(const OnlineInvocation& online) {
     return cli::ErrorEnding(status, kExitBadConnection);
   }
   restore::RemoteCluster cluster(session);
-  StatusOr<Plan> plan = ReadAndCompare(flags, *online.context.env, cluster);
+  StatusOr<Plan> plan = ReadAndCompare(online.invocation, *online.context.env, session);
   if (!plan.ok()) return cli::ErrorEnding(plan.status());
 
   if (plan->differences.empty() && plan->unchanged == 0) {
-    *online.context.err << "Warning: no key has this prefix, in the source or now. --prefix takes "
-                           "one literal prefix, without wildcards.\n";
+    *online.context.err
+        << (!keys.empty() ? "Warning: this key does not exist, in the source or now. To select all "
+                            "keys that begin with it, add --prefix.\n"
+                          : "Warning: no key has this prefix, in the source or now. --prefix takes "
+                            "one literal prefix, without wildcards.\n");
   }
   std::ostream& out = *online.context.out;
   const bool json = online.format == OutputFormat::kJson;

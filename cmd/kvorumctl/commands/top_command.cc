@@ -90,6 +90,7 @@ std::vector<cli::FlagSpec> TopFlags() {
        .kind = cli::FlagKind::kBool,
        .initial = "false",
        .help = "print one sample and exit"},
+      cli::ImpliedPrefixFlag(),
       {.name = "sort-by",
        .initial = "operations",
        .help = "order of the rows (operations, writes, reads, events, bytes)",

@@ -35,6 +35,9 @@ struct MemberAudit {
 // The reasons of the gaps whose records were never meant to be there.
 inline constexpr std::string_view kBeforeTheLog = "before the log";
 inline constexpr std::string_view kExcludedKeys = "excluded keys";
+// The reasons of the gaps that concern the logs of former members.
+inline constexpr std::string_view kRemovedMember = "removed member";
+inline constexpr std::string_view kEarlierMember = "earlier member";
 
 // Returns false for a range delete that may have found none of the requested keys.
 bool IsCertain(const std::string& key, bool prefix, const kvorumpb::AuditChange& change);

@@ -16,6 +16,15 @@ bool Overlaps(const AuditGap& gap, int64_t first, int64_t last) {
   return std::max(first, gap.first_revision()) <= last;
 }
 
+// Returns true if a change from `first` to `last`, inclusive, could be missing from the records.
+bool MayBeUnlogged(const std::vector<MemberAudit>& members, int64_t first, int64_t last) {
+  const auto overlaps = [&](const AuditGap& gap) { return Overlaps(gap, first, last); };
+  return first <= last && std::ranges::any_of(members, [&](const MemberAudit& member) {
+           return member.state != AuditState::kSearched ||
+                  std::ranges::any_of(member.gaps, overlaps);
+         });
+}
+
 void AddRecords(const MemberAudit& member, int64_t first_stored, ChangesByRevision* changes) {
   for (const AuditChange& record : member.changes) {
     if (record.revision() >= first_stored && !changes->contains(record.revision())) continue;
@@ -94,17 +103,9 @@ void ApplyLimit(std::vector<MemberAudit> members, size_t limit, History* history
   history->members = std::move(members);
 }
 
-bool MayBeUnlogged(const std::vector<MemberAudit>& members, int64_t first, int64_t last) {
-  const auto overlaps = [&](const AuditGap& gap) { return Overlaps(gap, first, last); };
-  return first <= last && std::ranges::any_of(members, [&](const MemberAudit& member) {
-           return member.state != AuditState::kSearched ||
-                  std::ranges::any_of(member.gaps, overlaps);
-         });
-}
-
 bool HidesChanges(const AuditGap& gap, const History& history) {
   if (gap.reason() == kExcludedKeys) return false;
-  if (gap.reason() == kBeforeTheLog && history.query.since_unix_micros == 0) return false;
+  if (gap.reason() == kBeforeTheLog && !history.query.needs_audit()) return false;
   return IsUncovered(gap, history);
 }
 

@@ -47,6 +47,7 @@ struct History {
   Status members_error;                // Why `members` is empty, if it is.
   std::vector<Undo> undos;             // Newest first.
   bool has_compacted_deletes = false;  // A listed delete has no undo because of a compaction.
+  bool partial_undos = false;          // The undos cover only the keys of the query.
 };
 
 // Returns the `limit` newest changes. The inputs must have been read with a higher limit.
@@ -54,9 +55,6 @@ History Join(Revisions revisions, std::vector<MemberAudit> members, size_t limit
 
 // Keeps the `limit` newest changes of `history`, and adds `members` with the gaps that matter.
 void ApplyLimit(std::vector<MemberAudit> members, size_t limit, History* history);
-
-// Returns true if a change from `first` to `last`, inclusive, could be missing from the records.
-bool MayBeUnlogged(const std::vector<MemberAudit>& members, int64_t first, int64_t last);
 
 // Returns true if the list may lack a change because of the gap, or because of the member's state.
 // Changes that the cluster is not configured to keep count only if the query asks for their time

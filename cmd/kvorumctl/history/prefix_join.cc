@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <set>
 #include <utility>
 
 namespace kvorum::ctl::history {
@@ -57,14 +56,29 @@ Status ReplayUncompacted(KeySource& source, int64_t first, size_t limit, Revisio
   return absl::OkStatus();
 }
 
-void AddUnloggedRevisions(const Revisions& revisions, std::vector<Change>* changes) {
-  std::set<int64_t> logged;
-  for (const Change& change : *changes) logged.insert(change.revision);
+bool Describes(const Change& record, const KeyRevision& stored) {
+  if (record.revision != stored.revision || record.deleted != stored.deleted) return false;
+  if (record.audit->kind() == AuditChange::DELETE_RANGE) return true;
+  return stored.keys > 1 ? KeyOf(record).starts_with(stored.key) : KeyOf(record) == stored.key;
+}
+
+// Returns the records that MVCC does not contradict, and the stored changes that have no record.
+std::vector<Change> Reconciled(const std::vector<Change>& records, const Revisions& revisions) {
+  std::vector<Change> changes = records;
+  // The limit may have cut the first revision short.
+  std::erase_if(changes, [&](const Change& record) {
+    return record.revision > revisions.first &&
+           std::ranges::none_of(revisions.changes,
+                                [&](auto& stored) { return Describes(record, stored); });
+  });
   for (const KeyRevision& stored : revisions.changes) {
-    if (logged.contains(stored.revision)) continue;
-    changes->push_back({.revision = stored.revision, .deleted = stored.deleted, .stored = stored});
+    if (std::ranges::any_of(records, [&](auto& record) { return Describes(record, stored); })) {
+      continue;
+    }
+    changes.push_back({.revision = stored.revision, .deleted = stored.deleted, .stored = stored});
   }
-  std::ranges::stable_sort(*changes, std::greater(), &Change::revision);
+  std::ranges::stable_sort(changes, std::greater(), &Change::revision);
+  return changes;
 }
 
 }  // namespace
@@ -76,10 +90,14 @@ History JoinFromAudit(const Query& query, KeySource& source, int64_t last,
     if (history.changes.size() > limit) break;
     if (Confirm(query, source, &change)) history.changes.push_back(std::move(change));
   }
-  const int64_t oldest = history.changes.size() > limit ? history.changes.back().revision : 1;
-  if (!query.needs_audit() && (members.empty() || MayBeUnlogged(members, oldest, last))) {
-    history.revisions.error = ReplayUncompacted(source, oldest, limit + 1, &history.revisions);
-    AddUnloggedRevisions(history.revisions, &history.changes);
+  if (!query.needs_audit()) {
+    const std::vector<Change> records = history.changes;
+    // Records that fill the limit bound the scan, unless MVCC contradicts some of them.
+    for (const int64_t first : {records.size() > limit ? records.back().revision : 1, int64_t{1}}) {
+      history.revisions.error = ReplayUncompacted(source, first, limit + 1, &history.revisions);
+      history.changes = Reconciled(records, history.revisions);
+      if (first == 1 || history.changes.size() > limit) break;
+    }
   }
   history.query = query;
   ApplyLimit(std::move(members), limit, &history);

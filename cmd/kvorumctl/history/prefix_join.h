@@ -1,8 +1,8 @@
 #pragma once
 // Builds the history of a prefix, and a history that is filtered by time or user.
 //
-// Here the audit logs decide which changes are listed. MVCC confirms the range deletes that may
-// have found none of the keys. Without a filter, it also supplies the revisions that the logs lack.
+// Without a filter, MVCC decides which changes happened in the revisions that it covers. Otherwise
+// the audit logs do, and MVCC only confirms the range deletes that may have found none of the keys.
 
 #include <cstddef>
 #include <cstdint>

@@ -4,11 +4,14 @@
 #include <memory>
 #include <utility>
 
+#include "base/strings.h"
 #include "mvcc/prefix_end.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl::history {
 namespace {
+
+using Rows = RemoteKey::Rows;
 
 // A member ignores progress requests until the watch has caught up, so they are repeated after this
 // much silence. Old etcd releases respond regardless, and start to catch up within 100 ms.
@@ -22,11 +25,11 @@ KeyRevision RevisionOf(const mvccpb::KeyValue& kv, bool deleted) {
           .lease = kv.lease()};
 }
 
-void AddEvent(const mvccpb::Event& event, bool is_prefix, std::deque<KeyRevision>* newest) {
+void AddEvent(const mvccpb::Event& event, Rows rows, std::deque<KeyRevision>* newest) {
   KeyRevision change = RevisionOf(event.kv(), event.type() == mvccpb::Event::DELETE);
-  if (is_prefix) change.key = event.kv().key();
-  if (change.deleted && !newest->empty() && newest->front().deleted &&
-      newest->front().revision == change.revision) {
+  if (rows != Rows::kOneKey) change.key = event.kv().key();
+  if (rows == Rows::kMergedDeletes && change.deleted && !newest->empty() &&
+      newest->front().deleted && newest->front().revision == change.revision) {
     newest->front().key = CommonPrefix(newest->front().key, change.key);
     ++newest->front().keys;
   } else {
@@ -36,7 +39,7 @@ void AddEvent(const mvccpb::Event& event, bool is_prefix, std::deque<KeyRevision
 
 // Adds the events of `response` up to the revision `last`. Returns true if the replay is complete.
 StatusOr<bool> AddEvents(const etcdserverpb::WatchResponse& response, int64_t last, size_t limit,
-                         bool is_prefix, KeySource::Events* events) {
+                         Rows rows, KeySource::Events* events) {
   if (response.compact_revision() > 0) {
     *events = {.compact_revision = response.compact_revision()};
     return true;
@@ -46,16 +49,16 @@ StatusOr<bool> AddEvents(const etcdserverpb::WatchResponse& response, int64_t la
   }
   for (const mvccpb::Event& event : response.events()) {
     if (event.kv().mod_revision() > last) return true;
-    AddEvent(event, is_prefix, &events->newest);
+    AddEvent(event, rows, &events->newest);
     if (events->newest.size() > limit) events->newest.pop_back();
   }
   const bool is_progress = !response.created() && response.events().empty();
   const bool deletion_follows =
-      !is_prefix && !events->newest.empty() && !events->newest.front().deleted;
+      rows == Rows::kOneKey && !events->newest.empty() && !events->newest.front().deleted;
   return is_progress && response.header().revision() >= last && !deletion_follows;
 }
 
-Status ReadEvents(Stream& watch, TimePoint deadline, int64_t last, size_t limit, bool is_prefix,
+Status ReadEvents(Stream& watch, TimePoint deadline, int64_t last, size_t limit, Rows rows,
                   KeySource::Events* events) {
   etcdserverpb::WatchRequest progress;
   progress.mutable_progress_request();
@@ -67,7 +70,7 @@ Status ReadEvents(Stream& watch, TimePoint deadline, int64_t last, size_t limit,
       watch.Write(progress);
       continue;
     }
-    ASSIGN_OR_RETURN(const bool complete, AddEvents(response, last, limit, is_prefix, events));
+    ASSIGN_OR_RETURN(const bool complete, AddEvents(response, last, limit, rows, events));
     if (complete) return absl::OkStatus();
   }
   // Session would retry after DeadlineExceeded, and make the other members scan too.
@@ -100,6 +103,26 @@ StatusOr<KeySource::State> RemoteKey::Get(int64_t revision) {
 }
 
 StatusOr<KeySource::Events> RemoteKey::Replay(int64_t first, int64_t last, size_t limit) {
+  return Watch(first, last, limit, range_end_.empty() ? Rows::kOneKey : Rows::kMergedDeletes);
+}
+
+StatusOr<std::set<std::string>> RemoteKey::DeletedAt(int64_t revision) {
+  // A watch would wait for a future revision.
+  RETURN_IF_ERROR(Get(revision).status(), StrCat("cannot read revision ", revision));
+  ASSIGN_OR_RETURN(const Events events, Watch(revision, revision, SIZE_MAX, Rows::kEachKey));
+  ASSIGN_OR_RETURN(const State before, Get(revision - 1));
+  if (before.compacted) {
+    return absl::OutOfRangeError("the deleted values have been compacted; use --from-snapshot");
+  }
+  std::set<std::string> keys;
+  for (const KeyRevision& change : events.newest) {
+    if (change.deleted) keys.insert(change.key);
+  }
+  if (!keys.empty()) return keys;
+  return absl::NotFoundError(StrCat("revision ", revision, " deleted none of the selected keys"));
+}
+
+StatusOr<KeySource::Events> RemoteKey::Watch(int64_t first, int64_t last, size_t limit, Rows rows) {
   etcdserverpb::WatchRequest request;
   request.mutable_create_request()->set_key(key_);
   request.mutable_create_request()->set_range_end(range_end_);
@@ -111,7 +134,7 @@ StatusOr<KeySource::Events> RemoteKey::Replay(int64_t first, int64_t last, size_
     ASSIGN_OR_RETURN(const std::unique_ptr<Stream> watch,
                      connection.OpenStream("/etcdserverpb.Watch/Watch", call));
     watch->Write(request);
-    return ReadEvents(*watch, call.deadline, last, limit, !range_end_.empty(), &events);
+    return ReadEvents(*watch, call.deadline, last, limit, rows, &events);
   };
   RETURN_IF_ERROR(session_.Run(attempt));
   return events;

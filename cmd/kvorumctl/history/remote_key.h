@@ -1,6 +1,7 @@
 #pragma once
 // RemoteKey implements KeySource with the Range and Watch RPCs.
 
+#include <set>
 #include <string>
 
 #include "cmd/kvorumctl/client/session.h"
@@ -11,14 +12,21 @@ namespace kvorum::ctl::history {
 
 class RemoteKey final : public KeySource {
  public:
+  // What an element of a replay describes. Only kMergedDeletes lets it stand for several keys.
+  enum class Rows { kOneKey, kMergedDeletes, kEachKey };
+
   // `session` must be open, and must outlive this object.
   RemoteKey(Session& session, const Query& query);
 
   StatusOr<State> Get(int64_t revision) override;
   // Fails if the replay takes longer than the command timeout.
   StatusOr<Events> Replay(int64_t first, int64_t last, size_t limit) override;
+  // Returns the keys that `revision` deleted. Fails if there are none.
+  StatusOr<std::set<std::string>> DeletedAt(int64_t revision);
 
  private:
+  StatusOr<Events> Watch(int64_t first, int64_t last, size_t limit, Rows rows);
+
   Session& session_;
   const std::string key_;
   const std::string range_end_;  // Empty for a single key.

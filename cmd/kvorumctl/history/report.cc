@@ -131,10 +131,19 @@ std::vector<std::string> MemberSentences(const History& history, bool hiding) {
       "only in the collected output of ");
   add(AuditState::kTooOld,
       "An older release cannot filter its audit log by prefix. Search single keys, or upgrade ");
+  int64_t removed = 0;
+  int64_t restored = 0;
   for (const MemberAudit& member : history.members) {
     std::vector<std::string> gaps;
     for (const kvorumpb::AuditGap& gap : member.gaps) {
-      if (HidesChanges(gap, history) == hiding) gaps.push_back(GapText(gap));
+      if (HidesChanges(gap, history) != hiding) continue;
+      if (gap.reason() == kRemovedMember) {
+        removed = std::max(removed, gap.last_revision());
+      } else if (gap.reason() == kEarlierMember && hiding) {
+        restored = std::max(restored, gap.last_revision());
+      } else {
+        gaps.push_back(GapText(gap));
+      }
     }
     if (gaps.empty()) continue;
     if (gaps.size() > kListedGapsMax) {
@@ -144,6 +153,19 @@ std::vector<std::string> MemberSentences(const History& history, bool hiding) {
     sentences.push_back(StrCat("The audit log of member ", member.name, " may lack revisions ",
                                absl::StrJoin(gaps, ", "),
                                hiding ? ", so changes may be missing from this list." : "."));
+  }
+  if (removed != 0) {
+    sentences.push_back(StrCat("The audit logs of removed members cannot be searched, so ",
+                               hiding ? "changes" : "times and users", " up to revision ", removed,
+                               " may be missing from this list.",
+                               history.query.needs_audit()
+                                   ? " Without a time or user, it has all uncompacted changes."
+                                   : ""));
+  }
+  if (restored != 0) {
+    sentences.push_back(
+        StrCat("An audit log dates from before a restore or a rejoin. Up to revision ", restored,
+               ", this list may lack changes, or show some that were discarded."));
   }
   return sentences;
 }
@@ -197,6 +219,10 @@ std::vector<std::string> Notices(const History& history) {
     notices.emplace_back(
         "A delete whose previous revision is compacted can be undone only from a backup, with "
         "`kvorumctl restore-keys --from-snapshot`.");
+  }
+  if (history.partial_undos) {
+    notices.emplace_back(
+        "This user may not read all keys, so an undo covers only the searched ones.");
   }
   return notices;
 }

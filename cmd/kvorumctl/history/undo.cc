@@ -5,32 +5,15 @@
 
 #include <algorithm>
 #include <functional>
-#include <map>
+#include <set>
 
 #include "base/strings.h"
 #include "cmd/cli/printable.h"
-#include "mvcc/prefix_end.h"
 
 namespace kvorum::ctl::history {
 namespace {
 
 using kvorumpb::AuditChange;
-
-// Returns the longest prefix that covers the range.
-std::string CoveringPrefix(const std::string& begin, const std::string& end) {
-  if (end == std::string(1, '\0')) return "";
-  const std::string common = CommonPrefix(begin, end);
-  // The range of a prefix ends after the next byte, as with "/app/" and "/app0".
-  const std::string longer = begin.substr(0, common.size() + 1);
-  return mvcc::PrefixEnd(longer) == end ? longer : common;
-}
-
-std::string DeletedPrefix(const Query& query, const Change& change) {
-  if (change.audit && change.audit->kind() == AuditChange::DELETE_RANGE) {
-    return CoveringPrefix(change.audit->range_key(), change.audit->range_end());
-  }
-  return query.prefix ? KeyOf(change) : query.key;
-}
 
 // restore-keys skips the keys of a lease that has ended.
 bool CanBeUndone(const Change& change) {
@@ -38,34 +21,31 @@ bool CanBeUndone(const Change& change) {
                             change.audit->kind() == AuditChange::DELETE_RANGE);
 }
 
-std::string UndoCommand(const std::vector<std::string>& flags, const std::string& prefix,
-                        int64_t revision) {
-  // An argument cannot contain a zero byte.
-  std::string command =
-      StrCat("kvorumctl restore-keys --prefix ", ShellWord(prefix.substr(0, prefix.find('\0'))),
-             " --from-revision ", revision - 1);
-  for (const std::string& flag : flags) StrAppend(&command, " ", ShellWord(flag));
-  return command;
-}
-
 }  // namespace
 
-void AddUndoCommands(KeySource& source, const std::vector<std::string>& flags, History* history) {
-  std::map<int64_t, std::string, std::greater<>> prefixes;  // By revision.
+void AddUndoCommands(KeySource& source, KeySource& all_keys, std::vector<std::string> flags,
+                     History* history) {
+  std::set<int64_t, std::greater<>> revisions;
   for (const Change& change : history->changes) {
-    if (!CanBeUndone(change)) continue;
-    const std::string prefix = DeletedPrefix(history->query, change);
-    std::string& shared = prefixes.emplace(change.revision, prefix).first->second;
-    shared = CommonPrefix(shared, prefix);
+    if (CanBeUndone(change)) revisions.insert(change.revision);
   }
   // If a read fails, the command is printed, because restore-keys checks the revision itself.
-  const auto compacted = std::partition_point(prefixes.begin(), prefixes.end(), [&](auto& entry) {
-    const StatusOr<KeySource::State> before = source.Get(entry.first - 1);
+  const auto compacted = std::ranges::partition_point(revisions, [&](int64_t revision) {
+    const StatusOr<KeySource::State> before = source.Get(revision - 1);
     return !before.ok() || !before->compacted;
   });
-  history->has_compacted_deletes = compacted != prefixes.end();
-  for (auto it = prefixes.begin(); it != compacted; ++it) {
-    history->undos.push_back({it->first, UndoCommand(flags, it->second, it->first)});
+  history->has_compacted_deletes = compacted != revisions.end();
+  history->partial_undos =
+      compacted != revisions.begin() && absl::IsPermissionDenied(all_keys.Get(1).status());
+  if (history->partial_undos) {
+    const Query& query = history->query;
+    const bool as_flag = query.prefix || query.key.starts_with('-');
+    flags.insert(flags.begin(), (as_flag ? "--prefix=" : "") + query.key);
+  }
+  for (auto it = revisions.begin(); it != compacted; ++it) {
+    std::string command = StrCat("kvorumctl restore-keys --deleted-at ", *it);
+    for (const std::string& flag : flags) StrAppend(&command, " ", ShellWord(flag));
+    history->undos.push_back({*it, command});
   }
 }
 

@@ -9,9 +9,11 @@
 
 namespace kvorum::ctl::history {
 
-// Sets `history->undos`, and `history->has_compacted_deletes`. `flags` are the words with which the
-// commands reach the cluster. Reads `source` to find out which revisions are compacted.
-void AddUndoCommands(KeySource& source, const std::vector<std::string>& flags, History* history);
+// Sets `history->undos` and the fields after it. `flags` are the words with which the commands
+// reach the cluster. Reads `source` to find out which revisions are compacted, and `all_keys` to
+// find out whether the user may undo a whole delete.
+void AddUndoCommands(KeySource& source, KeySource& all_keys, std::vector<std::string> flags,
+                     History* history);
 
 // Returns `word` as printable text that a shell reads as that one word. Control characters and
 // invalid UTF-8 need the $'...' of bash, zsh and ksh. REQUIRES: `word` has no zero byte.

@@ -1,8 +1,9 @@
 #pragma once
-// The keys under a prefix at one revision, and how they are read from a cluster or a snapshot.
+// The selected keys at one revision, and how they are read from a cluster or a snapshot.
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "base/files/env.h"
@@ -22,13 +23,21 @@ struct KeySet {
   std::map<std::string, Entry> keys;
 };
 
-// In all of these, an empty prefix selects all keys.
+// Selects `keys`, or if that is empty, all keys that begin with `prefix`.
+struct Selection {
+  std::string prefix = {};
+  std::set<std::string> keys = {};
+
+  bool Contains(const std::string& key) const {
+    return keys.empty() ? key.starts_with(prefix) : keys.contains(key);
+  }
+};
 
 // Reads in pages. Fails if `revision` is in the future, or is compacted before the last page.
-StatusOr<KeySet> ReadRevision(Cluster& cluster, const std::string& prefix, int64_t revision);
+StatusOr<KeySet> ReadRevision(Cluster& cluster, const Selection& selection, int64_t revision);
 // Reads the current revision in pages, and starts again if it is compacted meanwhile.
-StatusOr<KeySet> ReadCurrent(Cluster& cluster, const std::string& prefix);
+StatusOr<KeySet> ReadCurrent(Cluster& cluster, const Selection& selection);
 // Reads a bbolt file, and verifies its SHA-256 hash if it ends in one.
-StatusOr<KeySet> ReadSnapshot(Env& env, const std::string& path, const std::string& prefix);
+StatusOr<KeySet> ReadSnapshot(Env& env, const std::string& path, const Selection& selection);
 
 }  // namespace kvorum::ctl::restore

@@ -20,13 +20,18 @@ bool IsCompacted(const Status& status) {
 }
 
 // Revision 0 stands for the revision of the first page.
-StatusOr<KeySet> ReadPages(Cluster& cluster, const std::string& prefix, int64_t revision) {
+StatusOr<KeySet> ReadPages(Cluster& cluster, const Selection& selection, int64_t revision) {
   KeySet set{.revision = revision};
   etcdserverpb::RangeRequest request;
+  const auto& [prefix, keys] = selection;
   request.set_key(prefix.empty() ? std::string(1, '\0') : prefix);
-  request.set_range_end(mvcc::PrefixEnd(prefix));
+  request.set_range_end(keys.empty() ? mvcc::PrefixEnd(prefix) : *keys.rbegin() + '\0');
   request.set_limit(kFirstPageKeys);
   while (true) {
+    // The selected keys can be far apart.
+    if (const auto next = keys.lower_bound(request.key()); next != keys.end()) {
+      request.set_key(*next);
+    }
     request.set_revision(set.revision);
     StatusOr<etcdserverpb::RangeResponse> page = cluster.Range(request);
     if (IsTooLarge(page.status()) && request.limit() > 1) {
@@ -37,6 +42,7 @@ StatusOr<KeySet> ReadPages(Cluster& cluster, const std::string& prefix, int64_t 
     if (set.revision == 0) set.revision = page->header().revision();
     const auto bytes = static_cast<int64_t>(page->ByteSizeLong());
     for (mvccpb::KeyValue& kv : *page->mutable_kvs()) {
+      if (!selection.Contains(kv.key())) continue;
       set.keys.emplace_hint(set.keys.end(), kv.key(),
                             Entry{std::move(*kv.mutable_value()), kv.lease(), kv.mod_revision()});
     }
@@ -52,8 +58,8 @@ StatusOr<KeySet> ReadPages(Cluster& cluster, const std::string& prefix, int64_t 
 
 }  // namespace
 
-StatusOr<KeySet> ReadRevision(Cluster& cluster, const std::string& prefix, int64_t revision) {
-  StatusOr<KeySet> set = ReadPages(cluster, prefix, revision);
+StatusOr<KeySet> ReadRevision(Cluster& cluster, const Selection& selection, int64_t revision) {
+  StatusOr<KeySet> set = ReadPages(cluster, selection, revision);
   if (set.ok()) return set;
   if (IsCompacted(set.status())) {
     return absl::OutOfRangeError(StrCat(
@@ -66,9 +72,9 @@ StatusOr<KeySet> ReadRevision(Cluster& cluster, const std::string& prefix, int64
   return WithContext(set.status(), StrCat("cannot read revision ", revision));
 }
 
-StatusOr<KeySet> ReadCurrent(Cluster& cluster, const std::string& prefix) {
+StatusOr<KeySet> ReadCurrent(Cluster& cluster, const Selection& selection) {
   for (int reads = 1;; ++reads) {
-    StatusOr<KeySet> set = ReadPages(cluster, prefix, 0);
+    StatusOr<KeySet> set = ReadPages(cluster, selection, 0);
     if (set.ok()) return set;
     if (!IsCompacted(set.status()) || reads == kCurrentReadsMax) {
       return WithContext(set.status(), "cannot read the current keys");

@@ -31,7 +31,7 @@ Status CheckHashIfPresent(File& file) {
   return absl::DataLossError("the file is corrupt: its sha256 hash does not match");
 }
 
-StatusOr<KeySet> ReadSnapshotFile(Env& env, const std::string& path, const std::string& prefix) {
+StatusOr<KeySet> ReadSnapshotFile(Env& env, const std::string& path, const Selection& selection) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(path, OpenMode::kRead));
   RETURN_IF_ERROR(RejectArchive(*file));
   RETURN_IF_ERROR(CheckHashIfPresent(*file));
@@ -49,7 +49,7 @@ StatusOr<KeySet> ReadSnapshotFile(Env& env, const std::string& path, const std::
     }
     set.revision = row->revision.main.value();
     // --bump-revision leaves a record without a key.
-    if (kv.key().empty() || !kv.key().starts_with(prefix)) continue;
+    if (kv.key().empty() || !selection.Contains(kv.key())) continue;
     if (row->tombstone) {
       set.keys.erase(kv.key());
     } else {
@@ -62,8 +62,8 @@ StatusOr<KeySet> ReadSnapshotFile(Env& env, const std::string& path, const std::
 
 }  // namespace
 
-StatusOr<KeySet> ReadSnapshot(Env& env, const std::string& path, const std::string& prefix) {
-  StatusOr<KeySet> set = ReadSnapshotFile(env, path, prefix);
+StatusOr<KeySet> ReadSnapshot(Env& env, const std::string& path, const Selection& selection) {
+  StatusOr<KeySet> set = ReadSnapshotFile(env, path, selection);
   if (set.ok()) return set;
   return WithContext(set.status(), "cannot read the snapshot " + path);
 }

@@ -3,6 +3,8 @@ package activity
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -57,13 +59,14 @@ func TestHistoryOfAPrefixByTimeAndUser(t *testing.T) {
 	expectHistory(t, m, late, "--prefix", "/app/", asRoot, "--since="+middle)
 	expectHistory(t, m, early, "--prefix", "/app/", asRoot, "--until="+middle)
 	expectHistory(t, m, "7 delete-range root, 4 put root", "--prefix", "", asRoot, "--by-user=root")
+	expectHistory(t, m, "7 delete-range root, "+late, asRoot, "--since="+middle)
 	expectHistory(t, m, "6 delete-range bob", "/app/a", asRoot, "--since="+middle)
 	expectHistory(t, m, "6 delete, 5 delete, 3 put, 2 put", "--prefix", "/app/", asAlice)
 	expectParts(t, run(t, m, 10, "history", "--prefix", "/app/", asAlice, "--since=2h"), "WARNING: Only the root role")
 	expectParts(t, run(t, m, 128, "history", "k", "--since=9"), "such as 09:00")
 
 	output := run(t, m, 0, "history", "--prefix", "/app/", asRoot)
-	expectParts(t, output, "/app/leased", "restore-keys --prefix /app/ --from-revision 5 --user=root")
+	expectParts(t, output, "/app/leased", "restore-keys --deleted-at 6 --user=root")
 	if strings.Contains(output, password) {
 		t.Errorf("the output has the password:\n%s", output)
 	}
@@ -73,17 +76,110 @@ func TestHistoryOfAPrefixByTimeAndUser(t *testing.T) {
 	}
 }
 
-func TestHistoryQuotesItsUndoForAShell(t *testing.T) {
+func TestUndoRestoresExactlyTheKeysOfItsDelete(t *testing.T) {
+	t.Parallel()
+	audited := peers.StartKvorum(t, "--audit-log="+filepath.Join(t.TempDir(), "audit.log"))
+	for _, m := range []*peers.Server{audited, peers.StartReference(t)} {
+		client, ctx := m.Client(t), t.Context()
+		expectKeys := func(want int64) {
+			t.Helper()
+			if got := check(client.Get(ctx, "/", clientv3.WithPrefix()))(t); got.Count != want {
+				t.Fatalf("%s has %d keys, want %d", m.Name, got.Count, want)
+			}
+		}
+		puts := []clientv3.Op{clientv3.OpPut("/a/later", "v")}
+		var deletes []clientv3.Op
+		for i := range 50 {
+			key := fmt.Sprintf("/%c/%d", 'a'+i/25, i)
+			puts, deletes = append(puts, clientv3.OpPut(key, "v")), append(deletes, clientv3.OpDelete(key))
+		}
+		check(client.Txn(ctx).Then(puts...).Commit())(t)
+		check(client.Txn(ctx).Then(deletes...).Commit())(t)
+		check(client.Delete(ctx, "/a/later"))(t)
+		runUndo(t, m, run(t, m, 0, "history", "/", "--prefix", "--rev=3"))
+		expectKeys(50)
+
+		last := check(client.Delete(ctx, "/", clientv3.WithPrefix()))(t).Header.Revision
+		run(t, m, 0, "restore-keys", "/a/1", "--from-revision=2", "--yes")
+		expectKeys(1)
+		run(t, m, 0, "restore-keys", "/a/2", "--deleted-at=3", "--yes")
+		expectKeys(2)
+		run(t, m, 0, "restore-keys", "/b/", "--prefix", "--deleted-at=3", "--yes")
+		expectKeys(27)
+		run(t, m, 0, "restore-keys", "--prefix", "/a/", "--from-revision=2", "--yes")
+		expectKeys(51)
+		expectParts(t, run(t, m, 1, "restore-keys", "--deleted-at=2"), "deleted none")
+		expectParts(t, run(t, m, 1, "restore-keys", "--deleted-at=999"), "future revision")
+		check(client.Compact(ctx, last))(t)
+		expectParts(t, run(t, m, 1, "restore-keys", fmt.Sprint("--deleted-at=", last)), "--from-snapshot")
+	}
+}
+
+func TestHistoryAfterTheRemovalOfAMember(t *testing.T) {
+	t.Parallel()
+	site := func(int) peers.Site {
+		return peers.Site{Flags: []string{"--audit-log=" + filepath.Join(t.TempDir(), "audit.log")}}
+	}
+	m := peers.StartClusterAt(t, site, []peers.Program{ours, ours}, "--strict-reconfig-check=false").Members
+	client, ctx := m[0].Client(t), t.Context()
+	if status := check(client.Status(ctx, m[0].URL()))(t); status.Leader != status.Header.MemberId {
+		m, client = []*peers.Server{m[1], m[0]}, m[1].Client(t)
+	}
+	gone := check(m[1].Client(t).Put(ctx, "/k", "v"))(t).Header.MemberId
+	check(client.MemberRemove(ctx, gone))(t)
+	m[1].WaitExit()
+	afterwards := "--since=" + time.Now().Format(time.RFC3339Nano)
+	check(client.Put(ctx, "/k", "v"))(t)
+	expectHistory(t, m[0], "3 put, 2 put", "/", "--prefix")
+	expectHistory(t, m[0], "3 put", afterwards)
+	const warning = "WARNING: The audit logs of removed members"
+	expectParts(t, run(t, m[0], 10, "history", "--since=1h"), warning)
+	check(client.Compact(ctx, 3))(t)
+	expectParts(t, run(t, m[0], 10, "history", "/", "--prefix"), warning)
+	expectParts(t, run(t, m[0], 10, "history", "/k"), warning)
+}
+
+func TestCommandsAcceptTheHabitsOfEtcdctl(t *testing.T) {
 	t.Parallel()
 	m := peers.StartKvorum(t)
-	client, ctx := m.Client(t), t.Context()
+	run(t, m, 0, "usage", "/app/", "--prefix")
+	run(t, m, 0, "top", "/app/", "--prefix", "--once", "--interval=100ms")
+	expectParts(t, run(t, m, 1, "get", "k"), "`etcdctl get`")
+	expectParts(t, run(t, m, 1, "backup", "list"), "`kvorumutl backup`")
+	if output := run(t, m, 1, "history"); strings.Contains(output, "\n") {
+		t.Errorf("want one line:\n%s", output)
+	}
+}
+
+// They would race with gRPC's threads. The dynamic loader reports its own, which runs last.
+func TestKvorumctlRunsNoExitHandlers(t *testing.T) {
+	t.Parallel()
+	cmd := exec.Command(filepath.Join(filepath.Dir(peers.Kvorum(t)), "kvorumctl"), "version")
+	cmd.Env = []string{"LD_DEBUG=files"}
+	output := string(check(cmd.CombinedOutput())(t))
+	expectParts(t, output, "kvorumctl version")
+	if !strings.Contains(output, "calling init") {
+		t.Skip("the program is linked statically")
+	}
+	if strings.Contains(output, "calling fini") {
+		t.Error("the exit handlers have run")
+	}
+}
+
+func TestHistoryQuotesItsUndoForAShell(t *testing.T) {
+	t.Parallel()
+	m := peers.StartKvorum(t, "--bcrypt-cost=4")
+	enableAuth(t, m) // Only the undo of a user who may not read all keys names any.
+	client, ctx := logIn(t, m, "root"), t.Context()
+	readWrite := clientv3.PermissionType(clientv3.PermReadWrite)
 	for _, prefix := range []string{"a b'c\"\\$(>x)`>y`;*!/", "-\n\x1b'\xff7\u202e>z/"} {
+		check(client.RoleGrantPermission(ctx, "app", prefix, clientv3.GetPrefixRangeEnd(prefix), readWrite))(t)
 		check(client.Put(ctx, prefix+"1", "v"))(t)
 		check(client.Put(ctx, prefix+"2", "v"))(t)
 		check(client.Delete(ctx, prefix, clientv3.WithPrefix()))(t)
-		output := run(t, m, 0, "history", "--prefix", "--", prefix)
-		expectParts(t, output, "2 keys under")
-		runUndo(t, m, output)
+		output := run(t, m, 0, "history", asAlice, "--prefix", "--", prefix)
+		expectParts(t, output, "2 keys under", "only the searched ones")
+		runUndo(t, m, output, "ETCDCTL_PASSWORD="+password)
 		if count := check(client.Get(ctx, prefix, clientv3.WithPrefix()))(t).Count; count != 2 {
 			t.Errorf("%d keys are restored after:\n%s", count, output)
 		}
@@ -139,7 +235,10 @@ func TestHistoryOfAMemberThatLogsToStandardOutput(t *testing.T) {
 func TestStatusShowsAnIneffectiveSettingAndNoPassword(t *testing.T) {
 	t.Parallel()
 	const flag = "--prefix-quota=/a/=1MB /b/=1MB"
-	m := peers.StartKvorum(t, flag)
+	m := peers.StartKvorum(t, flag, "--listen-metrics-urls=http://anna:hunter2@"+peers.FreeAddr(t))
+	vars := check(http.Get(m.URL() + "/debug/vars"))(t).Body
+	defer vars.Close()
+	expectParts(t, string(check(io.ReadAll(vars))(t)), "--listen-metrics-urls=http://***@")
 	check(m.Client(t).MemberAddAsLearner(t.Context(), []string{"http://anna:hunter2@" + peers.FreeAddr(t)}))(t)
 	for _, format := range []string{"-w=table", "-w=json"} {
 		output := run(t, m, 10, "status", format)

@@ -185,24 +185,48 @@ TEST(HistoryTest, AnOlderMemberIsFilteredHereButCannotSearchAPrefix) {
   EXPECT_NE(HistoryText(history).find("WARNING: An older release"), std::string::npos);
 }
 
-TEST(HistoryTest, AnUndoCoversItsRangeAndNeedsTheRevisionBeforeIt) {
-  const auto range = [](int64_t revision, const std::string& begin, const std::string& end) {
-    Change change = {.revision = revision, .deleted = true};
-    change.audit = Record(revision, AuditChange::DELETE_RANGE);
-    change.audit->set_range_key(begin);
-    change.audit->set_range_end(end);
-    return change;
-  };
-  History history = {.changes = {range(9, "/a/", "/a0"), range(8, "/a/b", "/a/x"),
-                                 range(7, "/a", std::string(1, '\0')), range(6, "/a", "/b")}};
+TEST(HistoryTest, MvccDecidesUnderAPrefixEvenIfTheLogsShowNoGap) {
+  FakeKey key;
+  key.changes = {{.revision = 3}, {.revision = 5}, {.revision = 7}, {.revision = 7, .key = "b"}};
+  // A restore has discarded the first three.
+  const MemberAudit log = {.changes = {Record(11, AuditChange::PUT), Record(10, AuditChange::PUT),
+                                       Record(9, AuditChange::DELETE),
+                                       Record(7, AuditChange::PUT)}};
+  EXPECT_EQ(Outline(JoinFromAudit({.prefix = true}, key, 20, {log}, 9)), "7+u 7+ 5+ 3+");
+  const History limited = JoinFromAudit({.prefix = true}, key, 20, {log}, 3);
+  EXPECT_EQ(Outline(limited), "7+u 7+ 5+");
+  EXPECT_TRUE(limited.more);
+}
+
+TEST(HistoryTest, MissingLogsAreAFailureUnlessMvccReplacesThem) {
+  for (const std::string_view reason : {kRemovedMember, kEarlierMember, kBeforeTheLog}) {
+    MemberAudit log;
+    log.gaps.emplace_back().set_reason(std::string(reason));
+    log.gaps[0].set_last_revision(8);
+    FakeKey key;
+    const auto fails = [&](const Query& query) {
+      const History history = JoinFromAudit(query, key, 20, {log}, 9);
+      EXPECT_EQ(HistoryText(history).find("WARNING") != std::string::npos,
+                history::HasFailure(history));
+      return history::HasFailure(history);
+    };
+    EXPECT_FALSE(fails({.prefix = true}));
+    EXPECT_TRUE(fails({.prefix = true, .user = "alice"}));
+    key.compacted = 5;
+    EXPECT_EQ(fails({.prefix = true}), reason != kBeforeTheLog);
+  }
+}
+
+TEST(HistoryTest, AnUndoCoversItsRevisionAndNeedsTheOneBeforeIt) {
+  History history;
+  for (const int64_t revision : {7, 7, 6}) {
+    history.changes.push_back({.revision = revision, .deleted = true});
+  }
   FakeKey key;
   key.compacted = 6;
-  AddUndoCommands(key, {"--cacert=my ca"}, &history);
-  ASSERT_EQ(history.undos.size(), 3u);
-  const std::string start = "kvorumctl restore-keys --prefix ";
-  EXPECT_EQ(history.undos[0].command, start + "/a/ --from-revision 8 '--cacert=my ca'");
-  EXPECT_TRUE(history.undos[1].command.starts_with(start + "/a/ --from-revision 7"));
-  EXPECT_TRUE(history.undos[2].command.starts_with(start + "'' --from-revision 6"));
+  AddUndoCommands(key, key, {"--cacert=my ca"}, &history);
+  ASSERT_EQ(history.undos.size(), 1u);
+  EXPECT_EQ(history.undos[0].command, "kvorumctl restore-keys --deleted-at 7 '--cacert=my ca'");
   EXPECT_TRUE(history.has_compacted_deletes);
 }
 

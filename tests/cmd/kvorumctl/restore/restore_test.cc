@@ -221,9 +221,23 @@ TEST(RestoreKeysTest, ReadShrinksItsPagesAndRestartsAfterACompaction) {
     cluster.now.keys.erase("k0");
     return absl::OutOfRangeError("etcdserver: mvcc: required revision has been compacted");
   };
-  const StatusOr<KeySet> set = ReadCurrent(cluster, "k");
+  const StatusOr<KeySet> set = ReadCurrent(cluster, {.prefix = "k"});
   ASSERT_TRUE(set.ok()) << set.status();
   EXPECT_EQ(set->keys.size(), 99U);
+}
+
+TEST(RestoreKeysTest, ReadSkipsTheKeysBetweenTheSelectedOnes) {
+  FakeCluster cluster;
+  cluster.now = ManyKeys(1000);
+  cluster.limit = 10000;
+  int calls = 0;
+  cluster.before_call = [&] {
+    ++calls;
+    return Status();
+  };
+  ASSERT_OK_AND_ASSIGN(const KeySet set, ReadCurrent(cluster, {.keys = {"k1", "k9"}}));
+  EXPECT_EQ(set.keys.size(), 2U);
+  EXPECT_EQ(calls, 2);
 }
 
 TEST(RestoreKeysTest, ListIsEscapedAndCutShort) {
@@ -253,7 +267,7 @@ TEST(ReadSnapshotTest, TheRecordOfARevisionBumpIsNotAKey) {
   fill(writer);
   const TempDir dir;
   ASSERT_OK(PosixEnv().WriteFile(dir / "db", bytes));
-  ASSERT_OK_AND_ASSIGN(const KeySet set, ReadSnapshot(PosixEnv(), dir / "db", ""));
+  ASSERT_OK_AND_ASSIGN(const KeySet set, ReadSnapshot(PosixEnv(), dir / "db", {}));
   EXPECT_EQ(set.revision, 1002);
   EXPECT_EQ(set.keys.size(), 1);
   EXPECT_TRUE(set.keys.contains("a"));
