@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { shellWord } from "../../../features/console/web/lib/shell.ts";
 import { undoCommand } from "../../../features/console/web/model/undo.ts";
-import { ApiError, ChangeSearch, Code } from "./key_model.ts";
+import { ApiError, ChangeSearch, Code, findAuthors } from "./key_model.ts";
 
 // `logs` maps each member to a function that returns its response to a search.
 function newSearch(logs, query = {}) {
@@ -67,36 +65,18 @@ test("a time at or before the epoch is still a bound", async () => {
   assert.deepEqual([request.since_unix_micros, request.until_unix_micros], ["2000", "1999"]);
 });
 
-test("an undo command has the narrowest prefix that covers the searched keys", () => {
-  const range = (start, end) => ({
-    kind: "DELETE_RANGE",
-    range_key: btoa(start),
-    range_end: btoa(end),
-  });
-  for (const [change, searched, prefix] of [
-    [{ kind: "DELETE", key: btoa("/app/a") }, "/app/", "/app/a"],
-    [{ kind: "DELETE", key: btoa("/app/a\0b") }, "", "/app/a"],
-    [range("/app/", "/app0"), "", "/app/"],
-    [range("/app/", "/app0"), "/app/db/", "/app/db/"],
-    [range("/app/a", "/app/f"), "/", "/app/"],
-    [range("/app/a", "\0"), "", "''"],
-    [range("\0", "\0"), "/app/", "/app/"],
-  ]) {
-    assert.equal(
-      undoCommand({ ...change, revision: "42" }, searched),
-      `kvorumctl restore-keys --prefix ${prefix} --from-revision 41`,
-    );
+test("an undo command names the revision, because a row may show only a part of it", () => {
+  for (const kind of ["DELETE", "DELETE_RANGE"]) {
+    assert.equal(undoCommand({ kind, revision: "42" }), "kvorumctl restore-keys --deleted-at 42");
   }
   for (const kind of [undefined, "LEASE_REVOKE", "LEASE_EXPIRE"]) {
-    assert.equal(undoCommand({ kind, key: btoa("/a"), revision: "42" }, ""), undefined);
+    assert.equal(undoCommand({ kind, key: btoa("/a"), revision: "42" }), undefined);
   }
 });
 
-test("a shell passes on a quoted word exactly, and the word has no hidden character", () => {
-  const bytes = Array.from({ length: 255 }, (_, i) => `${String.fromCharCode(i + 1)}a`);
-  const words = [...bytes, "", "it's $HOME `true` \\ *", "\xc3\xa4 b", "\xe2\x80\xae", "'\n\\"];
-  const quoted = words.map(shellWord).join(" ");
-  assert.match(quoted, /^[ -~ä]*$/);
-  const output = execFileSync("bash", ["-c", `printf '%s\\0' ${quoted}`], { encoding: "latin1" });
-  assert.deepEqual(output.split("\0").slice(0, -1), words);
+test("the history of a key reports the gaps of the logs", async () => {
+  const page = { header: { member_id: "a" }, enabled: true, gaps: [{ reason: "removed member" }] };
+  const peer = { name: "a", target: { memberId: "a", endpoint: "a" } };
+  const authors = await findAuthors({ callMember: async () => page }, [peer, peer], { key: "k" });
+  assert.deepEqual(authors.gapReasons, ["removed member"]);
 });

@@ -3,7 +3,7 @@
 
 import type { Client } from "../api/client";
 import { Code, causeOf, hasCode, isTemporary } from "../api/errors";
-import { type AuditChange, int } from "../api/messages";
+import { type AuditChange, type AuditGap, int } from "../api/messages";
 import type { Bytes } from "../lib/bytes";
 import { type Peer, callPeer } from "./peers";
 
@@ -23,6 +23,8 @@ export interface Authors {
   readonly unlogged: readonly string[];
   /** The members whose log could not be searched completely. */
   readonly failures: readonly Failure[];
+  /** The distinct reasons of the gaps in the searched part of the logs. */
+  readonly gapReasons: readonly string[];
 }
 
 export interface AuthorQuery {
@@ -40,6 +42,7 @@ async function searchMember(
   peer: Peer,
   { key, minRevision, olderChanges, signal }: AuthorQuery,
   add: (change: AuditChange) => void,
+  gaps: AuditGap[],
 ): Promise<boolean> {
   const from = olderChanges > 0 ? 0 : minRevision;
   const request = { key: btoa(key), min_revision: from, limit: RECORDS_PER_REQUEST };
@@ -50,6 +53,7 @@ async function searchMember(
     const page = await callPeer(client, peer, "audit_search", body, { signal });
     if (!page.enabled || page.excluded) return false;
     page.changes?.forEach(add);
+    gaps.push(...(page.gaps ?? []));
     cursor = page.next_cursor;
     older += page.changes?.filter(({ revision }) => int(revision) < minRevision).length ?? 0;
     if (cursor === undefined || (olderChanges > 0 && older >= olderChanges)) return true;
@@ -66,6 +70,7 @@ export async function findAuthors(
   const byRevision = new Map<number, AuditChange>();
   const unlogged: string[] = [];
   const failures: Failure[] = [];
+  const gaps: AuditGap[] = [];
   // A restored cluster reuses revisions, so the latest record of a revision is the valid one.
   const add = (change: AuditChange) => {
     const other = byRevision.get(int(change.revision));
@@ -77,12 +82,13 @@ export async function findAuthors(
     peers.map(async (peer) => {
       const { name } = peer;
       try {
-        if (!(await searchMember(client, peer, query, add))) unlogged.push(name);
+        if (!(await searchMember(client, peer, query, add, gaps))) unlogged.push(name);
       } catch (error) {
         if (hasCode(error, Code.unimplemented)) unlogged.push(name);
         else failures.push({ name, cause: causeOf(error), isTemporary: isTemporary(error) });
       }
     }),
   );
-  return { byRevision, unlogged: unlogged.sort(), failures };
+  const gapReasons = [...new Set(gaps.flatMap(({ reason }) => reason ?? []))].sort();
+  return { byRevision, unlogged: unlogged.sort(), failures, gapReasons };
 }

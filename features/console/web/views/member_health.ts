@@ -21,5 +21,6 @@ export function memberHealthCard({ endpoint, problem, metrics, hasLeader }: Memb
     ["Revision", figure("etcd_debugging_mvcc_current_revision", count)],
     ["Database size", figure("etcd_mvcc_db_total_size_in_bytes", size)],
   );
-  return card("Health and metrics of the member", h("div.card-body", {}, body), nameText(endpoint));
+  const masked = endpoint.replace(/:\/\/.*@/, "://***@");
+  return card("Health and metrics of the member", h("div.card-body", {}, body), nameText(masked));
 }

@@ -2,7 +2,7 @@
 
 import { type AuditChange, int } from "../../api/messages";
 import { href } from "../../app/routes";
-import { type Bytes, fromBase64 } from "../../lib/bytes";
+import { fromBase64 } from "../../lib/bytes";
 import { count, dateTime } from "../../lib/format";
 import { KEYSPACE_END, prefixOf } from "../../lib/ranges";
 import { rangeOfChange, undoCommand } from "../../model/undo";
@@ -45,7 +45,7 @@ function undoLine(command: string | undefined): Content {
   if (command === undefined) return undefined;
   // A line must not end at a hyphen of the command's name or of a flag.
   const parts = command
-    .split(/(restore-keys|--prefix|--from-revision)/)
+    .split(/(restore-keys|--deleted-at)/)
     .map((part, i) => (i % 2 === 1 ? h("span.nowrap", {}, part) : part));
   return h("div.undo", {}, muted("Undo"), h("code", {}, parts), copyButton(command));
 }
@@ -61,8 +61,7 @@ function clientOf({ kind, user, certificate_name, address = "" }: AuditChange): 
   );
 }
 
-/** `prefix` is the searched one. */
-export function changeTable(changes: readonly AuditChange[], prefix: Bytes): HTMLElement {
+export function changeTable(changes: readonly AuditChange[]): HTMLElement {
   const columns: Column<AuditChange>[] = [
     {
       title: "When",
@@ -76,7 +75,7 @@ export function changeTable(changes: readonly AuditChange[], prefix: Bytes): HTM
     {
       title: "Key",
       kind: "main",
-      cell: (change) => [h("div", {}, subjectOf(change)), undoLine(undoCommand(change, prefix))],
+      cell: (change) => [h("div", {}, subjectOf(change)), undoLine(undoCommand(change))],
     },
   ];
   return table("Changes", columns, changes);

@@ -22,14 +22,14 @@ function undoHint(): Content {
   return h(
     "p.muted.small",
     {},
-    "An undo command shows the differences and asks before it writes. If its revision has been " +
-      "compacted, restore from a snapshot or the backup. See ",
-    h("span.mono", {}, "docs/restore-keys.md"),
-    ".",
+    "An undo command restores all keys that its revision deleted, and lists them before it " +
+      "writes. After a compaction, use ",
+    h("code", {}, "kvorumctl restore-keys KEY --prefix --from-snapshot FILE"),
+    " instead.",
   );
 }
 
-function results(search: ChangeSearch, prefix: string, footer: Content): Content {
+function results(search: ChangeSearch, footer: Content): Content {
   const { changes, logs, hasMore } = search;
   if (logs.every(({ state }) => state === "disabled")) {
     const hint = ["Start the members with ", h("code", {}, "--audit-log"), " to record changes."];
@@ -39,7 +39,7 @@ function results(search: ChangeSearch, prefix: string, footer: Content): Content
   return [
     omissionsNotice(search),
     changes.length > 0
-      ? card("Changes", changeTable(changes, prefix), total)
+      ? card("Changes", changeTable(changes), total)
       : h("div.card", {}, empty("search", "No changes were found")),
     footer,
     changes.some(({ kind }) => kind?.startsWith("DELETE")) && undoHint(),
@@ -69,22 +69,22 @@ class ChangesView implements View {
     try {
       const query = queryOf(params);
       const search = new ChangeSearch(client, await cluster.peers(), query);
-      await this.loadMore(search, query.prefix, signal);
+      await this.loadMore(search, signal);
     } catch (error) {
       if (!signal.aborted) render(this.body, h("div.card", {}, failure(error)));
     }
   }
 
-  private async loadMore(search: ChangeSearch, prefix: string, signal: AbortSignal): Promise<void> {
+  private async loadMore(search: ChangeSearch, signal: AbortSignal): Promise<void> {
     await search.loadMore(signal);
     if (signal.aborted) return;
     const onclick = () => {
-      render(this.body, results(search, prefix, loading("Searching the audit logs…")));
-      void this.loadMore(search, prefix, signal);
+      render(this.body, results(search, loading("Searching the audit logs…")));
+      void this.loadMore(search, signal);
     };
     const label = search.unfinished.length > 0 ? "Continue the search" : "Show older changes";
     const more = search.hasMore && h("div.toolbar", {}, button(label, onclick));
-    render(this.body, results(search, prefix, more));
+    render(this.body, results(search, more));
   }
 }
 

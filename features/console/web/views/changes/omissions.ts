@@ -16,6 +16,12 @@ function revisionsOf({ first_revision, last_revision }: AuditGap): string {
 }
 
 function gapText(gap: AuditGap): string {
+  if (gap.reason === "removed member") {
+    return `lacks the changes made through removed members, at ${revisionsOf(gap)}`;
+  }
+  if (gap.reason === "earlier member") {
+    return `dates from before a restore or a rejoin, so changes at ${revisionsOf(gap)} may be missing or discarded`;
+  }
   if (gap.reason === "excluded keys") return "excludes some keys under this prefix";
   if (gap.reason === "output stream") return "goes to an output stream, which cannot be searched";
   if (gap.reason === "before the log") {
@@ -52,6 +58,16 @@ export function omissionsNotice({ logs, unfinished }: ChangeSearch): Content {
   );
   return (
     items.length > 0 &&
-    notice("warning", h("strong", {}, "Changes may be missing."), h("ul.omissions", {}, items))
+    notice(
+      "warning",
+      h("strong", {}, "Changes may be missing."),
+      h("ul.omissions", {}, items),
+      h(
+        "p",
+        {},
+        h("code", {}, "kvorumctl history KEY --prefix"),
+        " also lists the uncompacted changes that no log has.",
+      ),
+    )
   );
 }

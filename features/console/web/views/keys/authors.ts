@@ -41,7 +41,7 @@ export function authorText(record: AuditChange): Content {
 /** Explains why authors are missing. `authors` is undefined if the user may not search the logs. */
 export function missingAuthors(authors: Authors | undefined): Content {
   if (authors === undefined) return "Only users with the root role can see who made a change.";
-  const { unlogged, failures } = authors;
+  const { unlogged, failures, gapReasons } = authors;
   return [
     unlogged.length > 0 && [
       "No author is recorded for changes through ",
@@ -54,5 +54,10 @@ export function missingAuthors(authors: Authors | undefined): Content {
       nameText(`The audit log of ${name} was not searched: ${cause}.`),
       " ",
     ]),
+    gapReasons.length > 0 && [
+      "The audit logs have gaps (",
+      nameText(gapReasons.join(", ")),
+      "), so authors and compacted changes may be missing.",
+    ],
   ];
 }

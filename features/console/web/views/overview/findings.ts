@@ -1,6 +1,8 @@
 // The findings of `kvorumctl status`, each with its remedy.
 
+import type { Host } from "../../api/host";
 import { printable } from "../../lib/bytes";
+import { remedyOf } from "../../model/remedy";
 import type { Finding } from "../../model/report";
 import { type Content, h } from "../../ui/dom";
 import { badge, card } from "../../ui/widgets";
@@ -12,14 +14,8 @@ function withCommands(text: string): Content {
     .map((part, i) => (i % 2 === 1 ? h("code", {}, part) : part));
 }
 
-/** The remedies are written for kvorumctl, so the page has to explain its flag. */
-function forBrowser(remedy: string): string {
-  return remedy.includes("--endpoints")
-    ? `${remedy} To choose addresses, open the console with \`kvorumctl console --endpoints\`.`
-    : remedy;
-}
-
-function findingItem({ severity, summary, remedy, docs }: Finding): HTMLElement {
+function findingItem(finding: Finding, host: Host["kind"]): HTMLElement {
+  const { severity, summary } = finding;
   return h(
     "li",
     {},
@@ -28,11 +24,12 @@ function findingItem({ severity, summary, remedy, docs }: Finding): HTMLElement 
       "div",
       {},
       h("p", {}, printable(summary)),
-      h("p.muted", {}, withCommands(forBrowser(remedy)), " See ", h("span.mono", {}, docs), "."),
+      h("p.muted", {}, withCommands(remedyOf(finding, host))),
     ),
   );
 }
 
-export function findingsCard(findings: readonly Finding[]): Content {
-  return findings.length > 0 && card("Findings", h("ul.findings", {}, findings.map(findingItem)));
+export function findingsCard(findings: readonly Finding[], host: Host["kind"]): Content {
+  const items = findings.map((finding) => findingItem(finding, host));
+  return findings.length > 0 && card("Findings", h("ul.findings", {}, items));
 }

@@ -55,7 +55,7 @@ export function openOverview(context: Context, params: Params): View {
         ? error === undefined && loading()
         : [
             error !== undefined && h("p.muted", {}, "The figures below are the last known ones."),
-            findingsCard(report.findings),
+            findingsCard(report.findings, context.client.host.kind),
             summaryStats(report, drills),
             membersCard(report),
           ],
