@@ -6,6 +6,7 @@ kvorum_library(kvorum_base
     files/durable_dirs.cc
     files/env.cc
     files/env_posix.cc
+    files/file_releaser.cc
     files/missing_space.cc
     files/pinned_env.cc
     files/replace_file.cc

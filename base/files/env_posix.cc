@@ -16,6 +16,7 @@
 #include <climits>
 #include <system_error>
 
+#include "base/files/file_releaser.h"
 #include "base/strings.h"
 
 namespace kvorum {
@@ -365,7 +366,8 @@ Status PosixEnvironment::Rename(const std::string& from, const std::string& to) 
   const auto move = [&](int dir, const char* name) {
     return renameat(source.fd(), source.name.c_str(), dir, name);
   };
-  const int error = source.error != 0 ? source.error : ErrnoOf(target, move);
+  const int error = FileReleaser::Default().Unlink(
+      target, [&] { return source.error != 0 ? source.error : ErrnoOf(target, move); });
   return StatusOfErrno(error, "rename", StrCat(from, " ", to));
 }
 
@@ -381,7 +383,9 @@ Status PosixEnvironment::Link(const std::string& from, const std::string& to) {
 
 Status PosixEnvironment::RemoveFile(const std::string& path) {
   const auto remove = [](int dir, const char* name) { return unlinkat(dir, name, 0); };
-  return StatusOfErrno(ErrnoOf(Locate(path, Target::kEntry), remove), "remove", path);
+  const FileLocation at = Locate(path, Target::kEntry);
+  const int error = FileReleaser::Default().Unlink(at, [&] { return ErrnoOf(at, remove); });
+  return StatusOfErrno(error, "remove", path);
 }
 
 Status PosixEnvironment::RemoveDir(const std::string& dir) {
@@ -394,7 +398,8 @@ Status PosixEnvironment::RemoveDir(const std::string& dir) {
 Status PosixEnvironment::SyncDir(const std::string& dir) {
   ASSIGN_OR_RETURN(const int fd, OpenDirectory(dir));
   const OwnedFd close_fd(fd);
-  return StatusOfErrno(fsync(fd) == 0 ? 0 : errno, "fsync", dir);
+  const int error = fsync(fd) == 0 ? FileReleaser::Default().TakeSyncError(fd) : errno;
+  return StatusOfErrno(error, "fsync", dir);
 }
 
 Status PosixEnvironment::StatFileSystem(const std::string& path, struct statvfs* info) {
@@ -419,7 +424,7 @@ StatusOr<uint64_t> PosixEnvironment::FreeBytes(const std::string& path) {
   // many that the product would overflow.
   if (info.f_blocks == 0 || info.f_frsize == 0) return kUnlimitedBytes;
   if (info.f_bavail > kUnlimitedBytes / info.f_frsize) return kUnlimitedBytes;
-  return uint64_t{info.f_bavail} * info.f_frsize;
+  return uint64_t{info.f_bavail} * info.f_frsize + FileReleaser::Default().PendingBytes(info);
 }
 
 StatusOr<std::optional<uint64_t>> PosixEnvironment::FreeInodes(const std::string& path) {

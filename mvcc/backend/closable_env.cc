@@ -40,7 +40,6 @@ ClosableEnv::ClosableEnv(std::unique_ptr<rocksdb::Env> base, std::shared_ptr<Clo
 }
 
 std::unique_ptr<ClosableEnv> ClosableEnv::New(kvorum::Env& env) {
-  // The guard comes first, because the next layer truncates a file before it deletes it.
   const auto guard = std::make_shared<ManifestGuard>(
       NewReservingFileSystem(WithoutTornManifestTail(NewEnvFileSystem(env))));
   auto base = rocksdb::NewCompositeEnv(guard);

@@ -1,7 +1,5 @@
 #include "mvcc/backend/env_file_system.h"
 
-#include <sys/stat.h>
-
 #include <cerrno>
 #include <system_error>
 #include <utility>
@@ -225,19 +223,6 @@ class AdapterFileSystem : public rocksdb::FileSystem {
   IOStatus LinkFile(const std::string& from, const std::string& to, const IOOptions&,
                     IODebugContext*) override {
     return ToRocksDb(env_.Link(from, to));
-  }
-  // Fails for a symbolic link, whose target may have any number of other users.
-  IOStatus NumFileLinks(const std::string& path, const IOOptions&, uint64_t* count,
-                        IODebugContext*) override {
-    if (dynamic_cast<PosixEnvironment*>(&env_) == nullptr) return IOStatus::NotSupported(path);
-    const FileLocation at = LocateIn(env_, path, PosixEnvironment::Target::kEntry);
-    struct stat info = {};
-    if (at.error != 0 || fstatat(at.fd(), at.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) != 0 ||
-        !S_ISREG(info.st_mode)) {
-      return IOStatus::IOError("not a regular file", path);
-    }
-    *count = info.st_nlink;
-    return IOStatus::OK();
   }
 
   IOStatus LockFile(const std::string& path, const IOOptions&, rocksdb::FileLock** lock,

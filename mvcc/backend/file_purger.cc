@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "mvcc/backend/reserving_file_system.h"
 #include "mvcc/backend/rocksdb_options.h"
 #include "mvcc/backend/small_files.h"
 #include "mvcc/backend/status_convert.h"
@@ -143,7 +142,6 @@ uint64_t FilePurger::SpaceNeededFor(const Candidate& candidate) const {
 }
 
 StatusOr<PurgeResult> FilePurger::Rewrite(const Candidate& candidate) {
-  RemoveTablesInStepsHere();
   const rocksdb::Status status =
       db_.CompactFiles(MakeCompactionOptions(), candidate.files, candidate.output_level);
   // Another compaction is rewriting the files or has already done so.

@@ -157,7 +157,6 @@ void NoSpaceRecovery::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJ
   const StatusOr<uint64_t> free = env_.FreeBytes(directory_);
   const bool refuse = free.ok() && *free < needed;
   RefuseTablesHere(refuse);
-  RemoveTablesInStepsHere();
   if (refuse) ReportRefusedMerge(needed, *free);
 }
 

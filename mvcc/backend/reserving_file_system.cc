@@ -4,10 +4,7 @@
 #include <cerrno>
 #include <cstring>
 #include <string>
-#include <thread>
 #include <utility>
-
-#include "base/clock.h"
 
 namespace kvorum::mvcc {
 
@@ -19,10 +16,8 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
 constexpr size_t kTableStepBytes = 1 << 20;
-constexpr Duration kRemovalStepInterval = std::chrono::milliseconds(1);
 
 thread_local bool tables_refused_here = false;
-thread_local bool tables_removed_in_steps_here = false;
 
 bool IsTable(const std::string& path) { return path.ends_with(".sst"); }
 
@@ -91,34 +86,12 @@ class ReservingFileSystem : public rocksdb::FileSystemWrapper {
                               IODebugContext* context) override {
     return WithQuota(target()->CreateDirIfMissing(directory, options, context));
   }
-  IOStatus DeleteFile(const std::string& path, const IOOptions& options,
-                      IODebugContext* context) override {
-    if (tables_removed_in_steps_here && IsTable(path)) Shrink(path, options, context);
-    return target()->DeleteFile(path, options, context);
-  }
   IOStatus RenameFile(const std::string& from, const std::string& to, const IOOptions& options,
                       IODebugContext* context) override {
     return WithQuota(target()->RenameFile(from, to, options, context));
   }
 
  private:
-  // Truncates the file in steps. It is no longer live, so RocksDB deletes any remainder after a
-  // crash.
-  void Shrink(const std::string& path, const IOOptions& options, IODebugContext* context) {
-    uint64_t size = 0;
-    uint64_t names = 0;
-    if (!target()->GetFileSize(path, options, &size, context).ok()) return;
-    // A file with another name, or the target of a symbolic link, must stay intact.
-    if (!target()->NumFileLinks(path, options, &names, context).ok() || names != 1) return;
-    std::unique_ptr<rocksdb::FSWritableFile> file;
-    if (!target()->ReopenWritableFile(path, {}, &file, context).ok()) return;
-    while (size > kTableStepBytes) {
-      size -= kTableStepBytes;
-      if (!file->Truncate(size, options, context).ok()) return;
-      std::this_thread::sleep_for(kRemovalStepInterval);
-    }
-  }
-
   static IOStatus Wrap(const std::string& path, IOStatus opened,
                        std::unique_ptr<rocksdb::FSWritableFile>* file) {
     if (!opened.ok()) return WithQuota(std::move(opened));
@@ -135,7 +108,5 @@ std::shared_ptr<rocksdb::FileSystem> NewReservingFileSystem(
 }
 
 void RefuseTablesHere(bool refuse) { tables_refused_here = refuse; }
-
-void RemoveTablesInStepsHere() { tables_removed_in_steps_here = true; }
 
 }  // namespace kvorum::mvcc

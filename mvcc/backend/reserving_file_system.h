@@ -1,14 +1,10 @@
 #pragma once
-// ReservingFileSystem wraps RocksDB's file system to improve how it allocates and frees disk space.
+// ReservingFileSystem wraps RocksDB's file system to improve how it allocates disk space.
 //
 // It reports an exceeded quota (EDQUOT) as a full disk. RocksDB recognizes only ENOSPC and would
 // treat EDQUOT as a broken disk. It also preallocates SST files in small steps. RocksDB would
 // preallocate a compaction's whole input size before writing the first row, which may be all the
 // space that is left.
-//
-// On a file system mounted with `discard`, freeing blocks stalls the syncs of other files: deleting
-// a 16 MiB SST file delayed WAL syncs by 8 ms. Background threads therefore also delete SST files
-// in small steps.
 
 #include <rocksdb/file_system.h>
 
@@ -21,7 +17,5 @@ std::shared_ptr<rocksdb::FileSystem> NewReservingFileSystem(
 
 // While set, creating an SST file on this thread fails with NoSpace.
 void RefuseTablesHere(bool refuse);
-// Makes this thread delete SST files gradually from now on, at 1 ms per MiB.
-void RemoveTablesInStepsHere();
 
 }  // namespace kvorum::mvcc

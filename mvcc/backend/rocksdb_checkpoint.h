@@ -2,8 +2,7 @@
 // The RocksDB implementation of Checkpoint: the SST files of the current version, the prefix of the
 // MANIFEST that ends with that version, and a CURRENT file that names the MANIFEST.
 //
-// An iterator pins the files. File descriptors would not suffice, because an obsolete file is
-// truncated before it is deleted (reserving_file_system.h).
+// An iterator pins the files.
 
 #include <rocksdb/db.h>
 

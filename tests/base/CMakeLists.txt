@@ -11,6 +11,7 @@ kvorum_test(base_test
     files/durable_dirs_test.cc
     files/env_posix_test.cc
     files/env_test.cc
+    files/file_releaser_test.cc
     files/pinned_env_test.cc
     files/replace_file_test.cc
     files/unsynced_env_test.cc

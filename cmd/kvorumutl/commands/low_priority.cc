@@ -6,10 +6,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <fstream>
 #include <utility>
 
 #include "base/files/durable_dirs.h"
+#include "base/files/file_releaser.h"
 #include "base/go/human_bytes.h"
 #include "base/strings.h"
 
@@ -34,6 +36,8 @@ void LowerProcessPriority() {
   constexpr int kLowestBestEffort = 2 << 13 | 7;
   syscall(SYS_ioprio_set, kWhoProcess, 0, kLowestBestEffort);
   std::ofstream("/proc/self/oom_score_adj") << 1000;
+  // The exit would free the deleted work files at once, and so stall the member's syncs.
+  std::atexit([] { FileReleaser::Default().AwaitIdle(); });
 }
 
 void KeepDiskSpaceFree(const std::string& dir, backup::RestoreRequest* request) {

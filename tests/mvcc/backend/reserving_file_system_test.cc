@@ -101,62 +101,6 @@ TEST(ReservingFileSystemTest, RefusesSstFilesOnlyOnTheCallingThread) {
   EXPECT_NE(Create(*files, "/store/000015.sst"), nullptr);
 }
 
-// Counts truncations on the real file system.
-class CountingFileSystem : public rocksdb::FileSystemWrapper {
- public:
-  CountingFileSystem() : FileSystemWrapper(NewEnvFileSystem(PosixEnv())) {}
-  const char* Name() const override { return "CountingFileSystem"; }
-  IOStatus ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
-                              std::unique_ptr<rocksdb::FSWritableFile>* result,
-                              rocksdb::IODebugContext* context) override {
-    const IOStatus opened = FileSystemWrapper::ReopenWritableFile(path, options, result, context);
-    if (opened.ok()) *result = std::make_unique<CountingFile>(std::move(*result), cuts);
-    return opened;
-  }
-  int cuts = 0;
-
- private:
-  class CountingFile : public rocksdb::FSWritableFileOwnerWrapper {
-   public:
-    CountingFile(std::unique_ptr<rocksdb::FSWritableFile> target, int& cuts)
-        : FSWritableFileOwnerWrapper(std::move(target)), cuts_(cuts) {}
-    IOStatus Truncate(uint64_t size, const IOOptions& options,
-                      rocksdb::IODebugContext* context) override {
-      const IOStatus cut = target()->Truncate(size, options, context);
-      if (cut.ok()) ++cuts_;
-      return cut;
-    }
-
-   private:
-    int& cuts_;
-  };
-};
-
-TEST(ReservingFileSystemTest, RemovesSstFilesInStepsUnlessHardLinked) {
-  const TempDir dir;
-  const std::string table = JoinPath(dir.path(), "000012.sst");
-  const std::string other = JoinPath(dir.path(), "000013.sst");
-  const auto counting = std::make_shared<CountingFileSystem>();
-  const auto files = NewReservingFileSystem(counting);
-  const auto remove = [&](const std::string& path) {
-    counting->cuts = 0;
-    EXPECT_TRUE(files->DeleteFile(path, {}, nullptr).ok());
-    EXPECT_FALSE(PosixEnv().Exists(path));
-    return counting->cuts;
-  };
-  const std::string bytes(3 << 20, 'x');
-  std::thread([&] {
-    ASSERT_OK(PosixEnv().WriteFile(table, bytes));
-    EXPECT_EQ(remove(table), 0) << "somebody may wait for this thread";
-    RemoveTablesInStepsHere();
-    ASSERT_OK(PosixEnv().WriteFile(table, bytes));
-    ASSERT_OK(PosixEnv().Link(table, other));
-    EXPECT_EQ(remove(table), 0);
-    EXPECT_EQ(*PosixEnv().ReadFile(other), bytes);
-    EXPECT_EQ(remove(other), 2);
-  }).join();
-}
-
 TEST(ReservingFileSystemTest, NeverTruncatesThroughASymlink) {
   const TempDir dir;
   const auto files = NewReservingFileSystem(NewEnvFileSystem(PosixEnv()));
@@ -164,10 +108,7 @@ TEST(ReservingFileSystemTest, NeverTruncatesThroughASymlink) {
   ASSERT_OK(PosixEnv().WriteFile(dir / "target", bytes));
   std::filesystem::create_symlink("target", dir / "000012.sst");
   std::filesystem::create_symlink("target", dir / "000013.sst");
-  std::thread([&] {
-    RemoveTablesInStepsHere();
-    EXPECT_TRUE(files->DeleteFile(dir / "000012.sst", {}, nullptr).ok());
-  }).join();
+  EXPECT_TRUE(files->DeleteFile(dir / "000012.sst", {}, nullptr).ok());
   EXPECT_EQ(PosixEnv().Stat(dir / "target")->size, bytes.size());
   EXPECT_NE(Create(*files, (dir / "000013.sst").c_str()), nullptr);
   EXPECT_EQ(PosixEnv().Stat(dir / "target")->size, bytes.size());
