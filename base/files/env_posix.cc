@@ -285,6 +285,14 @@ Status StatusOfErrno(int error, std::string_view operation, std::string_view pat
 
 OwnedFd::~OwnedFd() { close(fd_); }
 
+void WriteBehind(File& file, uint64_t offset, uint64_t bytes) {
+  constexpr uint64_t kUnitBytes = 1 << 20;
+  const uint64_t begin = offset / kUnitBytes * kUnitBytes;
+  const uint64_t end = (offset + bytes) / kUnitBytes * kUnitBytes;
+  auto* const local = dynamic_cast<LocalFile*>(&file);
+  if (local != nullptr && begin < end) local->StartWriteback(begin, end - begin);
+}
+
 FileLocation PosixEnvironment::Locate(const std::string& path, Target) { return {.name = path}; }
 
 StatusOr<std::unique_ptr<File>> PosixEnvironment::Open(const std::string& path, OpenMode mode,

@@ -52,6 +52,10 @@ class LocalFile : public File {
   virtual std::weak_ptr<const void> lifetime() = 0;
 };
 
+// Call this after appending `bytes` at `offset` to a large file. If it is a LocalFile, this starts
+// writing each completed MiB to the disk, so that no large sync delays those of the WAL.
+void WriteBehind(File& file, uint64_t offset, uint64_t bytes);
+
 class PosixEnvironment : public Env {
  public:
   enum class Target {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/files/env_posix.h"
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/format.h"
@@ -148,6 +149,7 @@ StatusOr<bool> DatabaseExport::WriteNext(File& file, const ChunkVisitor& visit) 
   if (in_file_ == bytes()) return true;
   ASSIGN_OR_RETURN(const std::string chunk, Read(kChunkBytes));
   RETURN_IF_ERROR(file.WriteAt(in_file_, chunk));
+  WriteBehind(file, in_file_, chunk.size());
   if (visit) visit(chunk);
   in_file_ += chunk.size();
   if (in_file_ - synced_ >= kSyncBytes) {

@@ -155,10 +155,7 @@ Status CheckpointInbox::Append(std::string_view bytes) {
       ASSIGN_OR_RETURN(file_, deps_.env->Open(JoinPath(dir_, name), mode));
     }
     RETURN_IF_ERROR(file_->WriteAt(stored.received, chunk));
-    // The disk then works while the next chunks arrive, and the sync has little left to do.
-    if (auto* const local = dynamic_cast<LocalFile*>(file_.get())) {
-      local->StartWriteback(stored.received, chunk.size());
-    }
+    WriteBehind(*file_, stored.received, chunk.size());
     stored.received += chunk.size();
     bytes.remove_prefix(chunk.size());
     if (stored.received < stored.bytes) continue;

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/failpoint/failpoint.h"
+#include "base/files/env_posix.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
@@ -71,6 +72,7 @@ Status SnapDbReceiver::Append(std::string_view bytes) {
                " are reserved for the WAL"));
   }
   RETURN_IF_ERROR(file_->WriteAt(bytes_, bytes));
+  WriteBehind(*file_, bytes_, bytes.size());
   bytes_ += bytes.size();
   return absl::OkStatus();
 }
