@@ -33,7 +33,8 @@ constexpr Duration kFlushTimeout = std::chrono::seconds(1);
 // The process's synchronous spdlog logger. Its sinks are outputs, or buffers in front of outputs.
 class Logger final : public spdlog::logger {
  public:
-  explicit Logger(LineFormat format) : spdlog::logger(""), format_(format) {
+  Logger(LineFormat format, bool buffered)
+      : spdlog::logger(""), format_(format), buffered_(buffered) {
     set_level(spdlog::level::trace);  // The LOG_* macros have already checked the level.
     set_error_handler([](const std::string& cause) { ReportLostLine(cause); });
   }
@@ -41,19 +42,29 @@ class Logger final : public spdlog::logger {
   LineFormat format() const { return format_; }
 
   // Adds an output. Must not be called once the logger is shared.
-  Status Add(std::shared_ptr<Output> output, bool buffered) {
+  Status Add(std::shared_ptr<Output> output) {
     output->set_formatter(NewFormatter(format_));
     std::shared_ptr<Buffer> buffer;
-    if (buffered) {
+    if (buffered_) {
       ASSIGN_OR_RETURN(buffer, Buffer::Start(output, format_));
     }
-    sinks().push_back(buffered ? spdlog::sink_ptr(buffer) : output);
+    sinks().push_back(buffered_ ? spdlog::sink_ptr(buffer) : output);
     destinations_.push_back({std::move(output), std::move(buffer)});
     return absl::OkStatus();
   }
 
-  // Unlike log(), this keeps the logger name of `message`, so that one logger serves all names.
-  void Write(const spdlog::details::log_msg& message) { sink_it_(message); }
+  // Unlike log(), this accepts a logger name, so that one logger serves all names.
+  void Write(std::string_view name, Level level, std::string payload, std::span<void* const> stack,
+             const Location& where) {
+    // The caller of a fatal line waits anyway, and its symbols must not depend on a timeout.
+    if (buffered_ && level == Level::kError) {
+      const spdlog::details::log_msg message = MakeMessage(name, level, payload, where);
+      for (const auto& [output, buffer] : destinations_) buffer->LogWithStack(message, stack);
+      return;
+    }
+    AppendStack(format_, stack, DescribeFrame, &payload);
+    sink_it_(MakeMessage(name, level, payload, where));
+  }
 
   void FlushBefore(TimePoint deadline) const {
     for (const auto& [output, buffer] : destinations_) {
@@ -76,6 +87,7 @@ class Logger final : public spdlog::logger {
   };
 
   const LineFormat format_;
+  const bool buffered_;
   std::vector<Destination> destinations_;
 };
 
@@ -83,17 +95,6 @@ class Logger final : public spdlog::logger {
 std::atomic<const Logger*> crash_logger = nullptr;
 
 Receiver line_receiver = nullptr;
-
-// Returns one frame per line, innermost first, without the logger's own frames.
-std::string StackTrace() {
-  constexpr size_t kFramesMax = 16;
-  void* frames[kFramesMax];
-  std::string text;
-  for (void* const frame : CaptureStack(frames)) {
-    StrAppend(&text, text.empty() ? "" : "\n", DescribeFrame(frame));
-  }
-  return text;
-}
 
 bool IsStream(const std::string& name) {
   return name == "stderr" || name == "stdout" || name == "default";
@@ -113,8 +114,8 @@ StatusOr<std::unique_ptr<Output>> OpenOutput(const std::string& name,
 // The logger and the sampler are never destroyed, because destructors of statics may log.
 std::atomic<std::shared_ptr<Logger>>& CurrentLogger() {
   static auto* const current = [] {
-    auto logger = std::make_shared<Logger>(LineFormat::kJson);
-    logger->Add(NewStreamOutput(STDERR_FILENO), /*buffered=*/false).IgnoreError();  // Cannot fail.
+    auto logger = std::make_shared<Logger>(LineFormat::kJson, /*buffered=*/false);
+    logger->Add(NewStreamOutput(STDERR_FILENO)).IgnoreError();  // Cannot fail.
     return new std::atomic<std::shared_ptr<Logger>>(std::move(logger));
   }();
   return *current;
@@ -144,13 +145,13 @@ class SignalsBlocked {
 
 Status Replace(const Setup& setup, bool buffered) {
   const SignalsBlocked signals_blocked;
-  auto logger = std::make_shared<Logger>(setup.format);
+  auto logger = std::make_shared<Logger>(setup.format, buffered);
   // Streams come first, so that a file on a hung disk cannot keep a crash report from them.
   std::vector<std::string> names = setup.outputs;
   std::stable_partition(names.begin(), names.end(), IsStream);
   for (const std::string& name : names) {
     ASSIGN_OR_RETURN(std::unique_ptr<Output> output, OpenOutput(name, setup.rotation));
-    RETURN_IF_ERROR(logger->Add(std::move(output), buffered));
+    RETURN_IF_ERROR(logger->Add(std::move(output)));
   }
   Flush();  // The old and the new logger may write to the same place.
   crash_logger.store(logger.get());
@@ -203,9 +204,9 @@ void WriteNamed(std::string_view name, Level level, std::string_view msg, Fields
   if (line_receiver != nullptr) return line_receiver(level, msg, fields);
   if (!CurrentSampler().Admit(static_cast<int>(level), msg, SystemClock().Now())) return;
   const std::shared_ptr<Logger> logger = CurrentLogger().load();
-  const std::string payload = FormatPayload(logger->format(), msg, fields,
-                                            level >= Level::kError ? StackTrace() : std::string());
-  logger->Write(MakeMessage(name, level, payload, where));
+  void* frames[16];
+  logger->Write(name, level, FormatPayload(logger->format(), msg, fields),
+                level >= Level::kError ? CaptureStack(frames) : std::span<void* const>(), where);
   if (level >= Level::kDpanic) Flush();
 }
 

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/stack_trace.h"
+#include "base/strings.h"
 #include "base/threads/bounded_queue.h"
 #include "base/threads/notification.h"
 #include "base/threads/start_thread.h"
@@ -18,6 +20,7 @@ struct Buffer::Shared {
   // A message, or a flush request if `flushed` is set.
   struct Item {
     spdlog::details::log_msg_buffer message;
+    std::vector<void*> stack;
     std::shared_ptr<Notification> flushed;
   };
 
@@ -33,7 +36,7 @@ struct Buffer::Shared {
       const uint64_t missing = dropped.exchange(0);
       for (const Item& item : items) {
         if (item.flushed != nullptr) continue;
-        Write(item.message);
+        Write(item.message, item.stack);
         ++lines_written;
       }
       if (missing > 0) {
@@ -43,18 +46,29 @@ struct Buffer::Shared {
         Write(MakeMessage("", Level::kWarn, payload));
       }
       for (const Item& item : items) {
-        if (item.flushed != nullptr) item.flushed->Notify();
+        if (item.flushed == nullptr) continue;
+        symbolize_until = TimePoint::max();
+        item.flushed->Notify();
       }
     }
   }
 
   // The logger's error handler does not cover this thread.
-  void Write(const spdlog::details::log_msg& message) const {
+  void Write(spdlog::details::log_msg message, std::span<void* const> stack = {}) const {
     try {
+      std::string payload(message.payload.data(), message.payload.size());
+      AppendStack(
+          format, stack, [this](void* frame) { return Describe(frame); }, &payload);
+      message.payload = payload;
       output->log(message);
     } catch (const std::exception& exception) {
       ReportLostLine(exception.what());
     }
+  }
+
+  std::string Describe(void* frame) const {
+    if (SystemClock().Now() < symbolize_until.load()) return DescribeFrame(frame);
+    return StrCat("? 0x", absl::Hex(reinterpret_cast<uintptr_t>(frame)));
   }
 
   const std::shared_ptr<Output> output;
@@ -63,6 +77,8 @@ struct Buffer::Shared {
   std::atomic<uint64_t> lines_queued{0};
   std::atomic<uint64_t> lines_written{0};
   std::atomic<uint64_t> dropped{0};  // Since the last warning.
+  // The process may exit at the deadline of a flush, and lines matter more than symbols.
+  std::atomic<TimePoint> symbolize_until{TimePoint::max()};
 };
 
 StatusOr<std::unique_ptr<Buffer>> Buffer::Start(std::shared_ptr<Output> output, LineFormat format,
@@ -76,9 +92,12 @@ StatusOr<std::unique_ptr<Buffer>> Buffer::Start(std::shared_ptr<Output> output, 
 
 Buffer::~Buffer() { shared_->queue.Close(); }
 
-void Buffer::log(const spdlog::details::log_msg& message) {
-  const auto cost = static_cast<int64_t>(sizeof(Shared::Item) + message.payload.size());
-  if (shared_->queue.TryPush({.message = spdlog::details::log_msg_buffer(message)}, cost)) {
+void Buffer::LogWithStack(const spdlog::details::log_msg& message, std::span<void* const> stack) {
+  const auto cost =
+      static_cast<int64_t>(sizeof(Shared::Item) + message.payload.size() + stack.size_bytes());
+  if (shared_->queue.TryPush({.message = spdlog::details::log_msg_buffer(message),
+                              .stack = {stack.begin(), stack.end()}},
+                             cost)) {
     ++shared_->lines_queued;
   } else {
     LinesDroppedTotal().Add();
@@ -94,6 +113,7 @@ void Buffer::set_formatter(std::unique_ptr<spdlog::formatter> formatter) {
 }
 
 bool Buffer::FlushBefore(TimePoint deadline) {
+  shared_->symbolize_until = deadline - std::chrono::milliseconds(500);
   auto flushed = std::make_shared<Notification>();
   if (!shared_->queue.Push({.flushed = flushed})) return false;
   return flushed->WaitUntil(deadline);
@@ -101,6 +121,7 @@ bool Buffer::FlushBefore(TimePoint deadline) {
 
 void Buffer::FlushAfterCrash() const {
   constexpr int kPollMs = 10;
+  shared_->symbolize_until = TimePoint::min();
   const uint64_t queued = shared_->lines_queued;
   for (int waited_ms = 0; waited_ms < 1000 && shared_->lines_written < queued;
        waited_ms += kPollMs) {

@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "base/log/log_format.h"
@@ -32,7 +33,9 @@ class Buffer final : public spdlog::sinks::sink {
   // Returns immediately. The thread writes the remaining lines and then releases the output.
   ~Buffer() override;
 
-  void log(const spdlog::details::log_msg& message) override;
+  void log(const spdlog::details::log_msg& message) override { LogWithStack(message, {}); }
+  // Like log(). The thread symbolizes `stack`, which reads the program's file, and appends it.
+  void LogWithStack(const spdlog::details::log_msg& message, std::span<void* const> stack);
   // Does nothing, because it has no deadline and the thread writes without delay. See FlushBefore.
   void flush() override {}
   // These two configure the output.

@@ -154,20 +154,29 @@ std::string FormatFields(Fields fields) {
   return text;
 }
 
-std::string FormatPayload(LineFormat format, std::string_view msg, Fields fields,
-                          std::string_view stack) {
+std::string FormatPayload(LineFormat format, std::string_view msg, Fields fields) {
   std::string payload;
   if (format == LineFormat::kJson) {
     payload = "\"msg\":";
     AppendMaskedString(&payload, msg);
     for (const Field& field : fields) AppendField(&payload, field.key, field.value);
-    if (!stack.empty()) AppendField(&payload, "stacktrace", stack);
   } else {
     payload = EscapeControls(MaskUrlCredentials(msg));
     if (fields.size() > 0) StrAppend(&payload, "\t", FormatFields(fields));
-    if (!stack.empty()) StrAppend(&payload, "\n", stack);
   }
   return payload;
+}
+
+void AppendStack(LineFormat format, std::span<void* const> stack,
+                 absl::FunctionRef<std::string(void*)> describe, std::string* payload) {
+  if (stack.empty()) return;
+  std::string lines;
+  for (void* const frame : stack) StrAppend(&lines, "\n", describe(frame));
+  if (format == LineFormat::kJson) {
+    AppendField(payload, "stacktrace", std::string_view(lines).substr(1));
+  } else {
+    *payload += lines;
+  }
 }
 
 std::string FormatLine(LineFormat format, const LineHeader& header, std::string_view payload) {

@@ -9,6 +9,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/stack_trace.h"
 #include "tests/base/log/log_output.h"
 
 namespace kvorum::log {
@@ -102,6 +103,23 @@ TEST_F(LogBufferTest, PreservesLineOrder) {
   Write("b");
   EXPECT_TRUE(buffer_->FlushBefore(kForEver));
   EXPECT_THAT(gate_.lines(), ElementsAre("a\n", "b\n"));
+}
+
+TEST_F(LogBufferTest, TheThreadSymbolizesAStackUnlessAFlushIsAboutToTimeOut) {
+  void* frames[16];
+  const auto stack = CaptureStack(frames);
+  gate_.Close();
+  Write("a");
+  gate_.AwaitWriter();
+  buffer_->LogWithStack(MakeMessage("", Level::kError, "b"), stack);
+  EXPECT_FALSE(buffer_->FlushBefore(SystemClock().Now()));
+  gate_.Open();
+  while (gate_.lines().size() < 2) std::this_thread::yield();
+  EXPECT_THAT(gate_.lines()[1], HasSubstr(R"(b,"stacktrace":"? 0x)"));
+  ASSERT_TRUE(buffer_->FlushBefore(kForEver));
+  buffer_->LogWithStack(MakeMessage("", Level::kError, "c"), stack);
+  ASSERT_TRUE(buffer_->FlushBefore(kForEver));
+  EXPECT_THAT(gate_.lines()[2], HasSubstr("testing::"));
 }
 
 TEST_F(LogBufferTest, AnExceptionFromTheOutputLosesOnlyOneLine) {

@@ -17,13 +17,12 @@ struct ConsoleEntry {
   std::string_view logger = {};
   std::string_view msg;
   Fields fields = {};
-  std::string_view stack = {};
 };
 
 std::string Console(const ConsoleEntry& entry) {
   const std::string line = FormatLine(
       LineFormat::kConsole, {.time = kMoment, .logger = entry.logger, .caller = "main/main.cc:12"},
-      FormatPayload(LineFormat::kConsole, entry.msg, entry.fields, entry.stack));
+      FormatPayload(LineFormat::kConsole, entry.msg, entry.fields));
   const std::string begin = "\tinfo\t";
   const size_t at = line.find(begin);
   EXPECT_EQ(line.find("2023-11-1"), 0u) << line;
@@ -59,7 +58,14 @@ TEST(LogPayloadTest, MasksUrlCredentialsInMessagesFieldsListsAndErrors) {
 }
 
 TEST(ConsoleFormatTest, PrintsTheStackOnSeparateLines) {
-  EXPECT_EQ(Console({.msg = "m", .stack = "f\ng"}), "main/main.cc:12\tm\nf\ng\n");
+  char f[] = "f";
+  char g[] = "g";
+  void* const stack[] = {f, g};
+  std::string payload = "m";
+  AppendStack(
+      LineFormat::kConsole, stack,
+      [](void* frame) { return std::string(static_cast<char*>(frame)); }, &payload);
+  EXPECT_EQ(payload, "m\nf\ng");
 }
 
 }  // namespace
