@@ -36,7 +36,7 @@ std::string_view ShortJsonEscape(uint32_t code, JsonDialect dialect) {
 bool NeedsUnicodeEscape(uint32_t code, JsonDialect dialect) {
   if (code < 0x20) return true;
   // zap passes these through, but people read the log in terminals. A parser sees no difference.
-  if (dialect == JsonDialect::kZap) return code >= 0x80 && IsControlCharacter(code);
+  if (dialect == JsonDialect::kZap) return IsControlCharacter(code);
   // These characters are unsafe inside HTML or JavaScript.
   return dialect == JsonDialect::kGo &&
          (code == '<' || code == '>' || code == '&' || code == 0x2028 || code == 0x2029);

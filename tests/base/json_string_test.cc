@@ -16,7 +16,7 @@ TEST(JsonStringTest, AllDialectsEscapeQuotesAndControlCharacters) {
     EXPECT_EQ(QuotedIn(dialect, ""), R"("")");
     EXPECT_EQ(QuotedIn(dialect, "a\"\\\n\r\t"), R"("a\"\\\n\r\t")");
     EXPECT_EQ(QuotedIn(dialect, std::string_view("\0\x1f", 2)), R"("\u0000\u001f")");
-    EXPECT_EQ(QuotedIn(dialect, "/\x7f\u00e9\ufffd"), "\"/\x7f\u00e9\ufffd\"");
+    EXPECT_EQ(QuotedIn(dialect, "/\u00e9\ufffd"), "\"/\u00e9\ufffd\"");
   }
 }
 

@@ -113,7 +113,7 @@ TEST(LogFormatTest, FloatsAreShortestWithoutExponent) {
 TEST(LogFormatTest, EscapesWhatJsonNeeds) {
   EXPECT_EQ(FieldsOf({{"k", "q\" b\\ n\n r\r t\t"}}), R"(,"k":"q\" b\\ n\n r\r t\t")");
   EXPECT_EQ(FieldsOf({{"k", std::string_view("\0\x01\x1f\x7f", 4)}}),
-            ",\"k\":\"\\u0000\\u0001\\u001f\x7f\"");
+            ",\"k\":\"\\u0000\\u0001\\u001f\\u007f\"");
   EXPECT_EQ(FieldsOf({{"k\"", "<&>/"}}), R"(,"k\"":"<&>/")");
 }
 
