@@ -1,5 +1,7 @@
 #include "net/tls/material.h"
 
+#include <openssl/err.h>
+
 #include <utility>
 #include <vector>
 
@@ -14,8 +16,13 @@
 namespace kvorum::tls {
 namespace {
 
-// Go's key exchange groups, except for the post-quantum ones, which OpenSSL 3.0 lacks.
-constexpr char kGroups[] = "X25519:P-256:P-384:P-521";
+// As in Go, a client sends key shares for the starred groups, and a server prefers the post-quantum
+// group even if that costs a round trip. That group and this syntax need OpenSSL 3.5.
+bool SetGroups(SSL_CTX* ctx) {
+  if (SSL_CTX_set1_groups_list(ctx, "*X25519MLKEM768/*X25519:P-256:P-384:P-521") == 1) return true;
+  ERR_clear_error();
+  return SSL_CTX_set1_groups_list(ctx, "X25519:P-256:P-384:P-521") == 1;
+}
 
 int OpenSslNumber(Version version) {
   return version == Version::kTls12 ? TLS1_2_VERSION : TLS1_3_VERSION;
@@ -60,7 +67,7 @@ Status SetAlgorithms(const Options& options, Material* material) {
       SSL_CTX_set_max_proto_version(ctx, OpenSslNumber(options.max_version)) == 1 &&
       (list.empty() || SSL_CTX_set_cipher_list(ctx, list.c_str()) == 1) &&
       SSL_CTX_set_ciphersuites(ctx, std::string(OpenSslTls13Ciphers()).c_str()) == 1 &&
-      SSL_CTX_set1_groups_list(ctx, kGroups) == 1;
+      SetGroups(ctx);
   return good ? absl::OkStatus() : OpenSslFailure("algorithms");
 }
 

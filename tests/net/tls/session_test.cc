@@ -3,6 +3,7 @@
 #include "net/tls/session.h"
 
 #include <gmock/gmock.h>
+#include <openssl/crypto.h>
 #include <sys/socket.h>
 
 #include <string>
@@ -26,6 +27,20 @@ TEST_F(SessionTest, ConnectsWithoutClientCertificate) {
   EXPECT_TRUE(client_->peer().verified);
   EXPECT_THAT(client_->peer().dns_names, ElementsAre("localhost"));
   EXPECT_THAT(client_->peer().ip_addresses, ElementsAre("127.0.0.1"));
+}
+
+TEST_F(SessionTest, UsesThePostQuantumKeyExchangeIfOpenSslHasIt) {
+  Connect();
+  (void)client_->Handshake();
+  (void)server_->Handshake();
+  std::string hello(256, '\0');
+  ASSERT_GT(recv(sockets_->client(), hello.data(), hello.size(), MSG_PEEK), 0);
+  // The ServerHello's extension key_share: its type, its length, and the group.
+  const std::string hybrid("\x00\x33\x04\x64\x11\xec", 6);
+  const std::string x25519("\x00\x33\x00\x24\x00\x1d", 6);
+  EXPECT_THAT(hello, testing::HasSubstr(OpenSSL_version_num() >= 0x30500000 ? hybrid : x25519));
+  Run();
+  EXPECT_TRUE(Connected());
 }
 
 TEST_F(SessionTest, BytesTravelBothWays) {
