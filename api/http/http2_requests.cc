@@ -99,6 +99,20 @@ void Http2Requests::OnBodyEnd(int32_t stream) {
   }
 }
 
+// curl 7.88 discards a complete response if a reset follows it. A body that the client can finish
+// without our help is therefore received, and dropped by OnBody.
+bool Http2Requests::OnResponseEnd(int32_t stream) {
+  const auto it = streams_.find(stream);
+  if (it == streams_.end()) return false;
+  const OpenStream& open = it->second;
+  const bool drains =
+      open.content_length && !http::ExpectsContinue(open.exchange->request()) &&
+      std::cmp_less_equal(*open.content_length - open.body_bytes,
+                          nghttp2_session_get_stream_local_window_size(session_, stream));
+  OnClosed(stream);
+  return drains;
+}
+
 void Http2Requests::OnClosed(int32_t stream) {
   const auto node = streams_.extract(stream);
   if (!node) return;

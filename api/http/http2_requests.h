@@ -55,6 +55,7 @@ class Http2Requests final : public HttpStreams, public std::enable_shared_from_t
   bool OnHeadersEnd(nghttp2_session* session, int32_t stream) override;
   void OnBody(int32_t stream, std::string_view bytes) override;
   void OnBodyEnd(int32_t stream) override;
+  bool OnResponseEnd(int32_t stream) override;
   void OnClosed(int32_t stream) override;
 
   // For the exchanges.

@@ -206,7 +206,10 @@ struct GrpcSession::Callbacks {
     if (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) {
       session.sent_since_ping_ = true;
     }
-    StopReadingAfter(frame, nghttp2);
+    const GrpcStream* const ended =
+        EndsStream(frame) ? StreamOf(nghttp2, frame->hd.stream_id) : nullptr;
+    const bool drains = ended && ended->is_http_ && session.http_->OnResponseEnd(ended->id_);
+    if (!drains) StopReadingAfter(frame, nghttp2);
     PingAfterShutdownNotice(frame, nghttp2);
     return 0;
   }

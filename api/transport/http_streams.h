@@ -34,7 +34,10 @@ class HttpStreams {
 
   virtual void OnBody(int32_t stream, std::string_view bytes) = 0;
   virtual void OnBodyEnd(int32_t stream) = 0;
-  // The last event: the response has been framed, the stream was reset or the connection closed.
+  // The response has been framed. Returns true if the client may finish its request; otherwise an
+  // unfinished request is reset.
+  virtual bool OnResponseEnd(int32_t stream) = 0;
+  // The last event: both sides have finished, the stream was reset or the connection closed.
   virtual void OnClosed(int32_t stream) = 0;
 };
 

@@ -190,6 +190,23 @@ TEST_F(Http2Test, ResponseDoesNotWaitForTheRestOfTheBody) {
   EXPECT_EQ(client->response(stream).error_code, 0u);
 }
 
+TEST_F(Http2Test, AnEarlyResponseResetsOnlyABodyThatCannotFinish) {
+  const auto raw = ConnectHttp2();
+  const auto client = Client(raw.get());
+  const auto post = [&](const Http2Client::Headers& headers) {
+    const int32_t stream = client->Submit("POST", "/nowhere", "", headers, /*open=*/true);
+    EXPECT_TRUE(client->RunUntil([&] { return !client->response(stream).body.empty(); }));
+    client->Ask("GET", "/show/a");  // A reset would precede this response.
+    return stream;
+  };
+  const int32_t small = post({{"content-length", "3"}});
+  ASSERT_FALSE(client->response(small).closed);
+  client->SendMore(small, "abc", /*open=*/false);
+  EXPECT_EQ(client->Await(small).error_code, 0u);
+  EXPECT_TRUE(client->response(post({{"content-length", "4000000000"}})).closed);
+  EXPECT_TRUE(client->response(post({{"content-length", "3"}, {"expect", "100-continue"}})).closed);
+}
+
 TEST_F(Http2Test, ResponseStaysChargedUntilItIsRead) {
   std::atomic<int> charges = 0;
   OnHttpThread([&] {
