@@ -21,7 +21,7 @@ struct TargetField {
   std::string_view name;
 };
 
-// Sample is missing, because it is a stream and is denied before its request is read.
+// Sample and Ask are missing, because they are streams, whose requests no observer receives.
 constexpr TargetField kTargetFields[] = {
     {"AuditSearchRequest", "key", "key"},
     {"AuthRoleGetRequest", "role", "role"},
@@ -35,7 +35,6 @@ constexpr TargetField kTargetFields[] = {
     {"MemberUpdateRequest", "ID", "member"},
     {"MemberUpdateRequest", "peerURLs", "peer_urls"},
     {"MoveLeaderRequest", "targetID", "member"},
-    {"RelayRequest", "member_id", "member"},
     {"UsageRequest", "prefix", "prefix"},
 };
 

@@ -1,8 +1,10 @@
 #include "features/audit/record.h"
 
+#include "features/audit/denied_target.h"
 #include "features/audit/key_filter.h"
 #include "features/audit/options.h"
 #include "features/audit/reverse_reader.h"
+#include "proto/relay.pb.h"
 #include "tests/features/audit/log_fixture.h"
 
 namespace kvorum::audit {
@@ -69,6 +71,11 @@ TEST(AuditKeyFilterTest, AReadIsAuditedIfItOverlapsAPrefix) {
   EXPECT_FALSE(IsAudited(options, {.key = "/", .range_end = "/s/"}));
   EXPECT_FALSE(IsAudited(options, {.key = "/s0", .range_end = "z"}));
   EXPECT_FALSE(IsAudited(options, {.key = "/s/public/a"}));
+}
+
+TEST(DeniedTargetTest, AnUnreadRelayRequestNamesNoMember) {
+  const auto* const service = kvorumpb::RelayRequest::descriptor()->file()->service(0);
+  EXPECT_EQ(DeniedTargetFields(*service->FindMethodByName("Ask"), api::ByteBuffer()), "");
 }
 
 }  // namespace
