@@ -68,6 +68,7 @@ Ending ErrorEnding(const Status& status, int code) {
 void FlagValues::Define(const FlagSpec& flag) { values_.emplace(flag.name, flag.initial); }
 
 Status FlagValues::Set(const FlagSpec& flag, std::string_view text) {
+  if (flag.ignores_empty && text.empty()) return absl::OkStatus();
   RETURN_IF_ERROR(CheckValue(flag.kind, text));
   std::string& value = values_[flag.name];
   if (flag.kind != FlagKind::kStrings || !changed(flag.name)) value.clear();

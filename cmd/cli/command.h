@@ -34,6 +34,7 @@ struct FlagSpec {
   std::vector<std::string> choices = {};
   // If set, `VALUE --name` means `--name VALUE`, as with etcdctl's `KEY --prefix`.
   bool may_follow_value = false;
+  bool ignores_empty = false;  // For a flag that unit files set from a variable.
 };
 
 // Returns --prefix for a command whose argument is a prefix anyway.

@@ -302,7 +302,8 @@ cli::Command WithBackupFlags(cli::Command command) {
        {.name = "use-proxy-environment",
         .kind = cli::FlagKind::kBool,
         .initial = "false",
-        .help = "Connect to S3 and STS through the proxy in HTTPS_PROXY or HTTP_PROXY"}});
+        .help = "Connect to S3 and STS through the proxy in HTTPS_PROXY or HTTP_PROXY",
+        .ignores_empty = true}});
   return command;
 }
 

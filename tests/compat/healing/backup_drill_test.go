@@ -26,10 +26,6 @@ func runDrillService(t *testing.T, settings map[string]string) ([]byte, error) {
 		lines := strings.ReplaceAll(string(unit), "\\\n", "")
 		return strings.Fields(regexp.MustCompile("(?m)^" + name + "=(.*)$").FindStringSubmatch(lines)[1])
 	}
-	for _, assignment := range values("Environment") {
-		name, value, _ := strings.Cut(assignment, "=")
-		settings[name] = value
-	}
 	var args []string
 	for _, word := range values("ExecStart")[1:] {
 		args = append(args, os.Expand(word, func(name string) string { return settings[name] }))
