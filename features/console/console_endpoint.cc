@@ -42,6 +42,10 @@ void ConsoleEndpoint::Mount(api::HttpRouter* router, api::EventLoop* loop) {
     }
   };
   router->MountSameOrigin(std::string(kPathPrefix), handle);
+  // The location is relative, because a proxy may serve the member under another path.
+  router->Get("/", [](const http::Request&, const api::HttpRouter::Respond& respond) {
+    respond({.status = 307, .headers = {{"Location", std::string(kPathPrefix.substr(1))}}});
+  });
 }
 
 api::Detached ConsoleEndpoint::ServeWithBody(std::shared_ptr<http::Exchange> exchange,

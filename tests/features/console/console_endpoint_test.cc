@@ -48,11 +48,20 @@ class ConsoleEndpointTest : public api::FrontEndTest {
 TEST_F(ConsoleEndpointTest, IsAbsentByDefault) {
   options_.extend = nullptr;
   StartFrontEnd();
-  for (const char* const line : {"GET /ui", "GET /ui/", "GET /ui/config", "POST /ui/diagnose"}) {
+  for (const char* const line :
+       {"GET /", "GET /ui", "GET /ui/", "GET /ui/config", "POST /ui/diagnose"}) {
     const std::string response = Fetch(line);
     EXPECT_THAT(response, StartsWith("HTTP/1.1 404"));
     EXPECT_THAT(response, HasSubstr("Access-Control-Allow-Origin: *"));
   }
+}
+
+TEST_F(ConsoleEndpointTest, TheRootRedirectsToThePage) {
+  StartFrontEnd();
+  const std::string response = Fetch("GET /");
+  EXPECT_THAT(response, StartsWith("HTTP/1.1 307"));
+  EXPECT_THAT(response, HasSubstr("Location: ui/\r\n"));
+  EXPECT_THAT(Fetch("GET /other"), StartsWith("HTTP/1.1 404"));
 }
 
 TEST_F(ConsoleEndpointTest, OtherSitesCannotReadItsResponses) {
