@@ -27,12 +27,14 @@ kvorum_library(kvorum_features
     join/cluster_match.cc
     join/decision.cc
     join/directory.cc
+    join/drain.cc
     join/follower_health.cc
     join/id_check.cc
     join/join_route.cc
     join/joiner.cc
     join/leader_view.cc
     join/members.cc
+    join/members_service.cc
     join/messages.cc
     join/open_member.cc
     join/recovery.cc
@@ -41,6 +43,7 @@ kvorum_library(kvorum_features
     join/replacement_status.cc
     join/restored_member.cc
     join/service.cc
+    join/service_drain.cc
     join/settings.cc
     join/survey.cc
     join/transport_port.cc

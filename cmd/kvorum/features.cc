@@ -7,6 +7,7 @@
 #include "base/net/lookup_host.h"
 #include "cmd/kvorum/backup_bootstrap.h"
 #include "cmd/kvorum/check_config.h"
+#include "cmd/kvorum/init_daemon.h"
 #include "cmd/kvorum/recovery_inbox.h"
 #include "cmd/kvorum/upgrade_guard.h"
 #include "features/activity/activity_service.h"
@@ -17,6 +18,7 @@
 #include "features/backup/upload/timeline_finder.h"
 #include "features/console/console_endpoint.h"
 #include "features/join/files.h"
+#include "features/join/members_service.h"
 #include "features/join/open_member.h"
 #include "features/join/settings.h"
 #include "features/join/waiting_port.h"
@@ -49,8 +51,8 @@ void RecordDamageBeforeExit(const server::Config& config, Env* env) {
 }
 
 // Lets a supervisor recognize a removed member's directory. The server does not read the file.
-void MarkAsRemoved(const server::Config& config, Env& env) {
-  server::StateFile(env, server::DataPaths::Of(config).member, join::kRemovedFile).TryWrite("");
+server::StateFile RemovalMarker(const server::Config& config, Env& env) {
+  return {env, server::DataPaths::Of(config).member, join::kRemovedFile};
 }
 
 Status CheckWithoutFiles(const server::Config& config, const flags::Outcome& flags) {
@@ -107,7 +109,11 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::OpenMember(
     LOG_ERROR("bootstrap failed", {"error", attached});
     return attached;
   }
-  if (join_port_) RecordDamageBeforeExit(config, deps.env);
+  if (join_port_) {
+    RecordDamageBeforeExit(config, deps.env);
+    // An outdated marker would tell a termination hook that a voter's host may be shut down.
+    RemovalMarker(config, *deps.env).Remove().IgnoreError();
+  }
   return member;
 }
 
@@ -121,7 +127,8 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::JoinCluster(
     release_ports();
     waiting.emplace(config, reason);
   };
-  hooks.on_removed = [&] { MarkAsRemoved(config, *deps.env); };
+  hooks.on_removed = [&] { RemovalMarker(config, *deps.env).TryWrite(""); };
+  hooks.on_spare = NotifyInitDaemon;
   hooks.resolve = LookUpHost;
   if (!flags_.discovery.domain.empty()) {
     hooks.discover = [&] { return server::discovery::LookUpCluster(flags_.discovery, config); };
@@ -137,7 +144,7 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::JoinCluster(
     return waiting ? inbox->Take() : nullptr;  // /livez must respond during a recovery.
   };
   hooks.on_recovered = [this](auto request) { backup_recovery_ = std::move(request); };
-  return join::OpenMember(config, deps, flags_.join, &*join_port_, hooks);
+  return join::OpenMember(config, deps, flags_.join, &*join_port_, hooks, &join_service_);
 }
 
 // The audit log comes first, so that it stops last and records the backup's last snapshot.
@@ -170,6 +177,9 @@ void Features::Register(api::Registry& registry) {
   registry.Add(std::make_unique<traffic::TrafficService>(context));
   registry.Add(
       std::make_unique<usage::UsageService>(context, host.state.store(), flags_.prefix_quotas));
+  if (join_service_ != nullptr) {
+    registry.Add(std::make_unique<join::MembersService>(context, join_service_));
+  }
   if (prefix_quotas_ != nullptr) {
     registry.Add(std::make_unique<prefix_quota::PrefixQuotaCheck>(host.server, *prefix_quotas_));
   }
@@ -193,7 +203,7 @@ Status Features::OnRemoved(const server::Config& config, Env& env) {
         join::RecordRemoval(config, env, *NewSystemRandom(), member.member_id(), member.Members()),
         "auto-join cannot record the removal of this member");
   }
-  if (join_port_) MarkAsRemoved(config, env);
+  if (join_port_) RemovalMarker(config, env).TryWrite("");
   return absl::OkStatus();
 }
 

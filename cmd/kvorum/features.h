@@ -22,6 +22,9 @@ namespace kvorum {
 namespace audit {
 class AuditLog;
 }
+namespace join {
+class Service;
+}
 class UpgradeGuard;
 
 // Checks the features' settings as a start would, without writing files or using the network.
@@ -76,6 +79,7 @@ class Features {
   // Set by OpenMember. The pointers are null without their flags.
   std::optional<server::ExtensionHost> host_;
   UpgradeGuard* upgrade_guard_ = nullptr;  // It needs no flag.
+  join::Service* join_service_ = nullptr;
   audit::AuditLog* audit_log_ = nullptr;
   prefix_quota::PrefixQuotas* prefix_quotas_ = nullptr;
 };

@@ -14,6 +14,7 @@ kvorum_library(kvorum_ctl COLD
     client/stream.cc
     commands/commands.cc
     commands/console_command.cc
+    commands/drain_command.cc
     commands/history_command.cc
     commands/restore_keys_command.cc
     commands/status_command.cc

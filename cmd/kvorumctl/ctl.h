@@ -3,6 +3,7 @@
 //
 //   console       Serves the web console on loopback, and relays its API calls.
 //   history       Shows the changes of a key, with their authors from the audit logs.
+//   drain         Lets a spare take the place of a member, and then removes that member.
 //   restore-keys  Puts keys back, from an earlier revision or a snapshot.
 //   status        Shows all members in one table, and then each problem with its remedy.
 //   top           Shows live request rates by prefix and by client.

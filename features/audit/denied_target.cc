@@ -23,19 +23,13 @@ struct TargetField {
 
 // Sample and Ask are missing, because they are streams, whose requests no observer receives.
 constexpr TargetField kTargetFields[] = {
-    {"AuditSearchRequest", "key", "key"},
-    {"AuthRoleGetRequest", "role", "role"},
-    {"AuthUserGetRequest", "name", "target_user"},
-    {"DowngradeRequest", "version", "version"},
-    {"LeaseKeysRequest", "ID", "lease"},
-    {"LeaseTimeToLiveRequest", "ID", "lease"},
-    {"MemberAddRequest", "peerURLs", "peer_urls"},
-    {"MemberPromoteRequest", "ID", "member"},
-    {"MemberRemoveRequest", "ID", "member"},
-    {"MemberUpdateRequest", "ID", "member"},
-    {"MemberUpdateRequest", "peerURLs", "peer_urls"},
-    {"MoveLeaderRequest", "targetID", "member"},
-    {"UsageRequest", "prefix", "prefix"},
+    {"AuditSearchRequest", "key", "key"},          {"AuthRoleGetRequest", "role", "role"},
+    {"AuthUserGetRequest", "name", "target_user"}, {"DowngradeRequest", "version", "version"},
+    {"DrainRequest", "member", "member"},          {"LeaseKeysRequest", "ID", "lease"},
+    {"LeaseTimeToLiveRequest", "ID", "lease"},     {"MemberAddRequest", "peerURLs", "peer_urls"},
+    {"MemberPromoteRequest", "ID", "member"},      {"MemberRemoveRequest", "ID", "member"},
+    {"MemberUpdateRequest", "ID", "member"},       {"MemberUpdateRequest", "peerURLs", "peer_urls"},
+    {"MoveLeaderRequest", "targetID", "member"},   {"UsageRequest", "prefix", "prefix"},
 };
 
 void AppendTarget(const google::protobuf::Message& request, const TargetField& target,

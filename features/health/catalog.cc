@@ -252,8 +252,11 @@ constexpr Fault kFaults[] = {
              "remove`, or raise the size on all members."},
   {.code = "newcomer-waiting", .severity = kNotice, .page = "docs/disposable-hosts.md#status",
    .meaning = "A spare waits to join.",
-   .remedy = "A spare needs no action, and joins when a voter is dead or removed. If it waits for "
-             "another reason than the size, follow the `next-step` in its server log."},
+   .remedy = "A spare needs no action, and joins when a voter is dead, drained or removed."},
+  {.code = "newcomer-rejected", .severity = kWarning, .page = "docs/disposable-hosts.md#status",
+   .meaning = "A newcomer could not take a free place, so it is no spare.",
+   .remedy = "Follow the `next-step` in its server log, and correct the settings of future hosts.",
+   .metric = "kvorum_auto_join_waiting", .other_alerts = "kvorumAutoJoinWaiting"},
   {.code = "replaced-copy", .severity = kNotice,
    .page = "docs/files.md#set-aside-directories",
    .meaning = "A member keeps a set-aside directory with old data.",

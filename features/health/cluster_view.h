@@ -77,6 +77,7 @@ struct ReplacementState {
   MemberId successor;
   uint32_t newcomers = 0;
   std::string obstacle;
+  std::vector<std::string> rejected_newcomers;
 };
 
 // The state that a member reports about itself.

@@ -20,21 +20,33 @@ const Member* FindLeader(const ClusterView& view) {
   return leader;
 }
 
+std::set<std::string> RejectedNewcomers(const ClusterView& view) {
+  std::set<std::string> rejected;
+  for (const Member& member : view.members) {
+    if (!member.state || !member.state->replacement) continue;
+    const std::vector<std::string>& texts = member.state->replacement->rejected_newcomers;
+    rejected.insert(texts.begin(), texts.end());
+  }
+  return rejected;
+}
+
 void DiagnoseDeadVoters(const ClusterView& view, const ReplacementState& state,
                         Findings* findings) {
   if (state.dead_voters.empty()) return;
   const std::string dead =
       StrCat("The leader has not reached ", MembersText(view, state.dead_voters),
              " for --auto-join-replace-after");
+  const std::set<std::string> rejected = RejectedNewcomers(view);
   if (state.successor != MemberId()) {
     findings->push_back(
         NewFinding("replacement-running", state.dead_voters,
                    StrCat(dead, ". The successor, ", MembersText(view, {state.successor}),
                           ", is promoted once it has caught up.")));
-  } else if (state.newcomers > 0) {
+  } else if (state.newcomers > 0 || !rejected.empty()) {
+    const std::string& obstacle = state.newcomers > 0 ? state.obstacle : *rejected.begin();
     findings->push_back(
         NewFinding("replacement-waiting", state.dead_voters,
-                   StrCat(dead, ", and a newcomer waits: ", QuotedText(state.obstacle), ".")));
+                   StrCat(dead, ", and a newcomer waits: ", QuotedText(obstacle), ".")));
     findings->back().remedy =
         "If this persists, follow the `next-step` in the newcomer's server log.";
   } else {
@@ -121,6 +133,10 @@ void DiagnosePlacement(const ClusterView& view, Findings* findings) {
       DiagnoseTargetSize(view, *state, findings);
     }
     DiagnosePriorities(view, *leader, findings);
+  }
+  for (const std::string& text : RejectedNewcomers(view)) {
+    findings->push_back(NewFinding("newcomer-rejected", {},
+                                   StrCat("A newcomer cannot join: ", QuotedText(text), ".")));
   }
   DiagnoseReplacementSettings(view, findings);
   DiagnoseReplacedCopies(view, findings);

@@ -52,6 +52,8 @@ ReplacementState ReplacementStateOf(const kvorumpb::Replacement& replacement) {
                             .successor = MemberId(replacement.successor()),
                             .newcomers = replacement.newcomers(),
                             .obstacle = replacement.obstacle()};
+  state.rejected_newcomers.assign(replacement.rejected_newcomers().begin(),
+                                  replacement.rejected_newcomers().end());
   for (const uint64_t id : replacement.dead_voters()) state.dead_voters.emplace_back(id);
   return state;
 }

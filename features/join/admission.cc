@@ -79,6 +79,8 @@ bool LearnerSlotsArePermanent(const server::MemberTable& table) {
 // Waits if the voters and the learners that will be promoted fill --auto-join-size.
 std::optional<Admission> CheckSize(const State& sender, const LeaderView& view) {
   if (!IsPromotable(sender.id) || HasPlaceForNewcomer(view)) return std::nullopt;
+  // kClusterFull tells the sender that it is a spare, which needs a learner slot to take over.
+  if (LearnerSlotsArePermanent(view.table)) return CheckLearnerLimit(view.table, MemberId(0));
   const size_t voters = VotersOf(view).size();
   std::string detail = StrCat("the cluster has ", voters, " voters");
   if (OpenPlaces(view) > 0) {

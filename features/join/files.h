@@ -20,7 +20,7 @@ inline constexpr server::DataFile kReplacedFile{
 inline constexpr server::DataFile kRemovedFile{
     .path = "member/REMOVED",
     .owner = "`--auto-join`",
-    .contents = "An empty marker of a removed member, for the Helm chart.",
+    .contents = "An empty marker of a removed member, for the Helm chart and scripts.",
     .survives_restore = false};
 inline constexpr server::DataFile kDamagedCopy{
     .path = "**/damaged",

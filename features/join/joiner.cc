@@ -633,9 +633,10 @@ bool Joiner::SurveyPeers() {
   }
   for (const std::string& own : view_.self.peer_urls) urls.erase(own);
   by_address_.clear();
-  view_.responses =
-      SurveyAndWait(urls, {.sender = view_.self, .token_digest = responder_->token_digest()},
-                    SurveyTimeout(config_), addresses_, &by_address_);
+  view_.responses = SurveyAndWait(
+      urls,
+      {.sender = view_.self, .token_digest = responder_->token_digest(), .obstacle = obstacle_},
+      SurveyTimeout(config_), addresses_, &by_address_);
   const auto is_self = [this](const auto& entry) {
     // A clone of this directory has the same ID, but other URLs.
     return entry.second.ok() && entry.second->sender.id == view_.self.id &&
@@ -753,7 +754,8 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
                         .cluster = decision.plan.cluster,
                         .former = record_.former,
                         .max_learners = config_.max_learners,
-                        .server_version = server::kServerVersion};
+                        .server_version = server::kServerVersion,
+                        .obstacle = obstacle_};
   const StatusOr<Response> response =
       SurveyAndWait({decision.leader_url}, request, config_.request_timeout()).begin()->second;
   if (!response.ok()) {
@@ -765,8 +767,9 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
   Record record = record_;
   switch (verdict.kind) {
     case Verdict::Kind::kWait:
-      if (verdict.reason == Reason::kClusterFull) responder_->KeepOnly(response->sender.members);
-      return Wait(verdict.reason, verdict.detail);
+      if (verdict.reason != Reason::kClusterFull) return Wait(verdict.reason, verdict.detail);
+      responder_->KeepOnly(response->sender.members);
+      return WaitAsSpare(verdict.detail);
     case Verdict::Kind::kConfirmFormer: {
       record.former = verdict.member.id;
       record.cluster = request.cluster;
@@ -793,6 +796,17 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
   return election_timeout_ / 10;
 }
 
+StatusOr<Duration> Joiner::WaitAsSpare(const std::string& detail) {
+  // With less, the member would report a nearly full disk, and the leader would not promote it.
+  const uint64_t needed = 2 * config_.log_bounds.segment_bytes;
+  if (deps_.env->FreeBytes(server::DataPaths::Of(config_).member).value_or(needed) < needed) {
+    return Wait(Reason::kRefused, "this member's disk is too full for a voter; free or enlarge it");
+  }
+  StatusOr<Duration> pause = Wait(Reason::kClusterFull, detail);
+  if (!std::exchange(was_spare_, true) && deps_.hooks.on_spare) deps_.hooks.on_spare();
+  return pause;
+}
+
 StatusOr<Duration> Joiner::Wait(Reason reason, const std::string& detail) {
   const TimePoint now = deps_.clock->Now();
   if (view_.self.phase == Phase::kDamaged && record_.former == MemberId(0) &&
@@ -805,6 +819,10 @@ StatusOr<Duration> Joiner::Wait(Reason reason, const std::string& detail) {
     if (view_.responses.empty()) return damage_;  // There is no other member.
   }
   SpareGauge().Set(reason == Reason::kClusterFull ? 1 : 0);
+  if (logged_reason_ != reason) reason_since_ = now;
+  const bool is_election =
+      reason == Reason::kNoLeader && now - reason_since_ < MaxJoinerSilence(config_);
+  obstacle_ = is_election ? "" : ObstacleText(reason, detail);
   if (logged_reason_ != reason || now >= next_log_) {
     const std::string_view next_step = NextStep(reason);
     if (next_step.empty()) {

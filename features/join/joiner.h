@@ -39,6 +39,8 @@ struct Hooks {
   std::function<StatusOr<std::vector<std::string>>(const std::string& host)> resolve;
   // Called after each step that ends in waiting, with the reason as one line.
   std::function<void(const std::string& reason)> on_wait;
+  // Called once, after on_wait, when a leader has accepted the member as a spare.
+  std::function<void()> on_spare;
   // Called before the start fails because an operator has removed the member.
   std::function<void()> on_removed;
   // Consulted before the member founds a cluster. If it is null, a new cluster starts empty.
@@ -113,6 +115,7 @@ class Joiner {
   Status HandleRemoval(const State& leader);
   StatusOr<Duration> AskLeader(const Decision& decision);
   StatusOr<Duration> Wait(Reason reason, const std::string& detail);
+  StatusOr<Duration> WaitAsSpare(const std::string& detail);
   Status GiveUpReplacement();
 
   StatusOr<Duration> CheckBackup();
@@ -142,6 +145,9 @@ class Joiner {
   TimePoint next_lookup_;
   std::optional<Reason> logged_reason_;
   TimePoint next_log_;
+  TimePoint reason_since_;
+  std::string obstacle_;  // See Request.
+  bool was_spare_ = false;
   std::optional<Outcome> outcome_;
 
   bool has_restored_log_ = false;  // In kPrepared: BlankLog::restored.

@@ -22,6 +22,9 @@ bool IsPromotable(MemberId id);
 inline bool IsPermanentLearner(const server::MemberInfo& member) {
   return member.is_learner && !IsPromotable(member.id);
 }
+inline bool AwaitsPromotion(const server::MemberInfo& member) {
+  return member.is_learner && IsPromotable(member.id);
+}
 // Returns true for a permanent learner at exactly `urls` that has not published its name yet.
 bool IsReservedFor(const server::MemberInfo& member, const std::vector<std::string>& urls);
 

@@ -204,27 +204,47 @@ Json ParseMessageJson(std::string_view text) {
 
 std::string_view NameOf(Reason reason) { return kReasonNames.at(static_cast<size_t>(reason)); }
 
+std::string ObstacleText(Reason reason, const std::string& detail) {
+  if (reason == Reason::kStarting || reason == Reason::kClusterFull) return "";
+  return StrCat(NameOf(reason), ": ", detail);
+}
+
 std::string Encode(const Request& request) {
-  return DumpMessage({{"sender", JsonOfState(request.sender)},
-                      {"token_digest", request.token_digest},
-                      {"join", request.join},
-                      {"cluster", request.cluster.value()},
-                      {"former", request.former.value()},
-                      {"max_learners", static_cast<uint64_t>(request.max_learners)},
-                      {"server_version", request.server_version}});
+  Json json({{"sender", JsonOfState(request.sender)},
+             {"token_digest", request.token_digest},
+             {"join", request.join},
+             {"cluster", request.cluster.value()},
+             {"former", request.former.value()},
+             {"max_learners", static_cast<uint64_t>(request.max_learners)},
+             {"server_version", request.server_version},
+             {"obstacle", request.obstacle}});
+  if (const std::optional<DrainRequest>& drain = request.drain) {
+    json["drain"] = {{"member", drain->member},
+                     {"user", drain->user},
+                     {"certificate_name", drain->certificate_name},
+                     {"address", drain->address}};
+  }
+  return DumpMessage(json);
 }
 
 std::string Encode(const Response& response) {
   const Verdict& verdict = response.verdict;
   const bool full = verdict.reason == Reason::kClusterFull;
-  return DumpMessage({{"sender", JsonOfState(response.sender)},
-                      {"same_token", response.same_token},
-                      {"known_urls", response.known_urls},
-                      {"verdict", kVerdictNames.at(static_cast<size_t>(verdict.kind))},
-                      {"member", JsonOfMember(verdict.member)},
-                      {"reason", NameOf(full ? Reason::kRefused : verdict.reason)},
-                      {"cluster_full", full},
-                      {"detail", verdict.detail}});
+  Json json({{"sender", JsonOfState(response.sender)},
+             {"same_token", response.same_token},
+             {"known_urls", response.known_urls},
+             {"verdict", kVerdictNames.at(static_cast<size_t>(verdict.kind))},
+             {"member", JsonOfMember(verdict.member)},
+             {"reason", NameOf(full ? Reason::kRefused : verdict.reason)},
+             {"cluster_full", full},
+             {"detail", verdict.detail}});
+  if (const std::optional<DrainState>& drain = response.drain) {
+    json["drain"] = {{"id", drain->id.value()},
+                     {"removed", drain->removed},
+                     {"refused", drain->refused},
+                     {"detail", drain->detail}};
+  }
+  return DumpMessage(json);
 }
 
 StatusOr<Request> ParseRequest(std::string_view json) {
@@ -238,6 +258,14 @@ StatusOr<Request> ParseRequest(std::string_view json) {
                   .former = MemberId(in.Number("former")),
                   .max_learners = static_cast<int64_t>(in.Number("max_learners")),
                   .server_version = in.Text("server_version")};
+  if (parsed.contains("obstacle")) request.obstacle = in.Text("obstacle");
+  if (parsed.contains("drain")) {
+    const FieldReader drain = in.Object("drain");
+    request.drain = {.member = drain.Text("member"),
+                     .user = drain.Text("user"),
+                     .certificate_name = drain.Text("certificate_name"),
+                     .address = drain.Text("address")};
+  }
   RETURN_IF_ERROR(error);
   return request;
 }
@@ -254,6 +282,13 @@ StatusOr<Response> ParseResponse(std::string_view json) {
                                 .detail = in.Text("detail")}};
   if (parsed.contains("known_urls")) response.known_urls = in.Texts("known_urls");
   if (in.OptionalBool("cluster_full")) response.verdict.reason = Reason::kClusterFull;
+  if (parsed.contains("drain")) {
+    const FieldReader drain = in.Object("drain");
+    response.drain = {.id = MemberId(drain.Number("id")),
+                      .removed = drain.Bool("removed"),
+                      .refused = drain.Bool("refused"),
+                      .detail = drain.Text("detail")};
+  }
   RETURN_IF_ERROR(error);
   return response;
 }

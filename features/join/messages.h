@@ -6,6 +6,7 @@
 // Their results hold only valid UTF-8 and normalized URLs.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,6 +49,23 @@ struct State {
   friend bool operator==(const State&, const State&) = default;
 };
 
+// A client's request to drain a member (drain.h). The member that forwards it has authorized it.
+struct DrainRequest {
+  std::string member;  // A name, or an ID in hex.
+  // The client, as in server::Caller.
+  std::string user;
+  std::string certificate_name;
+  std::string address;
+};
+
+// The fields of kvorumpb.DrainResponse.
+struct DrainState {
+  MemberId id;
+  bool removed = false;
+  bool refused = false;
+  std::string detail;
+};
+
 struct Request {
   State sender;
   std::string token_digest;
@@ -58,6 +76,9 @@ struct Request {
   MemberId former;
   int64_t max_learners = 0;
   std::string server_version;
+  // Earlier releases neither send nor read these.
+  std::string obstacle;  // Why the sender could not take a free place, if it knows a reason.
+  std::optional<DrainRequest> drain;
 };
 
 // The reasons for which a member waits.
@@ -87,6 +108,8 @@ enum class Reason {
   kIdUnverified,
 };
 std::string_view NameOf(Reason reason);
+// Returns the Request::obstacle of a member that waits. It is empty for a spare or a normal start.
+std::string ObstacleText(Reason reason, const std::string& detail);
 
 // The leader's response to a join request.
 struct Verdict {
@@ -108,6 +131,7 @@ struct Response {
   bool same_token = false;
   std::vector<std::string> known_urls;  // For a recovering member: the sender's View::others.
   Verdict verdict;
+  std::optional<DrainState> drain;
 };
 
 std::string Encode(const Request& request);

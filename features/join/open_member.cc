@@ -16,8 +16,8 @@ class JoinExtension final : public server::Extension {
   }
 };
 
-void Attach(const server::ExtensionHost& host, const Options& options, JoinPort* port,
-            const Outcome& outcome) {
+Service* Attach(const server::ExtensionHost& host, const Options& options, JoinPort* port,
+                const Outcome& outcome) {
   const server::Config& config = host.server.config();
   host.extensions.Add(std::make_unique<JoinExtension>());
   auto& replaced = host.extensions.Add(
@@ -27,18 +27,22 @@ void Attach(const server::ExtensionHost& host, const Options& options, JoinPort*
   auto& status = host.extensions.Add(
       std::make_unique<ReplacementStatus>(options, host.deps.clock, MaxJoinerSilence(config)));
   host.peers.AddRemotes(outcome.peers);
-  host.timers.Add(std::make_unique<Service>(
+  auto service = std::make_unique<Service>(
       Service::Deps{.clock = host.deps.clock,
                     .membership = &host.state.membership(),
                     .raft = &host.raft,
                     .peers = &host.peer_view,
                     .port = port,
                     .server = &host.server,
+                    .extensions = &host.extensions,
                     .has_data = outcome.has_data,
                     .options = options,
                     .replaced = &replaced,
                     .status = &status,
-                    .on_replaced = [&peers = host.peers] { peers.OnRemovedFromCluster(); }}));
+                    .on_replaced = [&peers = host.peers] { peers.OnRemovedFromCluster(); }});
+  Service* const attached = service.get();
+  host.timers.Add(std::move(service));
+  return attached;
 }
 
 }  // namespace
@@ -46,7 +50,7 @@ void Attach(const server::ExtensionHost& host, const Options& options, JoinPort*
 StatusOr<std::unique_ptr<server::EtcdServer>> OpenMember(const server::Config& config,
                                                          const server::Dependencies& deps,
                                                          const Options& options, JoinPort* port,
-                                                         const Hooks& hooks) {
+                                                         const Hooks& hooks, Service** service) {
   const std::unique_ptr<Random> random = deps.new_random();
   const auto query_members = [&](const std::string& url) {
     return deps.peers->QueryMembers({url}, SurveyTimeout(config),
@@ -70,7 +74,7 @@ StatusOr<std::unique_ptr<server::EtcdServer>> OpenMember(const server::Config& c
     ASSIGN_OR_RETURN(const Outcome outcome, joiner.Run(damage));
     StatusOr<std::unique_ptr<server::EtcdServer>> server =
         server::EtcdServer::OpenStepped(config, deps);
-    if (server.ok()) Attach((*server)->host(), options, port, outcome);
+    if (server.ok()) *service = Attach((*server)->host(), options, port, outcome);
     if (!server::IsOwnDamage(server.status()) || config.force_new_cluster) return server;
     damage = server.status();
   }

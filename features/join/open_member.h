@@ -9,12 +9,15 @@
 
 namespace kvorum::join {
 
+class Service;
+
 // Blocks without a time limit until the member belongs to a cluster, and replaces the member if its
 // files are damaged. The member then serves join requests on `port`, which must outlive it.
+// Sets `*service`, which the member owns.
 // REQUIRES: config.external_bootstrap is set, and deps.peers is not null.
 StatusOr<std::unique_ptr<server::EtcdServer>> OpenMember(const server::Config& config,
                                                          const server::Dependencies& deps,
                                                          const Options& options, JoinPort* port,
-                                                         const Hooks& hooks);
+                                                         const Hooks& hooks, Service** service);
 
 }  // namespace kvorum::join

@@ -7,13 +7,6 @@
 #include "features/join/members.h"
 
 namespace kvorum::join {
-namespace {
-
-bool AwaitsPromotion(const server::MemberInfo& member) {
-  return member.is_learner && IsPromotable(member.id);
-}
-
-}  // namespace
 
 bool IsDead(const LeaderView& view, MemberId id) {
   return view.dead_samples > 0 && view.health.SilentSamples(id) >= view.dead_samples;
@@ -44,12 +37,16 @@ const server::MemberInfo* FindSuccessor(const LeaderView& view) {
   return nullptr;
 }
 
-// A dead voter opens one place beyond the size, however many are dead.
+bool NeedsSuccessor(const LeaderView& view) {
+  return view.draining != MemberId(0) || !DeadVoters(view).empty();
+}
+
+// One place opens beyond the size, however many voters need a successor.
 size_t OpenPlaces(const LeaderView& view) {
   if (view.size == 0) return std::numeric_limits<size_t>::max();
   const size_t voters = VotersOf(view).size();
   if (voters < view.size) return view.size - voters;
-  return voters == view.size && !DeadVoters(view).empty() ? 1 : 0;
+  return voters == view.size && NeedsSuccessor(view) ? 1 : 0;
 }
 
 bool HasPlaceForNewcomer(const LeaderView& view) {
@@ -61,7 +58,8 @@ bool HasPlaceForNewcomer(const LeaderView& view) {
 // Promotions never lead to more than one voter beyond the size. A larger cluster has a wrong size
 // in its flags, and its dead voters have no successors.
 std::optional<server::MemberInfo> NextRemoval(const LeaderView& view) {
-  const std::vector<MemberId> dead = DeadVoters(view);
+  std::vector<MemberId> dead = DeadVoters(view);
+  std::erase(dead, view.draining);  // As a replaced member, it could join again.
   if (dead.empty() || VotersOf(view).size() - 1 != view.size || !KeepsQuorum(view, dead.front())) {
     return std::nullopt;
   }

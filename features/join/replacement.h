@@ -23,6 +23,8 @@ const server::MemberInfo* FindDeadLearner(const LeaderView& view);
 // Returns a healthy learner that has joined with --auto-join, or null.
 const server::MemberInfo* FindSuccessor(const LeaderView& view);
 
+// Returns true if a voter is dead or being drained.
+bool NeedsSuccessor(const LeaderView& view);
 // Returns the number of learners that may become voters now. It is unlimited without a size.
 size_t OpenPlaces(const LeaderView& view);
 // Returns true if an open place is left when the learners have taken theirs.

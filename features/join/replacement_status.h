@@ -1,6 +1,6 @@
 #pragma once
 // ReplacementStatus reports --auto-join-size and the progress of a replacement: in the server log,
-// in metrics and to `kvorumctl status`. Service passes it what the leader observes.
+// in metrics and to `kvorumctl status`. Service passes it what the member observes.
 //
 // Thread-safe.
 
@@ -28,13 +28,28 @@ class ReplacementStatus final : public server::Extension {
 
   // Called after each sample. The view of a member that does not lead has no dead voters.
   void Update(const LeaderView& view);
-  // Called with the response to each join request.
+  // Called with each request, on every member, because a newcomer may not reach the leader.
+  void OnRequest(const Request& request);
+  // Called with the leader's response to each join request.
   void OnResponse(const Request& request, const Verdict& verdict);
+  // Returns why no spare can take over, or an empty string if one can.
+  std::string LackOfSpares() const;
 
   void CollectMetrics(metrics::Samples* samples) const override;
   void Describe(kvorumpb::DescribeResponse* response) const override;
 
  private:
+  struct Newcomer {
+    TimePoint seen;
+    std::string obstacle;  // As the newcomer reports it, after its name.
+    // The last response of this member as the leader.
+    TimePoint answered;
+    bool accepted = false;
+    std::string refusal;  // Like `obstacle`, which earlier releases do not send.
+  };
+  size_t CountSpares() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::vector<std::string> Rejections() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
   const Options options_;
   const Clock& clock_;
   const Duration request_interval_;
@@ -42,8 +57,8 @@ class ReplacementStatus final : public server::Extension {
   mutable absl::Mutex mutex_;
   std::vector<MemberId> dead_voters_ ABSL_GUARDED_BY(mutex_);
   MemberId successor_ ABSL_GUARDED_BY(mutex_);
-  std::map<MemberId, TimePoint> newcomers_ ABSL_GUARDED_BY(mutex_);  // With their last requests.
-  std::string obstacle_ ABSL_GUARDED_BY(mutex_);
+  std::map<MemberId, Newcomer> newcomers_ ABSL_GUARDED_BY(mutex_);
+  std::string obstacle_ ABSL_GUARDED_BY(mutex_);  // The last response to a spare.
 };
 
 }  // namespace kvorum::join

@@ -6,6 +6,7 @@
 #include "base/metrics/metrics.h"
 #include "base/sha256.h"
 #include "features/join/decision.h"
+#include "features/join/drain.h"
 #include "features/join/members.h"
 #include "features/join/replacement.h"
 #include "server/fatal.h"
@@ -31,6 +32,7 @@ struct ChangeTraits {
   server::MemberChange::Kind kind;
   const char* label;
   const char* message;
+  const char* removal_context = "";
 };
 
 ChangeTraits TraitsOf(ChangeKind change) {
@@ -45,10 +47,12 @@ ChangeTraits TraitsOf(ChangeKind change) {
       return {Kind::kPromote, "promote", "auto-join promoted a learner"};
     case ChangeKind::kRemoveFormer:
       return {Kind::kRemove, "remove", "auto-join removed a former member"};
+    case ChangeKind::kRemoveDrained:
+      return {Kind::kRemove, "remove", "auto-join removed a drained member", kDrainedContext};
     case ChangeKind::kRemoveDead:
       break;
   }
-  return {Kind::kRemove, "replace", "auto-join removed a dead member"};
+  return {Kind::kRemove, "replace", "auto-join removed a dead member", kReplacedContext};
 }
 
 ChangeKind KindOf(Admission::Action action) {
@@ -108,6 +112,7 @@ LeaderView Service::View() const {
                   .startup_samples = SamplesOf(MaxJoinerSilence(config_), config_)};
   absl::MutexLock lock(&mutex_);
   view.health = health_;
+  if (view.table.members.contains(draining_)) view.draining = draining_;
   return view;
 }
 
@@ -117,9 +122,15 @@ void Service::OnRequest(const std::string& bytes, const JoinPort::Done& respond)
   const StatusOr<Request> request = ParseRequest(bytes);
   if (!request.ok()) return respond(request.status());
   if (request->sender.phase == Phase::kEmpty) empty_peer_seen_ = true;
+  if (request->drain && request->sender.cluster == deps_.server->cluster_id()) {
+    return LeadDrain(*request->drain, [this, respond](DrainState state) {
+      respond(Encode(Response{.sender = OwnState(), .drain = std::move(state)}));
+    });
+  }
   const Reply reply = [this, respond, same = request->token_digest == token_digest_](Verdict v) {
     respond(Encode(Response{.sender = OwnState(), .same_token = same, .verdict = std::move(v)}));
   };
+  deps_.status->OnRequest(*request);
   if (!request->join) return reply({});
   if (!deps_.raft->is_leader()) {
     return reply({.reason = Reason::kNoLeader, .detail = "the leader has changed"});
@@ -142,15 +153,20 @@ void Service::OnRequest(const std::string& bytes, const JoinPort::Done& respond)
 
 void Service::Consider(const Request& request, const Reply& reply) {
   const Admission admission = Admit(request, View());
-  if (admission.action == Admission::Action::kNone) return reply(admission.verdict);
+  // A spare is verified too, because it can take over only if the leader reaches it.
+  if (admission.action == Admission::Action::kNone &&
+      admission.verdict.reason != Reason::kClusterFull) {
+    return reply(admission.verdict);
+  }
   Verify(request, admission, reply);
 }
 
 // Dials the member's URLs, which also shows that the request is not a delayed one.
 void Service::Verify(const Request& request, const Admission& admission, const Reply& reply) {
-  const std::vector<std::string>& urls = admission.action == Admission::Action::kRemoveDead
-                                             ? request.sender.peer_urls
-                                             : admission.member.peer_urls;
+  const bool is_spare = admission.action == Admission::Action::kNone;
+  const std::vector<std::string>& urls =
+      is_spare || admission.action == Admission::Action::kRemoveDead ? request.sender.peer_urls
+                                                                     : admission.member.peer_urls;
   Survey(*deps_.port, {urls.begin(), urls.end()},
          {.sender = OwnState(), .token_digest = token_digest_}, SurveyTimeout(config_),
          [this, request, admission, reply](const Responses& responses) {
@@ -160,6 +176,9 @@ void Service::Verify(const Request& request, const Admission& admission, const R
            }
            const LeaderView view = View();
            const Admission now = Admit(request, view);
+           if (now.action == Admission::Action::kNone && admission.action == now.action) {
+             return reply(now.verdict);
+           }
            if (now.action != admission.action || now.member != admission.member) {
              return reply({.detail = "the membership has changed"});
            }
@@ -178,6 +197,8 @@ void Service::Carry(const Admission& admission, const LeaderView& view, const Re
       reply({.detail = adds ? "this member has been added" : "the former member is removed"});
     } else if (error == server::Error::kTooManyRequests) {
       reply({.detail = "another membership change is in progress"});
+    } else if (error == server::Error::kNotLeader || error == server::Error::kProposalDropped) {
+      reply({.detail = "the leader or the voters are changing"});
     } else {
       reply({.reason = Reason::kRefused, .detail = std::string(server::TextOf(error))});
     }
@@ -185,7 +206,8 @@ void Service::Carry(const Admission& admission, const LeaderView& view, const Re
 }
 
 void Service::Change(ChangeKind kind, const server::MemberInfo& member, const LeaderView& view,
-                     std::function<void(server::Error)> done) {
+                     std::function<void(server::Error)> done,
+                     std::shared_ptr<const server::Caller> caller) {
   if (!deps_.raft->is_leader()) return done(server::Error::kNotLeader);
   if (changing_.exchange(true)) return done(server::Error::kTooManyRequests);
   const ChangeTraits traits = TraitsOf(kind);
@@ -198,15 +220,17 @@ void Service::Change(ChangeKind kind, const server::MemberInfo& member, const Le
     changing_ = false;
     done(error);
   };
+  server::ProposalWaiter* const waiter = server::NewInternalProposal(finish);
+  waiter->caller = std::move(caller);
   // A change that has timed out may still be applied, and make the next one wrong.
   deps_.server->ChangeMember(
       {.kind = traits.kind,
        .id = member.id,
        .peer_urls = member.peer_urls,
        .expected_voters = VotersOf(view),
-       .skips_strict_check = kind == ChangeKind::kAddLearner && !DeadVoters(view).empty(),
-       .removal_context = kind == ChangeKind::kRemoveDead ? kReplacedContext : ""},
-      Deadline(), server::NewInternalProposal(finish));
+       .skips_strict_check = kind == ChangeKind::kAddLearner && NeedsSuccessor(view),
+       .removal_context = traits.removal_context},
+      Deadline(), waiter);
 }
 
 // ---- The periodic job ---------------------------------------------------------------------------
@@ -267,12 +291,13 @@ void Service::TakeSample(const raft::RawNode& node) {
   if (node.role() == raft::Role::kLeader) sample.followers = deps_.peers->WithProgress(node);
   absl::MutexLock lock(&mutex_);
   health_.Add(sample);
+  if (--draining_samples_ <= 0 || node.role() != raft::Role::kLeader) draining_ = MemberId(0);
 }
 
 void Service::PollLearners(const LeaderView& view) {
   std::map<MemberId, std::string> obstacles;
   for (const auto& [id, member] : view.table.members) {
-    if (!member.is_learner || !IsPromotable(id) || OpenPlaces(view) == 0) continue;
+    if (!AwaitsPromotion(member) || OpenPlaces(view) == 0) continue;
     deps_.peers->Poll(id, SampleInterval(config_));
     if (!view.health.IsStable(id)) continue;
     const std::string& obstacle = obstacles[id] = view.health.PromotionObstacle(id);

@@ -1,10 +1,10 @@
 #pragma once
 // Service is the part of --auto-join in a running member. It reports the member's state to joiners
 // (joiner.h). On the leader it also removes former and dead members, adds learners and promotes
-// them, by the rules of admission.h and replacement.h.
+// them, by the rules of admission.h, replacement.h and drain.h.
 //
 // It makes one change at a time, through the same path as `etcdctl member`, so
-// --strict-reconfig-check applies too, except to the learner that succeeds a dead voter. It needs
+// --strict-reconfig-check applies too, except to the learner that succeeds a voter. It needs
 // no user, because the peer port has authorized the request. It keeps no state of a join: the
 // joiner repeats its request until it sees the result.
 //
@@ -16,6 +16,7 @@
 #include <atomic>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -24,6 +25,7 @@
 #include "features/join/options.h"
 #include "features/join/replaced_members.h"
 #include "features/join/replacement_status.h"
+#include "server/extension/extensions.h"
 #include "server/health/peer_view.h"
 #include "server/membership/membership.h"
 #include "server/server.h"
@@ -36,7 +38,14 @@ namespace kvorum::join {
 inline constexpr std::string_view kBootstrapStalled =
     "auto-join could not complete the bootstrap; exiting so that the next start can repeat it";
 
-enum class ChangeKind { kAddLearner, kAddVoter, kPromote, kRemoveFormer, kRemoveDead };
+enum class ChangeKind {
+  kAddLearner,
+  kAddVoter,
+  kPromote,
+  kRemoveFormer,
+  kRemoveDead,
+  kRemoveDrained
+};
 
 class Service final : public server::Job {
  public:
@@ -48,6 +57,7 @@ class Service final : public server::Job {
     server::PeerView* peers = nullptr;
     JoinPort* port = nullptr;
     server::Server* server = nullptr;
+    const server::Extensions* extensions = nullptr;
     bool has_data = true;  // See State::has_data.
     Options options;
     const ReplacedMembers* replaced = nullptr;
@@ -60,6 +70,10 @@ class Service final : public server::Job {
 
   TimePoint Step(TimePoint now) override;
 
+  // Takes the next step of a drain on the leader. `done` runs once, on any thread.
+  using DrainDone = std::function<void(DrainState)>;
+  void Drain(const DrainRequest& drain, const DrainDone& done);
+
  private:
   using Reply = std::function<void(Verdict)>;
 
@@ -71,13 +85,17 @@ class Service final : public server::Job {
   void Verify(const Request& request, const Admission& admission, const Reply& reply);
   void Carry(const Admission& admission, const LeaderView& view, const Reply& reply);
 
+  void LeadDrain(const DrainRequest& drain, const DrainDone& done);
+  void StepDrain(const DrainRequest& drain, const DrainDone& done, raft::RawNode& node);
+
   void TakeSample(const raft::RawNode& node);
   void PollLearners(const LeaderView& view);
   void MaybePromoteOrRemove();
   void CheckForReplacement();
   // Proposes a change that was decided on `view`.
   void Change(ChangeKind kind, const server::MemberInfo& member, const LeaderView& view,
-              std::function<void(server::Error)> done);
+              std::function<void(server::Error)> done,
+              std::shared_ptr<const server::Caller> caller = nullptr);
   TimePoint Deadline() const { return deps_.clock->Now() + config_.request_timeout(); }
 
   const Deps deps_;
@@ -89,6 +107,7 @@ class Service final : public server::Job {
   std::atomic<bool> replaying_;
   std::atomic<bool> changing_ = false;
   std::atomic<bool> sampling_ = false;
+  std::atomic<size_t> failed_forwards_ = 0;    // Selects one of the leader's URLs.
   std::atomic<bool> empty_peer_seen_ = false;  // Since the last Step.
   int steps_without_data_ = 0;                 // Used only by Step, as is the next.
   int steps_without_leader_ = 0;
@@ -96,6 +115,8 @@ class Service final : public server::Job {
 
   mutable absl::Mutex mutex_;
   FollowerHealth health_ ABSL_GUARDED_BY(mutex_);
+  MemberId draining_ ABSL_GUARDED_BY(mutex_);
+  int64_t draining_samples_ ABSL_GUARDED_BY(mutex_) = 0;  // Until `draining_` expires.
 };
 
 }  // namespace kvorum::join

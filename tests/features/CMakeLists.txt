@@ -7,10 +7,12 @@ kvorum_test(auto_maintenance_test PROGRAM features_tests
 kvorum_test(join_test PROGRAM features_tests
   SOURCES
     join/admission_test.cc
+    join/drain_test.cc
     join/joiner_test.cc
     join/messages_test.cc
     join/newcomer_test.cc
     join/recovery_test.cc
+    join/replacement_status_test.cc
     join/replacement_test.cc
     join/settings_test.cc
   DEPS kvorum_features kvorum_testing

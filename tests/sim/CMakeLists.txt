@@ -32,6 +32,7 @@ kvorum_library(kvorum_sim_cluster
     peer_joins.cc
     peer_requests.cc
     procedures.cc
+    removal_checker.cc
     settings.cc
     simulated_cluster.cc
     simulation.cc

@@ -2,15 +2,18 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <vector>
 
 #include "base/strings.h"
+#include "features/join/messages.h"
 #include "tests/sim/coverage.h"
 
 namespace kvorum::sim {
 namespace {
 
 constexpr Duration kListRefreshInterval = std::chrono::seconds(3);
+constexpr Duration kDrainRequestInterval = std::chrono::milliseconds(300);
 
 CoveragePoint host_destroyed("fault: host destroyed");
 CoveragePoint looks_dead("fault: live member cut off for --auto-join-replace-after");
@@ -32,6 +35,7 @@ void HostFaults::Run() {
     scheduler_.Sleep(draw_.Between(Duration(0), settings_.join.replace_after));
   }
   scheduler_.Sleep(last_cut_ends_ - scheduler_.Now());
+  while (running_drains_ > 0) scheduler_.Sleep(kDrainRequestInterval);
   while (owed_successors_ > 0) StartNewcomer();
 }
 
@@ -41,7 +45,15 @@ void HostFaults::InjectOne() {
     StartNewcomer();
   }
   Node& victim = *draw_.OneOf(cluster_.ActiveNodes());
-  if (draw_.OneIn(2)) {
+  if (victim.serving() && unused_spares() > owed_successors_ && draw_.OneIn(3)) {
+    ++owed_successors_;
+    if (!draw_.OneIn(4)) StartNewcomer();
+    ++running_drains_;
+    scheduler_.world().Post("drain", [this, &victim] {
+      if (victim.serving()) Drain(victim);
+      --running_drains_;
+    });
+  } else if (draw_.OneIn(2)) {
     if (unused_spares() > owed_successors_ && cluster_.CanLose(victim)) Destroy(victim);
   } else if (scheduler_.Now() >= last_cut_ends_ || draw_.OneIn(4)) {
     MakeLookDead(victim);
@@ -74,6 +86,27 @@ void HostFaults::MakeLookDead(Node& victim) {
     cluster_.network().Cut(victim.number(), other, time);
     cluster_.network().Cut(other, victim.number(), time);
   }
+}
+
+void HostFaults::Drain(Node& victim) {
+  scheduler_.Trace(StrCat("FAULT ", victim.name(), ": drained"));
+  const MemberId id = victim.member_id();
+  victim.ExpectDrain();
+  const auto removed = std::make_shared<bool>(false);
+  const Duration end =
+      scheduler_.Now() + draw_.Between(Duration(0), 6 * settings_.join.replace_after);
+  while (!*removed && scheduler_.Now() < end) {
+    Node& endpoint = draw_.OneIn(2) ? victim : *draw_.OneOf(cluster_.ActiveNodes());
+    endpoint.RequestDrain(id,
+                          [removed](const join::DrainState& state) { *removed |= state.removed; });
+    scheduler_.Sleep(kDrainRequestInterval);
+  }
+  // The group terminates the host, whose peers may all be gone before it learns of its removal.
+  if (!*removed) return;
+  scheduler_.Sleep(draw_.Between(Duration(0), 2 * settings_.join.replace_after));
+  if (victim.member_id() != id) return;
+  victim.Retire();
+  victim.Crash(Node::Ending::kPowerLoss);
 }
 
 // The list is that of the founders, which may be long gone, or has a single address.

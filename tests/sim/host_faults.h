@@ -1,7 +1,8 @@
 #pragma once
 // HostFaults strikes a cluster that runs with --auto-join-replace-after, and acts as its
 // autoscaling group. It destroys hosts and starts spare nodes in their place, and it cuts off live
-// members for so long that they look dead. It never requests a membership change.
+// members for so long that they look dead. It also drains members, at times two at once or
+// without a spare, and abandons some of those drains.
 //
 // A host is destroyed only if the cluster can lose it (SimulatedCluster::CanLose).
 
@@ -28,6 +29,8 @@ class HostFaults {
   void InjectOne();
   void Destroy(Node& victim);
   void MakeLookDead(Node& victim);
+  // Repeats the request as `kvorumctl drain` does, and blocks until it succeeds or is abandoned.
+  void Drain(Node& victim);
   void StartNewcomer();
   // Gives each node whose list no longer leads to the cluster one live address, as DNS would.
   void RefreshLists();
@@ -41,6 +44,7 @@ class HostFaults {
   Draw draw_;
   size_t next_spare_;
   size_t owed_successors_ = 0;
+  int running_drains_ = 0;
   Duration last_cut_ends_{0};
 };
 

@@ -18,6 +18,7 @@
 #include "features/maintenance/attach.h"
 #include "tests/sim/check/state_checker.h"
 #include "tests/sim/coverage.h"
+#include "tests/sim/removal_checker.h"
 #include "tests/sim/size_checker.h"
 #include "wal/inspect.h"
 #include "wal/segment.h"
@@ -36,6 +37,7 @@ CoveragePoint exit_on_io_error("exit after an I/O error");
 CoveragePoint clean_shutdown("clean shutdown");
 CoveragePoint crash_in_recovery("crash during recovery");
 CoveragePoint removed_member_exited("removed member exited");
+CoveragePoint drained_member_exited("drained member stayed out");
 CoveragePoint member_joined("new member served clients");
 CoveragePoint crash_in_procedure("procedure: crash during a start");
 
@@ -121,10 +123,15 @@ void Node::Start() {
   if (overrides_.crashing_starts > 0) ArmCrashDuringStart();
   process_ = &scheduler_.NewProcess(name(), drift_ppm_);
   probe_.emplace(&scheduler_, [this](Milestone reached) { deps_.on_milestone(*this, reached); });
-  server::Peers* const peers = deps_.network->Attach(
-      number_, process_,
-      {.on_sent = [this](const raft::Message& message) { OnSent(message); },
-       .on_received = [this](const raft::Message& message) { probe_->OnReceived(message); }});
+  server::Peers* const peers =
+      deps_.network->Attach(number_, process_,
+                            {.on_sent = [this](const raft::Message& message) { OnSent(message); },
+                             .on_received =
+                                 [this](const raft::Message& message) {
+                                   probe_->OnReceived(message);
+                                   if (removal_checker_ != nullptr)
+                                     removal_checker_->OnReceived(message);
+                                 }});
   process_->Post("main", [this, peers] { RunMember(peers); });
 }
 
@@ -138,8 +145,10 @@ void Node::RunMember(server::Peers* peers) {
                                   .peers = peers,
                                   .on_end = [this] { OnRemoved(); }};
   const backup::Target* const target = backup_ ? backup_->OnStart(*this) : nullptr;
+  const join::Hooks hooks{.on_removed = [this] { OnStaysOut(); }};
   auto opened = config.external_bootstrap
-                    ? join::OpenMember(config, deps, join_options_, Network::JoinPortOf(peers), {})
+                    ? join::OpenMember(config, deps, join_options_, Network::JoinPortOf(peers),
+                                       hooks, &join_service_)
                     : server::EtcdServer::OpenStepped(config, deps);
   if (!opened.ok()) return OnRefusedToStart(opened.status());
   if (!overrides_.required_refusal.empty()) {
@@ -157,6 +166,8 @@ void Node::RunMember(server::Peers* peers) {
   }
   if (deps_.settings->replaces_hosts()) {
     AttachSizeChecker((*opened)->host(), join_options_.size, &scheduler_);
+    removal_checker_ = &(*opened)->host().extensions.Add(std::make_unique<RemovalChecker>(
+        (*opened)->host(), join_options_.replace_after, &scheduler_));
   }
   server_ = opened->release();
   OnOpened();
@@ -190,6 +201,23 @@ void Node::OnRemoved() {
     Retire();
   }
   Terminate();
+}
+
+// ---- Drains ----
+
+void Node::RequestDrain(MemberId id, const std::function<void(join::DrainState)>& done) {
+  if (!serving_) return;
+  process_->Post("drain", [this, id, done] {
+    if (!stopping_) join_service_->Drain({.member = HexId(id)}, done);
+  });
+}
+
+// Without a drain, the refused start fails the run.
+void Node::OnStaysOut() {
+  if (!expects_drain_) return;
+  drained_member_exited.Hit();
+  Retire();
+  End(Ending::kExit, "drained");
 }
 
 // ---- Procedures ----
@@ -345,6 +373,7 @@ void Node::End(Ending ending, std::string_view reason) {
   ReportSurvivingWal();
   server_ = nullptr;
   upgrade_guard_ = nullptr;
+  removal_checker_ = nullptr;
   stopping_ = was_removed_ = false;
   paused_until_ = Duration(0);
   scheduler_.world().Post(
@@ -389,6 +418,7 @@ void Node::OnLogLine(std::string_view msg) {
 }
 
 void Node::OnSent(const raft::Message& message) {
+  if (removal_checker_ != nullptr) removal_checker_->OnSent(message);
   deps_.observer->OnRaftStatus(server_->raft_node().GetBasicStatus());
   deps_.observer->OnMessageSent(message);
   probe_->OnSent(message);

@@ -35,11 +35,17 @@ struct BackupStatus;
 struct Target;
 class Service;
 }  // namespace kvorum::backup
+namespace kvorum::join {
+class Service;
+struct DrainState;
+}  // namespace kvorum::join
 namespace kvorum::server {
 class EtcdServer;
 }  // namespace kvorum::server
 
 namespace kvorum::sim {
+
+class RemovalChecker;
 
 class Node {
  public:
@@ -95,6 +101,14 @@ class Node {
   void Wipe();
   // While its volume is detached, the node has a new, empty data directory.
   void SetVolumeAttached(bool attached);
+
+  // ---- Drains ----
+
+  // Sends one drain request to this node. `done` does not run if the member is down or crashes.
+  void RequestDrain(MemberId id, const std::function<void(join::DrainState)>& done);
+  // Allows the member to be removed permanently. The node retires when it learns of that.
+  void ExpectDrain() { expects_drain_ = true; }
+  bool expects_drain() const { return expects_drain_; }
 
   // ---- For Procedures ----
 
@@ -164,6 +178,7 @@ class Node {
   void ArmCrashDuringStart();
   void OnOpened();
   void OnRemoved();
+  void OnStaysOut();
   void RemoveDurably(const std::string& dir);
   void OnRefusedToStart(const Status& error);
   void End(Ending ending, std::string_view reason);
@@ -182,6 +197,7 @@ class Node {
   bool enabled_ = false;
   bool retired_ = false;
   bool held_ = false;
+  bool expects_drain_ = false;
   bool start_is_due_ = false;  // True if only `held_` prevents a start.
   Overrides overrides_;
   bool corrupt_at_start_ = false;
@@ -199,6 +215,8 @@ class Node {
   server::EtcdServer* server_ = nullptr;
   const backup::Service* backup_service_ = nullptr;  // Owned by `server_`. May be null.
   UpgradeGuard* upgrade_guard_ = nullptr;            // The same.
+  join::Service* join_service_ = nullptr;            // The same.
+  RemovalChecker* removal_checker_ = nullptr;        // The same.
   join::Options join_options_;
   std::optional<MemberProbe> probe_;
   Duration paused_until_{0};

@@ -142,7 +142,8 @@ bool SimulatedCluster::CanLose(const Node& victim) {
   size_t voters = 0;
   size_t intact_voters = 0;
   for (const server::MemberInfo& member : members_) {
-    const bool intact = IsIntact(member) && &NodeOf(member) != &victim;
+    const Node& node = NodeOf(member);
+    const bool intact = IsIntact(member) && &node != &victim && !node.expects_drain();
     // The promotion of a lost learner may already be in the log.
     if (!member.is_learner || !intact) ++voters;
     if (!member.is_learner && intact) ++intact_voters;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "features/join/replaced_members.h"
 #include "server/bootstrap/replicated_state.h"
 
 namespace kvorum::sim {
@@ -19,8 +18,7 @@ class SizeChecker final : public server::Extension, public server::ApplyObserver
 
   void OnConfChange(const raftpb::ConfChange& change, server::Error) override {
     const uint64_t before = std::exchange(voters_, CountVoters());
-    const bool too_few =
-        voters_ < before && voters_ < size_ && change.context() == join::kReplacedContext;
+    const bool too_few = voters_ < before && voters_ < size_ && !change.context().empty();
     if (too_few || voters_ > size_ + 1) {
       scheduler_.Fail(StrCat("cluster size: the change of member ", HexId(change.node_id()),
                              " leads to ", voters_, " voters, but the size is ", size_));

@@ -1,7 +1,7 @@
 #pragma once
 // SizeChecker follows the membership changes that one member applies, under --auto-join-size. It
-// fails the run if the removal of a dead voter leaves fewer voters than the size, or if a promotion
-// leads to more than one beyond it.
+// fails the run if the removal of a dead or drained voter leaves fewer voters than the size, or if
+// a promotion leads to more than one beyond it.
 
 #include <cstdint>
 

@@ -9,6 +9,7 @@
 #include "cmd/kvorumctl/client/environment.h"
 #include "cmd/kvorumctl/client/options.h"
 #include "cmd/kvorumctl/commands/console_command.h"
+#include "cmd/kvorumctl/commands/drain_command.h"
 #include "cmd/kvorumctl/commands/history_command.h"
 #include "cmd/kvorumctl/commands/online_command.h"
 #include "cmd/kvorumctl/commands/restore_keys_command.h"
@@ -73,6 +74,12 @@ cli::Command KvorumctlCommands(const Host& host) {
        .flags = ConsoleFlags(),
        .exact_args = 0,
        .run = Online(RunConsole, host)},
+      {.name = "drain",
+       .use = "drain <member name or ID>",
+       .summary = "Lets a spare take the place of a member, and then removes that member",
+       .flags = DrainFlags(),
+       .exact_args = 1,
+       .run = Online(RunDrain, host)},
       {.name = "history",
        .use = "history [key] [--prefix]",
        .summary =

@@ -445,6 +445,16 @@ TEST_F(DiagnosisTest, EachStepOfAReplacementIsShown) {
   EXPECT_EQ(Codes(), "member-unreachable! quorum-at-risk! replacement-running!");
 }
 
+TEST_F(DiagnosisTest, ARejectedNewcomerIsShownOnceWhicheverMembersItReaches) {
+  for (const size_t i : {0, 1, 2}) state(i).replacement = {.size = 3};
+  for (const size_t i : {1, 2}) state(i).replacement->rejected_newcomers = {"m4: another token"};
+  ASSERT_EQ(Codes(), "newcomer-rejected!");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("m4: another token"));
+  state(0).replacement->dead_voters = {view_.members[2].id};
+  ASSERT_EQ(Codes(), "replacement-waiting! newcomer-rejected!");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("m4: another token"));
+}
+
 TEST_F(DiagnosisTest, TheSizeDiffersFromItsTargetOrBetweenMembers) {
   view_ = HealthyView(5);
   for (const auto& [size, codes] :

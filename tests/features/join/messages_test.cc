@@ -25,7 +25,7 @@ TEST(JoinMessagesTest, KeepEveryField) {
                     .replaced = {MemberId(7), MemberId(~uint64_t{0})}};
   const Verdict verdict{Verdict::Kind::kAssigned, StartedMember(3), Reason::kRefused, "detail"};
   ASSERT_OK_AND_ASSIGN(const Response response,
-                       ParseResponse(Encode(Response{state, true, verdict})));
+                       ParseResponse(Encode(Response{state, true, {}, verdict})));
   EXPECT_EQ(response.sender, state);
   EXPECT_TRUE(response.same_token);
   EXPECT_EQ(response.verdict.kind, verdict.kind);
@@ -36,6 +36,8 @@ TEST(JoinMessagesTest, KeepEveryField) {
   Request request = JoinRequestOf(1, MemberId(5));
   request.former = MemberId(6);
   request.max_learners = -1;
+  request.obstacle = "obstacle";
+  request.drain = {.member = "m2", .user = "root", .certificate_name = "cn", .address = "host:1"};
   ASSERT_OK_AND_ASSIGN(const Request parsed, ParseRequest(Encode(request)));
   EXPECT_EQ(Encode(parsed), Encode(request));
 }

@@ -76,6 +76,24 @@ TEST_F(NewcomerTest, JoinsNeitherOfTwoClustersBehindOneName) {
   ExpectJoined(4);
 }
 
+TEST_F(NewcomerTest, IsASpareOnlyOnceItIsAcceptedAndHasDiskSpace) {
+  int reports = 0;
+  hosts_[4].hooks.on_spare = [&reports] { ++reports; };
+  hosts_[4].config.initial_cluster_token = "other";
+  Start(4);
+  Run();
+  ExpectWaiting(4, "settings_differ");
+  hosts_[4].config.initial_cluster_token = kToken;
+  hosts_[4].env->SetFreeBytes(10 << 10);
+  Start(4);
+  Run();
+  ExpectWaiting(4, "refused: this member's disk");
+  EXPECT_EQ(reports, 0);
+  hosts_[4].env->SetFreeBytes(1 << 20);
+  Run();
+  EXPECT_EQ(reports, 1);
+}
+
 TEST_F(NewcomerTest, InheritsTheReplacedMembersOfAllPeers) {
   running_[1].replaced = {MemberId(7)};
   running_[3].replaced = {MemberId(7), MemberId(8)};

@@ -61,6 +61,12 @@ TEST_F(ReplacementTest, NewcomersWaitUntilAVoterHasBeenSilentWithoutABreak) {
   EXPECT_EQ(ReasonFor(request), "cluster_full");
 }
 
+TEST_F(ReplacementTest, ANewcomerWithoutALearnerSlotIsNoSpare) {
+  Reset(4, 3);
+  view_.table.members[MemberId(4)].is_learner = true;
+  EXPECT_EQ(ReasonFor(Newcomer(5)), "learner_limit");
+}
+
 TEST_F(ReplacementTest, TheClusterGrowsOnlyToItsSize) {
   Reset(3, 5);
   view_.table.max_learners = 3;
