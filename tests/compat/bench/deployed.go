@@ -26,6 +26,7 @@ func deployedSession(sizes Sizes) Session {
 	return phasedSession(Workload{keyword: deployedKeyword, configure: snapshotsWithin(sizes.DeployedPods)},
 		Workload{Name: "create", Run: deployedCreate},
 		Workload{Name: "update", Run: deployedUpdate},
+		Workload{Name: "unbatched", Run: deployedUnbatched},
 		Workload{Name: "catch-up", Run: deployedCatchUp})
 }
 
@@ -33,6 +34,7 @@ var deployedGoals = []Goal{
 	{Workload: "deployed-create", Metric: CPUPerOp, Bound: 0.45},
 	{Workload: "deployed-create", Metric: P99, Bound: 0.6},
 	{Workload: "deployed-update", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "deployed-update", Metric: P99, Bound: 0.5},
 	{Workload: "deployed-update", Metric: Anonymous, Bound: 0.8},
 	{Workload: "deployed-catch-up", Metric: Took, Bound: 0.5},
 	{Workload: "deployed-catch-up", Metric: Sent, Bound: 0.35},

@@ -45,6 +45,7 @@ var oneMemberGoals = []Goal{
 	{Workload: "pages", Metric: CPUPerOp, Bound: 1.3, Floor: "pages-as-bytes", OfFloor: true},
 	{Workload: "watch-prefixes", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "watch-one-key", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "watch-delay", Metric: WatchP99, Bound: 0.8},
 	{Workload: "watch-streams", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "watch-beside-stalled", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "watch-beside-stalled", Metric: OpsPerSecond, AtLeast: true, Bound: 1, Floor: "watch-streams"},

@@ -82,6 +82,7 @@ func oneMemberSessions() []Session {
 		},
 		{{Name: "watch-prefixes", Run: watchers(20, 10, 50, false)}},
 		{{Name: "watch-one-key", Run: watchers(10, 1000, 1, false)}},
+		{{Name: "watch-delay", Run: watchDelay(200)}},
 		{
 			{Name: "watch-streams", Run: watchers(1000, 10, 100, false)},
 			{Name: "watch-beside-stalled", Run: watchers(1000, 10, 100, true)},

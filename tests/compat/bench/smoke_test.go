@@ -39,9 +39,10 @@ var expected = map[string][]Metric{
 	"reconnect":       {CPUPerOp, Took, LivezP99, LivezTLSP99, KeepaliveP99},
 	"k8s-5000":        {OpsPerSecond, P50, Slowest, CPUPerOp, SteadyCPU, PeakMemory, PeakAnonymous, Took, WatchP99},
 
-	"deployed-create":   {OpsPerSecond, P99, CPUPerOp},
-	"deployed-update":   {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous},
-	"deployed-catch-up": {P99, WatchP99, Took, Sent},
+	"deployed-create":    {OpsPerSecond, P99, CPUPerOp},
+	"deployed-update":    {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous},
+	"deployed-unbatched": {WakeupsPerOp},
+	"deployed-catch-up":  {P99, WatchP99, Took, Sent},
 
 	"large-fill":         {OpsPerSecond, P99, CPUPerOp, Took, Logical, Disk, DiskShare, LeaderChanges},
 	"large-traffic":      {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous, LeaderChanges},
@@ -71,6 +72,7 @@ var expected = map[string][]Metric{
 	"bare-100k":            {CPUPerOp},
 	"watch-prefixes":       expectedOfWork,
 	"watch-one-key":        expectedOfWork,
+	"watch-delay":          {WatchP50, WatchP99, StreamSpread},
 	"watch-streams":        expectedOfWork,
 	"watch-beside-stalled": expectedOfWork,
 	"grant-and-revoke":     expectedOfWork,
