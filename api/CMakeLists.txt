@@ -3,6 +3,7 @@
 kvorum_library(kvorum_api
   SOURCES
     async/cancellation_observer.cc
+    async/edge_watch.cc
     async/event_loop.cc
     async/event_loops.cc
     async/keyed_lock.cc

@@ -11,10 +11,9 @@
 #include <chrono>
 #include <cstring>
 
-#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/posix/stream_descriptor.hpp>
 
+#include "api/async/edge_watch.h"
 #include "base/check.h"
 #include "base/sharded.h"
 #include "base/threads/runtime.h"
@@ -33,9 +32,12 @@ thread_local const EventLoop* loop_of_thread = nullptr;
 }  // namespace
 
 struct EventLoop::Asio {
+  explicit Asio(EventLoop* loop)
+      : sockets(io, loop->epoll_, &loop->sockets_ready_), wakeups(io, loop->wake_, &loop->woken_) {}
+
   boost::asio::io_context io{/*concurrency_hint=*/1};
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{io.get_executor()};
-  boost::asio::posix::stream_descriptor epoll{io};  // Owns `epoll_`.
+  EdgeWatch sockets;
+  EdgeWatch wakeups;  // Each write is a new edge, so the 64-bit counter never needs to be read.
 };
 
 EventLoop::EventLoop(std::string thread_name)
@@ -43,19 +45,16 @@ EventLoop::EventLoop(std::string thread_name)
   if (runtime_ != nullptr) return;
   epoll_ = epoll_create1(EPOLL_CLOEXEC);
   wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  asio_ = std::make_unique<Asio>();
   CHECK(epoll_ >= 0 && wake_ >= 0) << strerror(errno);
-  // Each write is a new edge, so the 64-bit counter never needs to be read.
-  epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
-  CHECK(epoll_ctl(epoll_, EPOLL_CTL_ADD, wake_, &event) == 0) << strerror(errno);
-  boost::system::error_code error;
-  asio_->epoll.assign(epoll_, error);
-  CHECK(!error) << error.message();
+  asio_ = std::make_unique<Asio>(this);
 }
 
 EventLoop::~EventLoop() {
   CHECK(!thread_.joinable() && !task_running_) << "Finish() was not called";
-  if (wake_ >= 0) close(wake_);
+  if (asio_ == nullptr) return;
+  asio_.reset();
+  close(epoll_);
+  close(wake_);
 }
 
 void EventLoop::Start() {
@@ -90,10 +89,8 @@ void EventLoop::Run() {
   ThisShard();  // Loops start together, so they get different shards however late they need them.
   WakeupBatch wakeups;
   wakeups_ = &wakeups;
-  if (runtime_ == nullptr) {  // The tasks of a runtime share their thread-local variables.
-    loop_of_thread = this;
-    AwaitSockets();
-  }
+  // The tasks of a runtime share their thread-local variables.
+  if (runtime_ == nullptr) loop_of_thread = this;
   while (const std::optional<Duration> timeout = PrepareToSleep()) {
     runtime_ == nullptr ? RunAsio(*timeout) : Park(*timeout);
     if (sockets_ready_) RunSockets();
@@ -109,6 +106,7 @@ void EventLoop::Run() {
 }
 
 std::optional<Duration> EventLoop::PrepareToSleep() {
+  if (sockets_ready_) return Duration::zero();
   absl::MutexLock lock(&mutex_);
   if (!ready_.empty() || !background_.empty() || !running_background_.empty() || !paced_.empty()) {
     return Duration::zero();
@@ -120,16 +118,19 @@ std::optional<Duration> EventLoop::PrepareToSleep() {
   return std::clamp(next - SystemClock().Now(), Duration::zero(), kMaxLoopSleep);
 }
 
-// Asio runs its handlers in order, so stopping at the one for `epoll_` starves none of them. It
+// Asio runs its handlers in order, so stopping at that of an EdgeWatch starves none of them. It
 // saves the system call with which Asio would look for more.
 void EventLoop::RunAsio(Duration timeout) {
   const bool sleeps = timeout > Duration::zero();
+  woken_ = false;
+  const bool backlog = std::exchange(sockets_ready_, false);
   bool ran = (sleeps ? io().run_one_for(timeout) : io().poll_one()) > 0;
   BeginRound(sleeps);
-  while (ran && !sockets_ready_ && task_begin_ - round_begin_ < kSlice) {
+  while (ran && !sockets_ready_ && !woken_ && task_begin_ - round_begin_ < kSlice) {
     ran = io().poll_one() > 0;
     EndTask();
   }
+  sockets_ready_ |= backlog;
 }
 
 void EventLoop::Park(Duration timeout) {
@@ -148,23 +149,13 @@ void EventLoop::BeginRound(bool slept) {
   if (slept) flush_at_ = round_begin_ + kFlushInterval;
 }
 
-void EventLoop::AwaitSockets() {
-  sockets_ready_ = false;
-  asio_->epoll.async_wait(boost::asio::posix::stream_descriptor::wait_read,
-                          [this](boost::system::error_code error) {
-                            CHECK(!error) << error.message();
-                            sockets_ready_ = true;
-                          });
-}
-
 void EventLoop::RunSockets() {
   std::array<epoll_event, kEventsPerPoll> events;
   const int n = epoll_wait(epoll_, events.data(), kEventsPerPoll, /*timeout=*/0);
   CHECK(n >= 0 || errno == EINTR) << strerror(errno);
-  AwaitSockets();
+  sockets_ready_ = n < 0 || n == kEventsPerPoll;  // The remaining events raise no new edge.
   for (int i = 0; i < n; ++i) {
     const epoll_event& event = events[static_cast<size_t>(i)];
-    if (event.data.ptr == nullptr) continue;  // a wake-up
     static_cast<IoHandler*>(event.data.ptr)->OnEvents(event.events);
     EndTask();
   }
@@ -204,7 +195,6 @@ void EventLoop::RunPaced(Duration limit) {
 void EventLoop::RunBackground(Duration limit) {
   std::coroutine_handle<> next = NextBackground();
   if (!next) return;
-  Flush();  // Responses must not wait for a handshake.
   const TimePoint end = task_begin_ + limit;
   do {
     next.resume();

@@ -8,7 +8,7 @@
 //
 // gRPC's sockets are in an edge-triggered epoll set, so reading and writing them needs no epoll_ctl
 // calls. HTTP/1.1 and TLS handshakes use Asio. The thread sleeps in Asio, which also watches that
-// epoll set.
+// epoll set and the eventfd for wakeups (edge_watch.h).
 //
 // Each round serves the sockets, Asio's handlers, the posted work and then the background work:
 // watch events and TLS handshakes. Background work may take as long as the rest of the round did,
@@ -27,7 +27,7 @@
 // thread. It then has no file descriptors, so io, Watch and Unwatch must not be called.
 //
 // Threads: all methods are thread-safe, except that only the owner calls Start and Finish, and only
-// the loop's thread calls Watch, Unwatch and SliceExpired.
+// the loop's thread calls Watch, Unwatch, SliceExpired and Flush.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/container/btree_map.h>
@@ -147,6 +147,8 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   boost::asio::io_context& io();
   // Returns true if the current task has run for kSlice.
   bool SliceExpired() const { return SystemClock().Now() - task_begin_ >= kSlice; }
+  // Sends the batched wakeups and responses now. Call it before a long computation.
+  void Flush();
 
   // Delivers the events of `fd` to `handler`, starting with its current state, until Unwatch.
   // `handler` is kept alive until the current round of events is dispatched. Returns false and sets
@@ -214,7 +216,6 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   // Replaces RunAsio under a Runtime.
   void Park(Duration timeout);
   void BeginRound(bool slept);
-  void AwaitSockets();
   void RunSockets();
   void RunReady();
   void RunBackground(Duration limit);
@@ -226,7 +227,6 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   bool HasWork();
   // Called after each task. Flushes the thread's WakeupBatch if that is due.
   void EndTask();
-  void Flush();
   void FireTimers() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WakeIfFilled(InlinePolicy policy) override;
   // Marks the loop as awake. Returns true if the caller must call Wake after unlocking.
@@ -252,7 +252,8 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   TimePoint flush_at_;
   TimePoint batch_end_ = TimePoint::max();  // Set only while the posted work runs.
   std::deque<std::coroutine_handle<>> paced_;
-  bool sockets_ready_ = false;  // Asio has reported events in `epoll_`.
+  bool sockets_ready_ = false;  // `epoll_` may have events.
+  bool woken_ = false;          // Asio has reported a write to `wake_` in this round.
   std::vector<Ready> running_;
   std::deque<std::coroutine_handle<>> running_background_;
   absl::flat_hash_map<int, std::shared_ptr<IoHandler>> handlers_;

@@ -40,6 +40,7 @@ Detached HandshakeQueue::Run() {
     Steps& queue = queues_[turn];
     if (queue.empty()) continue;
     co_await loop_.Yield();
+    loop_.Flush();  // Responses must not wait for a handshake.
     const std::function<void()> step = std::move(queue.front());
     queue.pop_front();
     step();

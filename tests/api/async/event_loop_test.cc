@@ -16,6 +16,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 
+#include "api/async/edge_watch.h"
 #include "api/async/event_loops.h"
 #include "api/async/task.h"
 #include "base/sharded.h"
@@ -219,6 +220,42 @@ TEST_F(EventLoopTest, OtherWorkOvertakesBackgroundWork) {
   loop_.Finish();
   close(fd);
   EXPECT_GT(overtaken, 0);
+}
+
+// This test hangs if the loop sleeps while its epoll set still holds events.
+TEST_F(EventLoopTest, ServesMoreSocketsThanOnePollReturns) {
+  struct Closer final : IoHandler {
+    explicit Closer(EventLoop* loop) : loop(loop) {}
+    void OnEvents(uint32_t /*events*/) override {
+      loop->Unwatch(fd);
+      close(fd);
+    }
+    EventLoop* loop;
+    int fd = eventfd(1, EFD_CLOEXEC);
+  };
+  Run(/*background=*/false, [&] {
+    for (int i = 0; i < 900; ++i) {
+      const auto closer = std::make_shared<Closer>(&loop_);
+      EXPECT_TRUE(loop_.Watch(closer->fd, closer));
+    }
+  });
+  loop_.Finish();
+}
+
+TEST(EdgeWatchTest, ReportsEachWriteOnceAlthoughNothingIsRead) {
+  const int fd = eventfd(0, EFD_CLOEXEC);
+  {
+    boost::asio::io_context io;
+    bool signaled = false;
+    const EdgeWatch watch(io, fd, &signaled);
+    for (int i = 0; i < 3; ++i) {
+      EXPECT_EQ(eventfd_write(fd, 1), 0);
+      for (int poll = 0; poll < 4; ++poll) io.poll_one();
+      EXPECT_TRUE(std::exchange(signaled, false));
+      EXPECT_EQ(io.poll_one(), 0);
+    }
+  }
+  close(fd);
 }
 
 TEST_F(EventLoopTest, OtherWorkOvertakesAPacedBatch) {
