@@ -1,5 +1,7 @@
 #include "net/http/client_connection.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -187,9 +189,21 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     }
     http_.socket().async_connect(endpoint, [self = shared_from_this()](error_code error) {
       self->attempt_timer_.Cancel();
+      if (!error) error = self->ForgetWritability();
       if (error) return self->TryNext(error);
       self->proxy_ == nullptr ? self->Connected({}) : self->OpenTunnel();
     });
+  }
+
+  // After a connect, Asio keeps EPOLLOUT in the socket's registration, so each later wait for input
+  // would first wake the loop for nothing. This registers the socket anew.
+  error_code ForgetWritability() {
+    error_code error;
+    const int fd = http_.socket().release(error);
+    if (error) return error;
+    http_.socket().assign(endpoints_[next_endpoint_ - 1].protocol(), fd, error);
+    if (error) close(fd);
+    return error;
   }
 
   error_code Bind(const asio::generic::stream_protocol::endpoint& to) {

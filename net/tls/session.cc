@@ -26,6 +26,11 @@ int Length(size_t size) {
   return static_cast<int>(std::min<size_t>(size, std::numeric_limits<int>::max()));
 }
 
+// ERR_clear_error visits every slot of the queue, even if that is empty.
+void ClearErrorQueue() {
+  if (ERR_peek_error() != 0) ERR_clear_error();
+}
+
 // Returns the SNI name for `host`, or an empty string for an IP address, which SNI does not allow.
 std::string SniName(std::string_view host) {
   std::string ip;
@@ -114,6 +119,7 @@ Progress SessionImpl::Handshake() {
 
 void SessionImpl::FinishHandshake() {
   phase_ = Phase::kOpen;
+  socket_.short_read = false;
   ciphers_offered_ = {};
   const unsigned char* name = nullptr;
   unsigned length = 0;
@@ -130,11 +136,12 @@ void SessionImpl::NoteServerName() {
 Progress SessionImpl::Read(char* bytes, size_t size, size_t* n) {
   *n = 0;
   unreported_ = false;
+  socket_.short_read = false;
   if (phase_ != Phase::kOpen) return Progress::kFailed;
   if (read_ended_) return Progress::kEnd;
   // SSL_read returns one record at a time. Continue only while OpenSSL has buffered data.
   while (*n < size && (*n == 0 || SSL_has_pending(ssl_.get()))) {
-    ERR_clear_error();
+    ClearErrorQueue();
     const int result = SSL_read(ssl_.get(), bytes + *n, Length(size - *n));
     if (result > 0) {
       *n += static_cast<size_t>(result);
@@ -155,7 +162,7 @@ Progress SessionImpl::Write(const char* bytes, size_t size, size_t* n) {
   *n = 0;
   if (phase_ != Phase::kOpen) return Progress::kFailed;
   while (*n < size) {
-    ERR_clear_error();
+    ClearErrorQueue();
     // SSL_write sends one record at a time, and a packet for each would wake the reader each time.
     socket_.more_follows = size - *n > SSL3_RT_MAX_PLAIN_LENGTH;
     const int result = SSL_write(ssl_.get(), bytes + *n, Length(size - *n));
@@ -172,6 +179,10 @@ Progress SessionImpl::Write(const char* bytes, size_t size, size_t* n) {
 bool SessionImpl::pending() const {
   if (unreported_) return true;
   return phase_ == Phase::kOpen && !read_ended_ && !drained_ && SSL_has_pending(ssl_.get()) == 1;
+}
+
+bool SessionImpl::exhausted() const {
+  return socket_.short_read && phase_ == Phase::kOpen && !read_ended_ && !pending();
 }
 
 void SessionImpl::SendEnd() {

@@ -56,6 +56,9 @@ class Session {
   // Returns true if Read may return buffered data, the end of the stream or an error, which polling
   // the socket would miss. Always false right after Read has returned kWantRead.
   virtual bool pending() const = 0;
+  // Returns true if the last Read returned all the bytes that had arrived, so that the caller can
+  // wait for the socket without another Read. The socket may still hold an EOF.
+  virtual bool exhausted() const = 0;
   // Sends close_notify, at most once and on a best-effort basis.
   virtual void SendEnd() = 0;
 

@@ -31,6 +31,7 @@ class SessionImpl : public Session {
   Progress Read(char* bytes, size_t size, size_t* n) override;
   Progress Write(const char* bytes, size_t size, size_t* n) override;
   bool pending() const override;
+  bool exhausted() const override;
   void SendEnd() override;
   const std::string& error() const override { return error_; }
   std::string TimeoutError() const override;

@@ -64,6 +64,7 @@ int Read(BIO* bio, char* bytes, size_t size, size_t* n) {
     state->received.Add(reinterpret_cast<unsigned char*>(bytes), static_cast<size_t>(got));
     if (!LooksLikeTls(state)) return 0;
     *n = static_cast<size_t>(got);
+    state->short_read = *n < size;
     return 1;
   }
   if (got == 0) {

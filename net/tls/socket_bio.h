@@ -48,6 +48,7 @@ struct SocketState {
   int fd = -1;
   RecordMeter received;
   bool more_follows = false;  // If true, the kernel may delay a write to combine it with the next.
+  bool short_read = false;    // The last read returned fewer bytes than it had room for.
   bool ended = false;         // True once the socket has returned EOF.
   // The first error in each direction, with Go's message.
   std::string read_error;

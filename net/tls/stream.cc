@@ -79,12 +79,14 @@ void Stream::Handshake(std::unique_ptr<Session> session, std::function<void(Erro
 }
 
 void Stream::Close() {
+  const absl::MutexLockMaybe lock(mutex_.get());
   if (session_ != nullptr && socket_.is_open()) session_->SendEnd();
   Error ignored;
   socket_.close(ignored);
 }
 
 size_t Stream::TryWrite(const BufferArray& buffers) {
+  const absl::MutexLockMaybe lock(mutex_.get());
   if (!socket_.is_open()) return 0;  // The descriptor may have been reused.
   if (session_ != nullptr) return Transfer</*kReading=*/false, BufferArray>{this, buffers}.Once().n;
   std::array<iovec, std::tuple_size_v<BufferArray>> chunks;
@@ -98,7 +100,9 @@ size_t Stream::TryWrite(const BufferArray& buffers) {
   return sent < 0 ? 0 : static_cast<size_t>(sent);
 }
 
-Stream::Step Stream::ReadOnce(const boost::asio::mutable_buffer& buffer) {
+Stream::Step Stream::ReadOnce(const boost::asio::mutable_buffer& buffer, bool readable) {
+  const absl::MutexLock lock(mutex_.get());
+  if (!readable && session_->exhausted()) return {.progress = Progress::kWantRead};
   Step step;
   step.progress = session_->Read(static_cast<char*>(buffer.data()), buffer.size(), &step.n);
   return step;

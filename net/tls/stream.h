@@ -10,7 +10,9 @@
 // A TLS error is reported as kTlsFailed, and session()->error() has the message. The end of the
 // stream is boost::asio::error::eof, with or without close_notify.
 //
-// Threads: use it on the executor's threads, one at a time.
+// Threads: use it on the executor's threads, one at a time. TryWrite is an exception.
+
+#include <absl/synchronization/mutex.h>
 
 #include <array>
 #include <cstddef>
@@ -60,7 +62,7 @@ class Stream {
   using BufferArray = std::array<boost::asio::const_buffer, 3>;
   // Writes as much as possible without blocking and returns the number of bytes. After 0, the
   // caller must retry the same bytes with async_write_some, which waits for the socket and reports
-  // errors. Must not be called while a write is pending.
+  // errors. No write may be pending. Any thread may call it, also during a read or Close.
   size_t TryWrite(const BufferArray& buffers);
 
   // Handlers have the signature void(Error, size_t), and are never invoked inline by these calls.
@@ -94,13 +96,16 @@ class Stream {
   template <bool kReading, typename Buffers, typename Token>
   auto Initiate(const Buffers& buffers, Token&& token);
 
-  Step ReadOnce(const boost::asio::mutable_buffer& buffer);
+  // Unless the socket is known to be `readable`, this skips a read that would probably be empty.
+  Step ReadOnce(const boost::asio::mutable_buffer& buffer, bool readable);
   Step WriteOnce(const boost::asio::const_buffer& buffer);
 
   static Error ToError(Progress progress);
 
   Socket socket_;
   std::unique_ptr<Session> session_;
+  // Excludes TryWrite from reads of the session and from Close. Null after a move.
+  std::unique_ptr<absl::Mutex> mutex_ = std::make_unique<absl::Mutex>();
   Error read_error_;   // Used without TLS.
   Error write_error_;  // Used without TLS.
 };
@@ -178,7 +183,7 @@ Stream::Step Stream::Transfer<kReading, Buffers>::Once() {
   auto at = boost::asio::buffer_sequence_begin(buffers);
   if constexpr (kReading) {
     while (at != end && boost::asio::mutable_buffer(*at).size() == 0) ++at;
-    return at == end ? Step{} : stream->ReadOnce(*at);
+    return at == end ? Step{} : stream->ReadOnce(*at, /*readable=*/!first);
   } else {
     while (at != end && boost::asio::const_buffer(*at).size() == 0) ++at;
     if (at == end) return {};

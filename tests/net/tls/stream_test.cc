@@ -97,6 +97,20 @@ TEST_F(StreamTest, MegabytesTravelBothWaysAtOnceInTls) {
   ExpectExchange(5'000'000);
 }
 
+TEST_F(StreamTest, AnEofThatArrivedWithTheLastBytesIsNotMissed) {
+  MakeStreams(true);
+  ASSERT_EQ(a_->TryWrite({asio::buffer("last", 4)}), 4);
+  a_->socket().close();
+  std::string bytes(100, '\0');
+  b_->async_read_some(asio::buffer(bytes), [](Stream::Error, size_t n) { EXPECT_EQ(n, 4); });
+  Loop();
+  EXPECT_TRUE(b_->session()->exhausted());
+  Stream::Error end;
+  b_->async_read_some(asio::buffer(bytes), [&](Stream::Error error, size_t) { end = error; });
+  Loop();
+  EXPECT_EQ(end, asio::error::eof);
+}
+
 // A context whose reload lasts until the test finishes it.
 class ReloadingContext : public Context {
  public:
