@@ -29,6 +29,8 @@ constexpr size_t kTurnBytes = 512 << 10;
 // Maximum bytes framed ahead of the socket. Beyond it, a message and its sender wait.
 constexpr size_t kAheadBytes = 256 << 10;
 constexpr size_t kRecordBytes = 16 << 10;
+// The records of one TLS write share their packets, and so wake the client only once.
+constexpr size_t kTlsWriteBytes = 4 * kRecordBytes;
 constexpr size_t kMaxIovecs = 64;
 // A closing connection waits this many times longer for its client after a large response. A TCP
 // proxy may have acknowledged megabytes that it is still forwarding, and a reset would abort it.
@@ -248,13 +250,15 @@ void GrpcConnection::Receive(bool to_the_end) {
   static thread_local std::array<char, kReadBytes> buffer;
   do {
     size_t n = 0;
-    switch (Read(buffer.data(), buffer.size(), &n)) {
+    const Reading reading = Read(buffer.data(), buffer.size(), &n);
+    switch (reading) {
       case Reading::kNothing:
         return;
       case Reading::kEnd:
         OnEndOfInput();
         return;
       case Reading::kSome:
+      case Reading::kAll:
         received_input_ = true;
         if (linger_) {
           linger_->OnInput(n, SystemClock().Now());
@@ -264,7 +268,7 @@ void GrpcConnection::Receive(bool to_the_end) {
           Take({buffer.data(), n});
           if (!BeginQueuedCalls()) return YieldTurn();
         }
-        if (!to_the_end && tls_ == nullptr && n < buffer.size()) return;
+        if (!to_the_end && reading == Reading::kAll) return;
     }
   } while (!closed_ && !settings_.loop->SliceExpired());
   YieldTurn();  // More input may be pending, which raises no new event.
@@ -281,7 +285,7 @@ GrpcConnection::Reading GrpcConnection::Read(char* bytes, size_t size, size_t* n
     absl::MutexLock lock(&mutex_);
     switch (tls_->Read(bytes, size, n)) {
       case TlsProgress::kDone:
-        return Reading::kSome;
+        return tls_->exhausted() ? Reading::kAll : Reading::kSome;
       case TlsProgress::kWantRead:
       case TlsProgress::kWantWrite:
         return Reading::kNothing;
@@ -296,7 +300,7 @@ GrpcConnection::Reading GrpcConnection::Read(char* bytes, size_t size, size_t* n
   if (received < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return Reading::kNothing;
   if (received <= 0) return Reading::kEnd;
   *n = static_cast<size_t>(received);
-  return Reading::kSome;
+  return *n < size ? Reading::kAll : Reading::kSome;
 }
 
 void GrpcConnection::Take(std::string_view bytes) {
@@ -315,11 +319,10 @@ void GrpcConnection::Take(std::string_view bytes) {
     }
     if (!continues) {
       StartClosing();
-    } else if (session_.wants_to_send() || (session_.owes_ping() && queued_.empty())) {
+    } else if (session_.wants_to_send() || PingAckIsDue()) {
       SendSoon();
-    } else if (session_.owes_ping()) {
-      SetPingTimer();
     }
+    if (continues && session_.owes_ping() && !PingAckIsDue()) SetPingTimer();
   }
   if (!continues) StartLinger();
 }
@@ -360,8 +363,8 @@ void GrpcConnection::Send() {
   while (!broken_ && !close_sent_) {
     session_.Frame(kAheadBytes, &out_);
     // The ACK follows the data, because a client that is waiting for it sends no further PING.
-    if (session_.owes_ping()) {
-      session_.AckPing();
+    if (PingAckIsDue()) {
+      AckPing();
       session_.Frame(kAheadBytes, &out_);
     }
     if (out_.empty() && record_.empty()) break;
@@ -415,9 +418,10 @@ bool GrpcConnection::WriteTls() {
   if (record_.empty()) {
     std::array<iovec, kMaxIovecs> parts;
     const size_t count = out_.Front(parts);
-    for (size_t i = 0; i < count && record_.size() < kRecordBytes; ++i) {
+    record_.reserve(std::min(out_.size(), kTlsWriteBytes));
+    for (size_t i = 0; i < count && record_.size() < kTlsWriteBytes; ++i) {
       const std::string_view part(static_cast<const char*>(parts[i].iov_base), parts[i].iov_len);
-      record_ += part.substr(0, kRecordBytes - record_.size());
+      record_ += part.substr(0, kTlsWriteBytes - record_.size());
     }
     out_.Consume(record_.size());
   }
@@ -425,6 +429,7 @@ bool GrpcConnection::WriteTls() {
   switch (tls_->Write(record_.data(), record_.size(), &n)) {
     case TlsProgress::kDone:
       record_.erase(0, n);
+      if (record_.empty() && record_.capacity() > kRecordBytes) record_.shrink_to_fit();
       CountWritten(n);
       return true;
     case TlsProgress::kWantRead:
@@ -561,6 +566,7 @@ void GrpcConnection::Close() {
   }
   queued_.clear();
   StopTimer();
+  ping_timer_.timer.Cancel();
   settings_.on_end(this);
 }
 
@@ -615,6 +621,20 @@ void GrpcConnection::StopTimer() {
   if (timer_ != nullptr) std::exchange(timer_, nullptr)->Cancel();
 }
 
+int64_t GrpcConnection::framed_bytes() const {
+  return written_bytes_ + static_cast<int64_t>(record_.size() + out_.size());
+}
+
+bool GrpcConnection::PingAckIsDue() const {
+  if (!session_.owes_bdp_ping()) return session_.owes_ping();
+  return framed_bytes() - framed_at_ping_ack_ >= kPingBytes;
+}
+
+void GrpcConnection::AckPing() {
+  session_.AckPing();
+  framed_at_ping_ack_ = framed_bytes();
+}
+
 void GrpcConnection::SetPingTimer() {
   if (ping_timer_.connection != nullptr) return;
   ping_timer_.connection = shared_from_this();
@@ -624,7 +644,9 @@ void GrpcConnection::SetPingTimer() {
 void GrpcConnection::PingTimer::Complete(bool /*ok*/) {
   const std::shared_ptr<GrpcConnection> self = std::exchange(connection, nullptr);
   absl::MutexLock lock(&self->mutex_);
-  if (self->session_.owes_ping()) self->SendSoon();
+  if (!self->session_.owes_ping()) return;
+  self->AckPing();
+  self->SendSoon();
 }
 
 void GrpcConnection::OnTimer() {

@@ -16,9 +16,9 @@
 // half-closes it. Unfinished calls are cancelled, and the remaining output is flushed. The socket
 // is closed only when that cannot discard a response (net/http/linger.h).
 //
-// grpc-go clients send a ping after each response to estimate the bandwidth-delay product. The ACK
-// of a ping that arrives with a call is piggybacked on the next write, within kPingDelay, because a
-// separate write would cost as much as the response.
+// To size its window, a grpc-go client sends a ping whenever data arrives and none is outstanding.
+// That ping and its ACK cost more than a small response, so the ACK waits until kPingBytes have
+// been sent since the last one, or for at most kPingDelay. Other pings are acknowledged at once.
 //
 // Threads: Start, OnEvents, Drain and Close run on the event loop, and the rest on any thread.
 
@@ -50,7 +50,9 @@ class GrpcConnection final : public IoHandler,
  public:
   static constexpr Duration kPrefaceTimeout = std::chrono::seconds(20);
   static constexpr Duration kLingering = std::chrono::seconds(1);
-  static constexpr Duration kPingDelay = std::chrono::milliseconds(10);
+  static constexpr Duration kPingDelay = std::chrono::milliseconds(250);
+  // Less than the two thirds of its initial window at which grpc-go enlarges it.
+  static constexpr int64_t kPingBytes = 40 << 10;
 
   // A new RPC. A stream starts with only its headers, and a unary RPC with its request.
   struct Begun {
@@ -98,7 +100,7 @@ class GrpcConnection final : public IoHandler,
 
  private:
   class Call;
-  enum class Reading { kNothing, kSome, kEnd };
+  enum class Reading { kNothing, kSome, kAll, kEnd };
   class IdleTimer;
   // A posted task that keeps the connection alive until it has run.
   class Turn final : public Tag {
@@ -143,6 +145,9 @@ class GrpcConnection final : public IoHandler,
   void StopTimer();
   void OnTimer();
   void SetPingTimer();
+  bool PingAckIsDue() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void AckPing() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  int64_t framed_bytes() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   void BeginUnary(Call* call, ReceivedMessage request) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Schedules this connection to run again on the event loop.
@@ -192,6 +197,7 @@ class GrpcConnection final : public IoHandler,
   bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;    // Registered in an output batch.
   bool blocked_ ABSL_GUARDED_BY(mutex_) = false;     // The socket is full, or the turn is over.
   bool closing_ ABSL_GUARDED_BY(mutex_) = false;     // see StartClosing
+  int64_t framed_at_ping_ack_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t written_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t delivered_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // at the last IsReadingBacklog
   TimePoint last_bulk_write_ ABSL_GUARDED_BY(mutex_) = TimePoint::min();

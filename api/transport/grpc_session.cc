@@ -659,6 +659,11 @@ void GrpcSession::ReceivePing(const uint8_t* payload) {
   if (http_ == nullptr) CountPing();
 }
 
+bool GrpcSession::owes_bdp_ping() const {
+  constexpr std::array<uint8_t, 8> kBdpPayload = {2, 4, 16, 16, 9, 14, 7, 7};
+  return owed_ping_ == kBdpPayload;
+}
+
 void GrpcSession::AckPing() {
   if (!owed_ping_) return;
   if (nghttp2_submit_ping(session_, NGHTTP2_FLAG_ACK, owed_ping_->data()) != 0) {

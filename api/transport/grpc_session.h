@@ -169,6 +169,8 @@ class GrpcSession {
   // Submits the ACK of the client's last ping, which is otherwise held until its next ping.
   void AckPing();
   bool owes_ping() const { return owed_ping_.has_value(); }
+  // Returns true if that ping is one with which grpc-go estimates the bandwidth-delay product.
+  bool owes_bdp_ping() const;
   // Sends a keepalive ping to detect a dead connection.
   void SendPing();
   // Sends a GOAWAY that still admits every stream, and then a PING. Its acknowledgement shows that

@@ -4,7 +4,9 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
 
+#include "api/transport/grpc_connection.h"
 #include "tests/api/front_end_fixture.h"
 #include "tests/api/raw_http2.h"
 
@@ -18,15 +20,52 @@ class PingTest : public FrontEndTest {
   std::string PingBehind(const std::string& frames) {
     RawHttp2Client client(address());
     client.ReadUntil(Frame(FrameType::kSettings, kAck, 0, ""));
-    EXPECT_TRUE(client.Send(frames + Frame(FrameType::kPing, 0, 0, "12345678")));
+    EXPECT_TRUE(client.Send(frames + Frame(FrameType::kPing, 0, 0, payload_)));
     return client.ReadUntil(response_);
   }
 
-  const std::string response_ = Frame(FrameType::kPing, kAck, 0, "12345678");
+  // Returns the bytes received up to the response.
+  std::string CheckHealth(RawHttp2Client& client) {
+    const uint32_t id = std::exchange(next_stream_, next_stream_ + 2);
+    EXPECT_TRUE(client.Send(
+        Frame(FrameType::kHeaders, kEndHeaders, id, CallHead("/grpc.health.v1.Health/Check")) +
+        Frame(FrameType::kData, kEndStream, id, Message(""))));
+    return client.ReadUntil(Message("\x08\x01"));
+  }
+
+  // Sends a ping. Returns true if it is acknowledged within the next two round trips.
+  bool AcksAtOnce(RawHttp2Client& client, const std::string& payload) {
+    EXPECT_TRUE(client.Send(Frame(FrameType::kPing, 0, 0, payload)));
+    std::string received = CheckHealth(client);
+    received += CheckHealth(client);
+    return received.find(Frame(FrameType::kPing, kAck, 0, payload)) != std::string::npos;
+  }
+
+  uint32_t next_stream_ = 1;
+  const std::string payload_ = {2, 4, 16, 16, 9, 14, 7, 7};  // That of grpc-go's bandwidth probe.
+  const std::string response_ = Frame(FrameType::kPing, kAck, 0, payload_);
 };
 
-TEST_F(PingTest, AcksAStandalonePing) {
+TEST_F(PingTest, DelaysTheAckOfABandwidthProbe) {
+  const TimePoint start = SystemClock().Now();
   EXPECT_THAT(PingBehind(""), testing::HasSubstr(response_));
+  EXPECT_GE(SystemClock().Now() - start, GrpcConnection::kPingDelay);
+}
+
+TEST_F(PingTest, AcksAKeepalivePingAtOnce) {
+  RawHttp2Client client(address());
+  EXPECT_TRUE(AcksAtOnce(client, std::string(8, '\0')));
+}
+
+TEST_F(PingTest, AcksABandwidthProbeAtOnceIfItCanEnlargeTheWindow) {
+  constexpr size_t kGrowthBytes = 65535 * 66 / 100;  // The smallest such sample in grpc-go.
+  RawHttp2Client client(address());
+  for (size_t received = 0; received < kGrowthBytes;) {
+    const size_t bytes = CheckHealth(client).size();
+    ASSERT_GT(bytes, 0);
+    received += bytes;
+  }
+  EXPECT_TRUE(AcksAtOnce(client, payload_));
 }
 
 TEST_F(PingTest, AcksAPingSentWithARequestAfterTheResponse) {
