@@ -196,6 +196,17 @@ void ConnectionExchange::Write(std::string bytes, std::function<void(Status)> do
   });
 }
 
+// The write counts as pending at once, so that End never appends to a part of a chunk.
+bool ConnectionExchange::WriteNow(std::string bytes, std::function<void(Status)> done) {
+  CHECK(responding_ && !continuing_ && !on_sent_);
+  output_ = Frame(std::move(bytes), /*last=*/false);
+  tls::Stream::BufferArray buffers = OutputBuffers();
+  if (connection_->stream_.TryWrite(&buffers)) return true;
+  on_sent_ = std::move(done);
+  OnThread([this, buffers] { SendRest(buffers); });
+  return false;
+}
+
 void ConnectionExchange::End() {
   OnThread([this] {
     if (on_sent_) {
@@ -262,19 +273,21 @@ void ConnectionExchange::Send(Output output, std::function<void(Status)> done) {
 }
 
 void ConnectionExchange::SendOutput() {
+  tls::Stream::BufferArray buffers = OutputBuffers();
+  connection_->stream_.TryWrite(&buffers) ? OnSent({}) : SendRest(buffers);
+}
+
+tls::Stream::BufferArray ConnectionExchange::OutputBuffers() {
   // Separate buffers would become separate TLS records and packets, each of which wakes the reader.
   if (connection_->stream_.session() != nullptr && !output_.tail.empty()) {
     output_ = {.body = StrCat(output_.head, output_.body, output_.tail)};
   }
-  tls::Stream::BufferArray buffers = {asio::buffer(output_.head), asio::buffer(output_.body),
-                                      asio::buffer(output_.tail)};
-  if (connection_->stream_.TryWrite(&buffers)) {
-    OnSent({});
-  } else {
-    connection_->stream_.Write(buffers, io_timeout(), [self = shared_from_this()](ErrorCode error) {
-      self->OnSent(error);
-    });
-  }
+  return {asio::buffer(output_.head), asio::buffer(output_.body), asio::buffer(output_.tail)};
+}
+
+void ConnectionExchange::SendRest(const tls::Stream::BufferArray& buffers) {
+  connection_->stream_.Write(buffers, io_timeout(),
+                             [self = shared_from_this()](ErrorCode error) { self->OnSent(error); });
 }
 
 // After a failed write no output can reach the client, so the connection does not linger.

@@ -27,6 +27,7 @@ class ConnectionExchange final : public Exchange,
   void Respond(Reply reply) override;
   void StartResponse(int status, Headers headers) override;
   void Write(std::string bytes, std::function<void(Status)> done) override;
+  bool WriteNow(std::string bytes, std::function<void(Status)> done) override;
   void End() override;
   std::shared_ptr<Exchange> OpenWebSocket(Request request, const Headers& headers) override;
 
@@ -57,6 +58,9 @@ class ConnectionExchange final : public Exchange,
   Output Frame(std::string bytes, bool last);
   void Send(Output output, std::function<void(Status)> done);
   void SendOutput();
+  tls::Stream::BufferArray OutputBuffers();
+  // Writes `buffers` as the socket accepts them, and then calls OnSent.
+  void SendRest(const tls::Stream::BufferArray& buffers);
   void OnSent(ErrorCode error);
   void Finish();
 

@@ -14,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "base/status.h"
 #include "net/http/message.h"
@@ -54,6 +55,13 @@ class Exchange {
   virtual void StartResponse(int status, Headers headers) = 0;
   // Calls `done` when the socket has accepted the bytes or the client has disconnected.
   virtual void Write(std::string bytes, std::function<void(Status)> done) = 0;
+  // Like Write, but uses the socket on the calling thread if it can. Returns true if the socket
+  // has accepted all bytes, and then does not call `done`. With HTTP/1.1, `done` never runs within
+  // the call. The request body must not be read.
+  virtual bool WriteNow(std::string bytes, std::function<void(Status)> done) {
+    Write(std::move(bytes), std::move(done));
+    return false;
+  }
   // Finishes a streamed response. If a Write is pending, aborts it and closes the connection.
   virtual void End() = 0;
 

@@ -6,6 +6,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "base/threads/wakeup_batch.h"
 #include "server/peer/codec.h"
 #include "server/version.h"
 
@@ -15,6 +16,8 @@ namespace {
 // Limits of a single write.
 constexpr size_t kWriteMessages = 2048;
 constexpr size_t kWriteBytes = 1 << 20;
+// The most that a producer encodes and encrypts itself.
+constexpr size_t kInlineBytes = 64 << 10;
 // Maximum framing overhead per message or entry.
 constexpr size_t kFrameBytes = 24;
 
@@ -35,13 +38,36 @@ StreamWriter::StreamWriter(const PeerContext* context, MemberId to, StreamKind k
            {"remote-peer-id", HexId(to_)});
 }
 
+// The writers for which one thread has queued messages. It keeps them alive until its flush.
+struct StreamWriter::Batch final : WakeupBatch::Target {
+  void WakeIfFilled(InlinePolicy /*policy*/) override {
+    for (const std::shared_ptr<StreamWriter>& writer : writers) writer->SendOrPost();
+    writers.clear();
+  }
+
+  std::vector<std::shared_ptr<StreamWriter>> writers;
+};
+
 MessageQueue::Result StreamWriter::Push(raft::Message&& message) {
   if (IsStale()) return MessageQueue::Result::kClosed;
   const MessageQueue::Result result = queue_.Push(std::move(message));
-  if (result == MessageQueue::Result::kQueuedFirst) {
-    context_->accept_loop->Post([self = shared_from_this()] { self->Pump(); });
-  }
+  if (result != MessageQueue::Result::kQueuedFirst) return result;
+  static thread_local Batch batch;
+  WakeupBatch::Add(&batch) ? batch.writers.push_back(shared_from_this()) : PostPump();
   return result;
+}
+
+void StreamWriter::SendOrPost() {
+  if (!mutex_.TryLock()) return PostPump();
+  // The second attempt usually finds the queue empty.
+  bool more = true;
+  for (int i = 0; i < 2 && more && queue_.bytes() <= kInlineBytes; ++i) more = WriteNext();
+  mutex_.Unlock();
+  if (more) PostPump();
+}
+
+void StreamWriter::PostPump() {
+  context_->accept_loop->Post([self = shared_from_this()] { self->Pump(); });
 }
 
 void StreamWriter::Attach(std::shared_ptr<http::Exchange> exchange) {
@@ -56,21 +82,24 @@ void StreamWriter::Attach(std::shared_ptr<http::Exchange> exchange) {
              {"stream-writer-type", StreamName(kind_)},
              {"local-member-id", HexId(context_->self())}, {"remote-peer-id", HexId(to_)});
   }
-  exchange_ = std::move(exchange);
-  encoder_ = NewStreamEncoder(kind_);
   stale_at_ = TimePoint::max();
-  // Opens the queue first, because the peer may rely on the stream once it sees the headers.
-  queue_.Open();
-  status_->Activate();
-  exchange_->OnGone([self = shared_from_this(), mine = exchange_.get()] {
+  exchange->OnGone([self = shared_from_this(), mine = exchange.get()] {
     if (self->exchange_.get() == mine) self->Lost("write", "connection closed by remote peer");
   });
   http::Headers headers = {{"X-Server-Version", kServerVersion},
                            {"X-Etcd-Cluster-ID", HexId(context_->identity.cluster())},
                            {"Connection", "close"}};
-  context_->identity.AddIncarnation(exchange_->request(), &headers);
-  exchange_->StartResponse(http::kOk, std::move(headers));
-  Write("", /*counted_bytes=*/0);
+  context_->identity.AddIncarnation(exchange->request(), &headers);
+  exchange->StartResponse(http::kOk, std::move(headers));
+  {
+    absl::MutexLock lock(&mutex_);
+    exchange_ = std::move(exchange);
+    encoder_ = NewStreamEncoder(kind_);
+    // Opens the queue first, because the peer may rely on the stream once it sees the headers.
+    queue_.Open();
+    status_->Activate();
+    Write("", /*counted_bytes=*/0);
+  }
   ScheduleHeartbeat();
   LOG_INFO("established TCP streaming connection with remote peer",
            {"stream-writer-type", StreamName(kind_)}, {"local-member-id", HexId(context_->self())},
@@ -88,13 +117,13 @@ void StreamWriter::Stop() {
 }
 
 void StreamWriter::Pump() {
-  if (std::exchange(pumping_, true)) return;
-  while (!writing_ && exchange_ != nullptr && WriteNext()) {
+  absl::MutexLock lock(&mutex_);
+  while (WriteNext()) {
   }
-  pumping_ = false;
 }
 
 bool StreamWriter::WriteNext() {
+  if (writing_ || exchange_ == nullptr) return false;
   const std::vector<raft::Message> messages = queue_.Take(kWriteMessages, kWriteBytes);
   if (messages.empty()) return false;
   size_t counted_bytes = 0;
@@ -111,19 +140,25 @@ bool StreamWriter::WriteNext() {
 }
 
 void StreamWriter::Write(std::string bytes, size_t counted_bytes) {
-  writing_ = true;
-  exchange_->Write(std::move(bytes), [self = shared_from_this(), mine = exchange_.get(),
-                                      counted_bytes](const Status& status) {
-    if (self->exchange_.get() != mine) return;
-    self->writing_ = false;
-    if (!status.ok()) {
-      self->Lost("write", ToStd(status.message()));
-      self->context_->handler->OnUnreachable(self->to_);
-      return;
-    }
-    self->status_->metrics().sent_bytes().Add(counted_bytes);
-    self->Pump();
-  });
+  auto done = [self = shared_from_this(), mine = exchange_.get(), counted_bytes](const Status& s) {
+    if (self->exchange_.get() == mine) self->OnWritten(s, counted_bytes);
+  };
+  writing_ = !exchange_->WriteNow(std::move(bytes), std::move(done));
+  if (!writing_) status_->metrics().sent_bytes().Add(counted_bytes);
+}
+
+void StreamWriter::OnWritten(const Status& status, size_t counted_bytes) {
+  if (!status.ok()) {
+    Lost("write", ToStd(status.message()));
+    context_->handler->OnUnreachable(to_);
+    return;
+  }
+  status_->metrics().sent_bytes().Add(counted_bytes);
+  {
+    absl::MutexLock lock(&mutex_);
+    writing_ = false;
+  }
+  Pump();
 }
 
 void StreamWriter::ScheduleHeartbeat() {
@@ -141,7 +176,7 @@ bool StreamWriter::IsStale() const { return SystemClock().Now() >= stale_at_.loa
 void StreamWriter::Heartbeat() {
   if (exchange_ == nullptr) return;
   if (IsStale()) return Lost("write", "this member has paused for too long");
-  if (!writing_) {
+  if (absl::MutexLock lock(&mutex_); !writing_) {
     const size_t bytes = MessageSize({.type = raft::MessageType::kHeartbeat});
     std::string frame;
     encoder_->AppendHeartbeat(&frame);
@@ -163,10 +198,13 @@ bool StreamWriter::Detach() {
   heartbeat_.Cancel();
   if (exchange_ == nullptr) return false;
   // Clears exchange_ first, because End() invokes callbacks.
-  const auto exchange = std::exchange(exchange_, nullptr);
+  std::shared_ptr<http::Exchange> exchange;
+  {
+    absl::MutexLock lock(&mutex_);
+    exchange.swap(exchange_);
+  }
   exchange->End();
   if (queue_.Close() && !stopped_) context_->handler->OnUnreachable(to_);
-  writing_ = false;
   return true;
 }
 

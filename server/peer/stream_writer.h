@@ -4,7 +4,13 @@
 //
 //   detached --Attach--> attached --closed, failed, replaced, Stop--> detached
 //
+// A thread with a WakeupBatch writes its own small messages when it flushes, which saves waking the
+// accept loop. That loop writes everything else, and whatever the socket does not accept at once.
+//
 // Threads: Push on any thread, the rest on the accept loop. Follows etcd rafthttp/stream.go.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
 
 #include <atomic>
 #include <memory>
@@ -39,10 +45,17 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   void Stop();
 
  private:
+  struct Batch;
+
+  // Writes the queued messages if they are small and no other thread is writing. Any thread.
+  void SendOrPost();
+  void PostPump();
   // Writes until the socket would block or the queue is empty.
   void Pump();
-  bool WriteNext();
-  void Write(std::string bytes, size_t counted_bytes);
+  // Returns false if the queue was empty, a write is pending or no connection is attached.
+  bool WriteNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Write(std::string bytes, size_t counted_bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void OnWritten(const Status& status, size_t counted_bytes);
   void Heartbeat();
   void ScheduleHeartbeat();
   // Returns true if this process has paused for so long that the peer may have closed the stream.
@@ -58,10 +71,11 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   const StreamKind kind_;
   const std::shared_ptr<PeerStatus> status_;
   MessageQueue queue_{kStreamQueueMessages, kStreamQueueBytes};
-  std::shared_ptr<http::Exchange> exchange_;  // null while detached
-  std::unique_ptr<StreamEncoder> encoder_;    // Belongs to the attached connection.
-  bool pumping_ = false;
-  bool writing_ = false;
+  absl::Mutex mutex_;
+  // Null while detached. Only the accept loop changes it, under `mutex_`, and reads it without.
+  std::shared_ptr<http::Exchange> exchange_;
+  std::unique_ptr<StreamEncoder> encoder_ ABSL_GUARDED_BY(mutex_);  // Belongs to `exchange_`.
+  bool writing_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopped_ = false;
   http::Timer heartbeat_;
   std::atomic<TimePoint> stale_at_ = TimePoint::max();  // Each heartbeat postpones it.

@@ -176,6 +176,9 @@ bool RaftLoop::Step(Wait wait) {
   const bool block = wait == Wait::kYes && std::exchange(stepped_, true);
   std::vector<Event> events = block ? inbox_.PopAll(next_tick_) : inbox_.TryPopAll();
   const TimePoint now = options_.clock->Now();
+  // This thread writes small messages to the peers itself, unless a failpoint may stop it first.
+  std::optional<WakeupBatch> sends;
+  if (LazyWakeup() == Wakeup::kMayWait) sends.emplace();
   return Advance(std::move(events), now, TickIfDue(now));
 }
 

@@ -11,9 +11,11 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "base/threads/wakeup_batch.h"
 #include "server/peer/codec.h"
 #include "server/peer/limits.h"
 #include "server/peer/metrics.h"
+#include "server/peer/stream_codec.h"
 #include "tests/server/peer/cluster.h"
 #include "tests/server/peer/raw_http.h"
 #include "tests/testing/expect_ok.h"
@@ -119,6 +121,33 @@ TEST(TransportTest, MessagesOfOneStreamKeepTheirOrder) {
     const size_t at = frames.find(std::string{'\x30', static_cast<char>(i)}, last);
     ASSERT_NE(at, std::string::npos) << i;
     last = at;
+  }
+}
+
+// The socket fills up in the middle of a message, so the accept loop must take over.
+TEST(TransportTest, MessagesThatTheirProducerWritesArriveWholeAndInOrder) {
+  constexpr uint64_t kMessages = 100;
+  const std::string data(50'000, 'x');
+  TestMember one(1, LongTimeouts());
+  TestMember two(2);
+  one.transport->AddPeer(two.id, {two.url()});
+  RawConnection stream(one.transport->addresses()[0]);
+  stream.Send(StreamRequest("message", two.id, one.id));
+  EXPECT_TRUE(stream.ReadUntil("\r\n\r\n").starts_with("HTTP/1.1 200"));
+  for (uint64_t i = 0; i < kMessages; ++i) {
+    const WakeupBatch sends;
+    one.Send(MessageType::kProp, two, i, data);
+  }
+  const auto decoder = NewStreamDecoder(StreamKind::kMessage, one.id, two.id);
+  std::vector<raft::Message> messages;
+  while (messages.size() < kMessages) {
+    const size_t size = std::stoul(stream.ReadUntil("\r\n"), nullptr, 16);
+    ASSERT_OK(decoder->Feed(stream.Read(size), &messages));
+    ASSERT_EQ(stream.Read(2), "\r\n");
+  }
+  for (uint64_t i = 0; i < kMessages; ++i) {
+    EXPECT_EQ(messages[i].index, Index(i));
+    EXPECT_TRUE(messages[i].entries.at(0).data.view() == data);
   }
 }
 

@@ -4,10 +4,13 @@
 #include <gmock/gmock.h>
 
 #include <algorithm>
+#include <atomic>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
+#include "base/threads/wakeup_batch.h"
 #include "server/peer/transport.h"
 #include "tests/server/peer/raw_http.h"
 #include "tests/server/peer/tls_fixture.h"
@@ -35,6 +38,30 @@ raft::Message SnapshotMessage(const TestMember& from, const TestMember& to, uint
 }
 
 using TransportTlsTest = PeerTlsTest;
+
+// ThreadSanitizer checks here that a producer's write excludes the accept loop from the session.
+TEST_F(TransportTlsTest, AProducerWritesWhileThePeerReconnects) {
+  TestMember one(1, LongTimeouts(), MemberContext("one"));
+  TestMember two(2, LongTimeouts(), MemberContext("two"));
+  one.Meet(two);
+  std::atomic<bool> stop = false;
+  std::thread producer([&] {
+    for (; !stop; std::this_thread::yield()) {
+      const WakeupBatch sends;
+      one.Send(MessageType::kApp, two, 1, "data");
+    }
+  });
+  for (int round = 0; round < 5; ++round) {
+    two.transport->RemovePeer(one.id);
+    two.transport->AddPeer(one.id, {one.url()});
+    two.AwaitActive(one);
+  }
+  for (const raft::Message& message : two.handler.AwaitMessages(100)) {
+    EXPECT_EQ(message.entries.at(0).data.view(), "data");
+  }
+  stop = true;
+  producer.join();
+}
 
 TEST_F(TransportTlsTest, MessagesOfEveryKindAndSizeArriveAtBothEnds) {
   TestMember one(1, LongTimeouts(), MemberContext("one"));
