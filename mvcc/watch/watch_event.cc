@@ -29,7 +29,7 @@ SharedBytes PreparedEvent::EncodeDelete() const {
 
 StatusOr<SharedBytes> PreparedEvent::ReadPrevious() const {
   if (creates()) return SharedBytes();
-  if (follows_earlier_revision() && !event_.previous_row.empty()) return event_.previous_row;
+  if (!lacks_previous()) return event_.previous_row;
   std::optional<Row> row;
   if (follows_earlier_revision()) {
     ASSIGN_OR_RETURN(row, source_.ReadRow(*event_.previous));

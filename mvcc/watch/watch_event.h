@@ -25,6 +25,10 @@ class PreparedEvent {
 
   // Returns the event as a watcher receives it. An error is a storage failure.
   StatusOr<WatchEvent> Make(bool with_previous);
+  // Returns true if Make must read the store for the previous value.
+  bool lacks_previous() const {
+    return !creates() && (!follows_earlier_revision() || event_.previous_row.empty());
+  }
 
  private:
   bool creates() const { return type() == EventType::kPut && view_.create_revision == revision(); }

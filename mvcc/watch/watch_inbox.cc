@@ -55,6 +55,22 @@ void WatchInbox::Flush(bool watched) {
   if (!WakeupBatch::Add(this)) changed_.SignalAll();
 }
 
+bool WatchInbox::RunInline(absl::FunctionRef<bool()> work) {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (!idle_ || woken_ || running_inline_ || contents_.inputs.empty()) return false;
+    running_inline_ = true;
+  }
+  const bool wakes = work();
+  absl::ReleasableMutexLock lock(&mutex_);
+  running_inline_ = false;
+  woken_ |= wakes;
+  if (idle_ && !wakes) return true;
+  lock.Release();
+  changed_.SignalAll();
+  return true;
+}
+
 void WatchInbox::WakeIfFilled(InlinePolicy /*policy*/) { changed_.SignalAll(); }
 
 void WatchInbox::PushAttach(AttachSource attach) {
@@ -77,8 +93,11 @@ WatchInbox::Contents WatchInbox::Take() {
 
 void WatchInbox::Wait(TimePoint deadline) {
   absl::MutexLock lock(&mutex_);
+  idle_ = true;
   while (contents_.empty() && !woken_ && changed_.WaitUntil(mutex_, deadline)) {
   }
+  idle_ = false;
+  while (running_inline_) changed_.Wait(mutex_);
   woken_ = false;
 }
 

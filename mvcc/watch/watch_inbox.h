@@ -8,6 +8,7 @@
 // single consumer.
 
 #include <absl/base/thread_annotations.h>
+#include <absl/functional/function_ref.h>
 #include <absl/synchronization/mutex.h>
 
 #include <cstdint>
@@ -60,6 +61,9 @@ class WatchInbox final : private WakeupBatch::Target {
   // Wakes the stage. If `watched` is false, meaning that no stream is open, it does so only once
   // the queued events are large enough to be worth freeing.
   void Flush(bool watched);
+  // If the consumer is in Wait, calls `work` in its place and returns true. The consumer stays in
+  // Wait meanwhile, so its state needs no lock. `work` returns whether the consumer must wake up.
+  bool RunInline(absl::FunctionRef<bool()> work);
   void PushAttach(AttachSource attach);
   void PushRequest(WatchRequest request);
 
@@ -88,6 +92,8 @@ class WatchInbox final : private WakeupBatch::Target {
   int64_t event_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t batches_dropped_ ABSL_GUARDED_BY(mutex_) = 0;
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
+  bool idle_ ABSL_GUARDED_BY(mutex_) = false;  // The consumer is waiting for input.
+  bool running_inline_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum::mvcc

@@ -11,6 +11,10 @@ namespace {
 // Limits per Step: the events delivered, and the bytes read from the store for a spill.
 constexpr int64_t kEventsPerStep = 2000;
 constexpr int64_t kSpillReadBytes = 1 << 20;
+// Limits of delivery on the store's thread: the events and their recipients together, and the
+// number of all watchers, which bounds the cost of counting the recipients.
+constexpr int64_t kInlineCost = 32;
+constexpr int64_t kInlineWatchers = 1024;
 
 }  // namespace
 
@@ -42,12 +46,45 @@ std::unique_ptr<WatchStream> WatchStage::NewStream(WatchSink* sink) {
   return NewWatchStream(sink, &inbox_);
 }
 
-StatusOr<TimePoint> WatchStage::Step(TimePoint now) {
-  if (work_.inputs.empty() && (work_.requests.empty() || source_ == nullptr)) {
-    WatchInbox::Contents taken = inbox_.Take();
-    work_.inputs = std::move(taken.inputs);
-    std::move(taken.requests.begin(), taken.requests.end(), std::back_inserter(work_.requests));
+void WatchStage::Flush() {
+  const bool watched = streams_count_.load() > 0;
+  const bool few = watched && watchers_count_.load() <= kInlineWatchers;
+  if (!few || !inbox_.RunInline([this] { return DeliverInline(); })) inbox_.Flush(watched);
+}
+
+bool WatchStage::DeliverInline() {
+  if (source_ == nullptr || !work_.empty()) return true;
+  TakeInbox();
+  int64_t budget = kInlineCost;
+  while (!work_.inputs.empty() && IsCheap(work_.inputs.front(), &budget)) {
+    CHECK_OK(Handle(std::get<EventBatch>(work_.inputs.front())).status());
+    work_.inputs.pop_front();
   }
+  slow_count_.store(std::ssize(unsynced_) + victims_);
+  return !work_.empty();
+}
+
+bool WatchStage::IsCheap(const WatchInput& input, int64_t* budget) {
+  const auto* const batch = std::get_if<EventBatch>(&input);
+  if (batch == nullptr || batch->compacted) return false;
+  *budget -= std::ssize(batch->events);
+  for (auto event = batch->events.begin(); event != batch->events.end() && *budget >= 0; ++event) {
+    const PreparedEvent prepared(*event, *source_);
+    synced_.ForEachMatching(prepared.key(), [&](const Watcher& watcher) {
+      *budget = watcher.prev_kv && prepared.lacks_previous() ? -1 : *budget - 1;
+    });
+  }
+  return *budget >= 0;
+}
+
+void WatchStage::TakeInbox() {
+  WatchInbox::Contents taken = inbox_.Take();
+  work_.inputs.swap(taken.inputs);
+  std::move(taken.requests.begin(), taken.requests.end(), std::back_inserter(work_.requests));
+}
+
+StatusOr<TimePoint> WatchStage::Step(TimePoint now) {
+  if (work_.inputs.empty() && (work_.requests.empty() || source_ == nullptr)) TakeInbox();
   RETURN_IF_ERROR(HandleInputs());
   if (source_ == nullptr) return work_.inputs.empty() ? TimePoint::max() : now;
   // Requests run after the batches that were queued with them, so a progress request that follows
@@ -71,6 +108,8 @@ WatchStats WatchStage::stats() const {
 Status WatchStage::HandleInputs() {
   int64_t budget = kEventsPerStep;
   while (!work_.inputs.empty() && budget > 0) {
+    // Each event loop is woken once, however many of its streams receive the input.
+    const WakeupBatch sinks;
     StatusOr<int64_t> cost =
         std::visit([this](auto& input) { return Handle(input); }, work_.inputs.front());
     if (!cost.ok()) return cost.status();
@@ -141,8 +180,6 @@ Status WatchStage::Notify(const EventBatch& batch) {
   CHECK_GT(batch.revision, delivered_revision()) << "event batches out of order";
   RETURN_IF_ERROR(Collect(batch, synced_));
   set_delivered(batch.revision);
-  // Each event loop is woken once, however many of its streams receive the revision.
-  const WakeupBatch sinks;
   for (Watcher* watcher : std::exchange(touched_, {})) {
     watcher->min_revision = batch.revision + 1;
     SendCollected(*watcher, batch.revision);

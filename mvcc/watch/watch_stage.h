@@ -27,7 +27,7 @@ class WatchStage final : public WatchableStore {
   WatchStage(Random* random, const WatchOptions& options);
 
   void Publish(EventBatch batch) override { inbox_.PushBatch(std::move(batch)); }
-  void Flush() override { inbox_.Flush(/*watched=*/streams_count_.load() > 0); }
+  void Flush() override;
   void Attach(std::shared_ptr<const WatchSource> source) override;
   std::unique_ptr<WatchStream> NewStream(WatchSink* sink) override;
   StatusOr<TimePoint> Step(TimePoint now) override;
@@ -51,6 +51,11 @@ class WatchStage final : public WatchableStore {
   };
 
   // Inputs from the apply stage.
+  void TakeInbox();
+  // Delivers batches on the store's thread while that is cheap. Returns true if work remains.
+  bool DeliverInline();
+  // Returns true if `input` needs no read of the store and fits in `*budget`, which it reduces.
+  bool IsCheap(const WatchInput& input, int64_t* budget);
   Status HandleInputs();
   StatusOr<int64_t> Handle(EventBatch& batch);
   StatusOr<int64_t> Handle(Spill& spill);
@@ -104,7 +109,7 @@ class WatchStage final : public WatchableStore {
   std::atomic<int64_t> slow_count_{0};
   std::atomic<int64_t> events_sent_{0};
 
-  // Accessed only by the stage's thread.
+  // Accessed only by the stage's thread, or by DeliverInline while that thread waits.
   std::shared_ptr<const WatchSource> source_;
   WatchInbox::Contents work_;
   std::map<const WatchStreamCore*, std::shared_ptr<WatchStreamCore>> streams_;

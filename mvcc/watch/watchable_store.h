@@ -28,7 +28,8 @@
 //      from the store, in one scan for all synced watches.
 //
 // Attach and Publish run on the apply thread, and Step and Wait on the stage's thread. NewStream,
-// Wake, the accessors and WatchStream's methods are thread-safe.
+// Wake, the accessors and WatchStream's methods are thread-safe. While that thread is in Wait,
+// Flush delivers small batches itself, unless they need a read of the store.
 //
 // The stage only decides which watch receives which event. All responses refer to the same encoded
 // row, and the event loop of each stream's connection frames and sends them.

@@ -43,7 +43,9 @@ bool ApplyStage::Step(Wait wait) {
 }
 
 void ApplyStage::RunInline(std::vector<Task> tasks) {
+  running_inline_ = true;
   Work(std::move(tasks));
+  running_inline_ = false;
   if (held_up_) inbox_.Wake();  // The stage's thread is sleeping without a retry deadline.
 }
 
@@ -146,7 +148,10 @@ void ApplyStage::Commit() {
   if (!batch_.conf_changes.empty()) {
     position.conf_state = EncodeConfStateJson(options_.membership->conf_state());
   }
+  // An event loop is woken once, for both the watch events and the responses.
+  if (!running_inline_) wakeups_.emplace();
   const Status status = options_.store->Get()->Commit(position);
+  if (!status.ok()) wakeups_.reset();
   if (mvcc::MayRepeat(status)) return HoldUp(status);
   if (!status.ok()) Fatal("failed to commit to the backend", {{"error", status}});
   GoOn();
@@ -195,6 +200,7 @@ void ApplyStage::Finish() {
   if (!batch.raise_no_space.empty()) output_.raise_no_space(std::move(batch.raise_no_space));
   const std::vector<WaitList::SlowCall> slow = options_.wait_list->Complete(batch.results);
   options_.read_index->OnApplied(batch_index_);
+  wakeups_.reset();
   if (batch.compacted) output_.on_compaction();
   if (batch.cluster_version_set) options_.snapshots->OnClusterVersion();
   options_.snapshots->OnCommitted(batch_index_, batch_term_, std::exchange(batch_bytes_, 0));

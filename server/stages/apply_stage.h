@@ -16,6 +16,7 @@
 
 #include <atomic>
 #include <functional>
+#include <optional>
 #include <variant>
 #include <vector>
 
@@ -129,6 +130,8 @@ class ApplyStage : public Stage {
   raft::SnapshotPtr installing_;  // The snapshot to retry, or null for a batch.
   std::vector<Task> waiting_;     // Tasks queued after the one to retry.
   TimePoint retry_at_;
+  bool running_inline_ = false;         // The calling thread has its own WakeupBatch.
+  std::optional<WakeupBatch> wakeups_;  // Exists from a commit until its results are delivered.
   bool commit_wanted_ = false;
   AppliedBatch batch_;  // Applied but not yet committed to the store.
   Index batch_index_;

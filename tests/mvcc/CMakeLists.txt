@@ -6,6 +6,7 @@ kvorum_test(watch_test PROGRAM mvcc_tests
     watch/interval_tree_test.cc
     watch/watch_catch_up_test.cc
     watch/watch_inbox_test.cc
+    watch/watch_inline_test.cc
     watch/watch_progress_test.cc
     watch/watch_property_test.cc
     watch/watch_resume_test.cc
