@@ -3,7 +3,8 @@
 # The parts that run in a member are one library, so that small features share a unity batch. The
 # parts that the tools need too are libraries of their own, in the subfolders.
 kvorum_library(kvorum_features
-  COLD_FOLDERS backup console health join leadership lease_keys maintenance relay traffic usage
+  COLD_FOLDERS
+    backup console health join leadership lease_keys maintenance recovery relay traffic usage
   SOURCES
     backup/open_target.cc
     backup/status.cc
@@ -86,6 +87,8 @@ kvorum_library(kvorum_features
     lease_keys/lease_keys_service.cc
     traffic/history.cc
     traffic/traffic_service.cc
+    recovery/comparison.cc
+    recovery/quorum_recovery.cc
     relay/member_environment.cc
     relay/methods.cc
     relay/protocol.cc

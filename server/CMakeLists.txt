@@ -56,6 +56,7 @@ kvorum_library(kvorum_server
     bootstrap/etcd_directory.cc
     bootstrap/etcd_files.cc
     bootstrap/force_new_cluster.cc
+    bootstrap/forced_snapshot.cc
     bootstrap/has_member.cc
     bootstrap/incomplete_backend.cc
     bootstrap/member_directories.cc

@@ -46,7 +46,7 @@ void ExitOnLostEntries(std::string_view cause, log::Fields fields) {
                ". Keep it stopped, because its vote could discard committed writes, and do not "
                "delete its data. If a copy of this member is running, stop the copy. If the other "
                "members have a quorum, remove this member, move its data directory aside, and add "
-               "it again; otherwise see docs/replace-member.md#recover-from-quorum-loss"),
+               "it again; otherwise see docs/quorum-loss.md"),
         fields);
 }
 

@@ -14,6 +14,7 @@ kvorum_library(kvorum_startup COLD
     init_daemon.cc
     memory_lock.cc
     preflight.cc
+    recovery_restart.cc
     release_pages.cc
     restart.cc
     signals.cc

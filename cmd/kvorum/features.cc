@@ -28,6 +28,7 @@
 #include "features/prefix_quota/prefix_quota_check.h"
 #include "features/traffic/traffic_service.h"
 #include "features/usage/usage_service.h"
+#include "mvcc/backend/corruption.h"
 #include "server/bootstrap/has_member.h"
 #include "server/datadir/state_file.h"
 #include "server/discovery/find_cluster.h"
@@ -72,7 +73,7 @@ bool IsFinalRemoval(const Status& status) { return join::IsRemovalByOperator(sta
 
 Features::Features(const flags::Outcome& flags, server::peer::Transport* peers,
                    health::CertificateSource certificates)
-    : flags_(flags), certificates_(std::move(certificates)), relay_(peers) {
+    : flags_(flags), certificates_(std::move(certificates)), relay_(peers), recovery_(peers) {
   if (flags.join.enabled) join_port_.emplace(peers);
 }
 
@@ -85,6 +86,19 @@ Status Features::Prepare(const server::Config& config) {
       .defer_local_errors = !flags_.backup.url.empty() && server::HasMember(config, PosixEnv())};
   ASSIGN_OR_RETURN(backup_target_, backup::OpenBackupTarget(flags_.backup, access));
   return absl::OkStatus();
+}
+
+Status Features::Recover(const recovery::ConfirmedRecovery& confirmed, const server::Config& config,
+                         const server::Dependencies& deps) {
+  // These refer to the previous run. Damage now fails the recovery or the start instead.
+  mvcc::SetCorruptionHandler(nullptr);
+  server::SetDamageListener({}, "");
+  return recovery_.Execute(confirmed, config, deps, [&] {
+    return backup::LeaveTimeline(*deps.env, server::DataPaths::Of(config),
+                                 backup_target_ != nullptr)
+               ? absl::OkStatus()
+               : absl::InternalError("cannot write member/BACKUP; see the server's log");
+  });
 }
 
 StatusOr<std::unique_ptr<server::EtcdServer>> Features::OpenMember(
@@ -163,6 +177,16 @@ Status Features::Attach(const server::ExtensionHost& host) {
   host.extensions.Add(
       std::make_unique<health::IneffectiveSettings>(flags_.doubts, host.conditions));
   return absl::OkStatus();
+}
+
+std::unique_ptr<server::LocalRequestListener> Features::ListenForRecovery(
+    const std::function<void(recovery::ConfirmedRecovery)>& on_confirmed) {
+  recovery_.Attach(host_.value());
+  return std::make_unique<server::LocalRequestListener>(
+      server::DataPaths::Of(host_->server.config()).member,
+      [this, on_confirmed](const auto& request) {
+        if (auto confirmed = recovery_.Confirm(request)) on_confirmed(*std::move(confirmed));
+      });
 }
 
 void Features::Register(api::Registry& registry) {

@@ -13,6 +13,7 @@
 #include "features/health/diagnostics_service.h"
 #include "features/join/transport_port.h"
 #include "features/prefix_quota/prefix_quotas.h"
+#include "features/recovery/quorum_recovery.h"
 #include "features/relay/relay.h"
 #include "server/datadir/local_request.h"
 #include "server/etcdserver/etcd_server.h"
@@ -47,11 +48,17 @@ class Features {
 
   // Checks the settings and opens the backup's target. It writes no member data.
   Status Prepare(const server::Config& config);
+  // Executes a recovery that was confirmed during the member's previous run in this process.
+  Status Recover(const recovery::ConfirmedRecovery& confirmed, const server::Config& config,
+                 const server::Dependencies& deps);
   // Opens the member and attaches the features. If --auto-join has to wait, it calls
   // `release_ports`, and serves the client URLs itself until it returns.
   StatusOr<std::unique_ptr<server::EtcdServer>> OpenMember(
       const server::Config& config, const server::Dependencies& deps,
       const std::function<void()>& release_ports);
+  // Serves `kvorumutl recover-quorum` while the result lives. The member must start next.
+  std::unique_ptr<server::LocalRequestListener> ListenForRecovery(
+      const std::function<void(recovery::ConfirmedRecovery)>& on_confirmed);
   // The value of FrontEndOptions::extend.
   void Register(api::Registry& registry);
   // These follow FrontEnd::Start and precede FrontEnd::Shutdown.
@@ -71,6 +78,7 @@ class Features {
   const flags::Outcome& flags_;
   const health::CertificateSource certificates_;
   relay::Relay relay_;
+  recovery::QuorumRecovery recovery_;
   std::optional<join::TransportPort> join_port_;   // Empty without --auto-join.
   std::unique_ptr<backup::Target> backup_target_;  // Null without --backup-url.
   // The request that has created this member from the backup, until the member serves.

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "api/api.h"
@@ -36,6 +37,7 @@
 #include "cmd/kvorum/init_daemon.h"
 #include "cmd/kvorum/memory_lock.h"
 #include "cmd/kvorum/preflight.h"
+#include "cmd/kvorum/recovery_restart.h"
 #include "cmd/kvorum/release_pages.h"
 #include "cmd/kvorum/restart.h"
 #include "cmd/kvorum/signals.h"
@@ -220,7 +222,8 @@ int ReportPreflight(const flags::Outcome& outcome) {
 // Serves clients once the member is ready, and returns like Serve. A member that loses a directory
 // before then serves them too, so that its data can be saved.
 StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, Features& features,
-                           const server::DirectoryGuard& guard, StopSignals& signals) {
+                           const server::DirectoryGuard& guard, StopSignals& signals,
+                           RecoveryRestart& restart) {
   const bool ready = member.WaitReady();
   if (!ready && !guard.lost()) return 0;
   RETURN_IF_ERROR(front.Start(&member));
@@ -230,6 +233,7 @@ StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, Feature
   if (ready) {
     LOG_INFO("ready to serve client requests");
     NotifyInitDaemon();
+    restart.OnReady(member);
     if (!member.config().memory_mlock) ReleaseStartPages();
   }
   const int signal = signals.Wait();
@@ -240,9 +244,11 @@ StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, Feature
   return signal;
 }
 
-// Serves until a signal arrives and returns its number. Returns 0 if the member stops by itself.
+// Serves until a signal arrives and returns its number. Returns 0 if the member stops by itself,
+// or for a recovery. That is left in `restart`, and the next call executes it.
 StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
-                    const std::vector<std::string>& args, StopSignals& signals) {
+                    const std::vector<std::string>& args, StopSignals& signals,
+                    RecoveryRestart& restart) {
   const server::discovery::Options& discovery = flags.discovery;
   // This comes first, because automatic TLS writes to the data directory.
   RETURN_IF_ERROR(server::CheckClusterExists(config, PosixEnv()));
@@ -261,8 +267,11 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
                                config.peer_tls, "peer-"));
   Features features(flags, peers.get(), [&expiry] { return expiry.Certificates(); });
   front_options.extend = [&features](api::Registry& registry) { features.Register(registry); };
-  ASSIGN_OR_RETURN(std::unique_ptr<api::FrontEnd> front,
-                   NamingFlags(api::FrontEnd::Listen(front_options), config.client_tls, ""));
+  std::unique_ptr<api::FrontEnd> front;
+  if (restart.probes == nullptr) {
+    ASSIGN_OR_RETURN(front,
+                     NamingFlags(api::FrontEnd::Listen(front_options), config.client_tls, ""));
+  }
   // Invalid settings must fail the start before any member data is written.
   ASSIGN_OR_RETURN(const server::CompactionRetention retention, CheckMemberSettings(config));
   RETURN_IF_ERROR(features.Prepare(config));
@@ -289,18 +298,36 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
                                              .memory = &memory,
                                              .peers = peers.get(),
                                              .on_end = on_removed};
+  if (restart.confirmed) {
+    config.force_new_cluster = false;  // It would override a refusal.
+    const Status recovered = features.Recover(*restart.confirmed, config, dependencies);
+    if (!recovered.ok()) restart.Fail(recovered);
+  }
+  const auto release_ports = [&] {
+    front.reset();
+    restart.probes.reset();
+  };
   ASSIGN_OR_RETURN(const std::unique_ptr<server::EtcdServer> opened,
-                   features.OpenMember(config, dependencies, [&front] { front.reset(); }));
+                   features.OpenMember(config, dependencies, release_ports));
   if (front == nullptr) {
-    ASSIGN_OR_RETURN(front, api::FrontEnd::Listen(front_options));
+    ASSIGN_OR_RETURN(front, api::FrontEnd::Listen(front_options, restart.probes.get()));
   }
   // Before this point, corruption fails the start with an error instead.
   mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
   AttachToGuard(*guard, *opened, directories, flags.expect_rollback);
   server::Server& member = *opened;
+  std::optional<recovery::ConfirmedRecovery> confirmed;
+  auto requests = features.ListenForRecovery([&](recovery::ConfirmedRecovery recovery) {
+    confirmed = std::move(recovery);
+    opened->CancelWaitReady();
+    signals.Release();
+  });
   member.Start();
   front->ServeMetrics(&member);
-  StatusOr<int> signal = ServeClients(member, *front, features, *guard, signals);
+  StatusOr<int> signal = ServeClients(member, *front, features, *guard, signals, restart);
+  requests.reset();
+  restart.confirmed = signal.ok() && *signal == 0 ? confirmed : std::nullopt;
+  if (restart.confirmed) restart.ServeProbes(config, *front);
   LOG_INFO("closing etcd server", {"name", config.name}, {"data-dir", config.data_dir});
   front->Shutdown(config.request_timeout());
   RecordReplacedMemberDir(*directories, member.member_id(), flags.expect_rollback);
@@ -308,6 +335,7 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   member.Stop();
   front->Join();
   if (removed) {
+    restart.Fail(absl::AbortedError("the cluster has removed this member"));
     RETURN_IF_ERROR(features.OnRemoved(config, env));
   } else {
     features.OnStopped();
@@ -345,10 +373,12 @@ int Main(int argc, char** argv) {
     if (const Status locked = LockMemory(); !locked.ok()) return FailStart(locked);
   }
   StatusOr<int> ended = EXIT_FAILURE;
-  {
+  RecoveryRestart restart;
+  do {
     StopSignals signals;
-    ended = Serve(config, outcome, args, signals);
-  }
+    ended = Serve(config, outcome, args, signals, restart);
+    if (!ended.ok()) restart.Fail(WithContext(ended.status(), "the member failed to start"));
+  } while (restart.confirmed);
   if (IsFinalRemoval(ended.status())) {
     LOG_WARN("exiting", {"error", ended.status()});
     return EXIT_SUCCESS;

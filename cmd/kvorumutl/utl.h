@@ -10,6 +10,7 @@
 //   export             Writes a data directory in which etcd can continue (kvorumutl only).
 //   snapshot save      Writes a snapshot from a data directory (kvorumutl only).
 //   check              Finds damage in a data directory (kvorumutl only).
+//   recover-quorum     Makes a running server continue alone (kvorumutl only).
 //   usage              Shows which prefixes and keys fill a snapshot (kvorumutl only).
 //   backup list        Shows what a continuous backup can restore (kvorumutl only).
 //   backup verify      Restores such a backup and compares recorded hashes (kvorumutl only).

@@ -17,11 +17,11 @@ using enum Unready;
 constexpr Fault kFaults[] = {
   // The quorum and the members.
   {.code = "no-quorum", .severity = kCritical,
-   .page = "docs/replace-member.md#recover-from-quorum-loss",
+   .page = "docs/quorum-loss.md",
    .meaning = "No member that responds can complete a linearizable read, or too few members can "
               "write to their disks.",
    .remedy = "Start the stopped members, and check the network between their peer URLs. Only if a "
-             "majority is permanently lost, recover from a surviving member or a backup.",
+             "majority is permanently lost, run `kvorumutl recover-quorum` on a survivor's host.",
    .unready = kYes, .metric = "etcd_server_has_leader",
    .other_alerts = "etcdNoLeader etcdInsufficientMembers"},
   {.code = "quorum-at-risk", .severity = kWarning,

@@ -579,11 +579,10 @@ std::string_view NextStep(Reason reason) {
     case Reason::kNoLeader:
       return "if this persists, start the other members and check that they can reach each other";
     case Reason::kQuorumLost:
-      return "bring back the lost data directories if they still exist. Otherwise stop all "
-             "survivors, delete none of their data, and compare their last entries with "
-             "`kvorumutl check`. Start the one with the highest term, and then the highest index, "
-             "once with --force-new-cluster; members without data then join by themselves. Writes "
-             "that only the lost members had are lost; see docs/auto-join.md#quorum-loss";
+      return "bring back the lost data directories if they still exist. Otherwise keep the "
+             "survivors running, and run `kvorumutl recover-quorum --data-dir DIR` on the host of "
+             "one; members without data then join by themselves. Writes that only the lost members "
+             "had are lost; see docs/quorum-loss.md";
     case Reason::kClusterExists:
       return "check that the volumes of all members are mounted, restart the members that started "
              "without them, and start the others; only if all data is lost, run `kvorumutl "

@@ -34,23 +34,6 @@ StatusOr<raftpb::ConfChange> ParseChange(const LogEntry& entry) {
   return change;
 }
 
-// Drops an uncommitted removal of this member, together with all later entries.
-Status DropOwnRemoval(const ForceDeps& deps, Index commit, std::vector<LogEntry>* entries) {
-  for (size_t i = 0; i < entries->size(); ++i) {
-    const LogEntry& entry = (*entries)[i];
-    if (entry.index <= commit || entry.type != EntryType::kConfChange) continue;
-    ASSIGN_OR_RETURN(const raftpb::ConfChange change, ParseChange(entry));
-    if (change.type() != raftpb::ConfChangeRemoveNode) continue;
-    if (change.node_id() != deps.self.value()) continue;
-    LOG_INFO("discarding uncommitted WAL entries", {"entry-index", entry.index.value()},
-             {"commit-index-from-wal", commit.value()},
-             {"number-of-discarded-entries", entries->size() - i});
-    entries->resize(i);
-    break;
-  }
-  return absl::OkStatus();
-}
-
 // Applies the configuration changes in `entries` to `members`, as the apply stage would.
 Status ApplyChanges(std::span<const LogEntry> entries, MemberTable* members) {
   for (const LogEntry& entry : entries) {
@@ -60,28 +43,6 @@ Status ApplyChanges(std::span<const LogEntry> entries, MemberTable* members) {
     if (members->Refusal(change, context) == Error::kOk) members->Change(change, context);
   }
   return absl::OkStatus();
-}
-
-// Returns the changes that leave this member as the only voter. It is added or promoted first, so
-// that there is always a voter.
-std::vector<raftpb::ConfChange> ChangesToSingleMember(const ForceDeps& deps) {
-  std::vector<raftpb::ConfChange> changes;
-  const auto self = deps.members.members.find(deps.self);
-  if (self == deps.members.members.end()) {
-    const MemberInfo member{
-        .id = deps.self, .name = {}, .peer_urls = deps.peer_urls, .client_urls = {}};
-    changes.push_back(AddVoter(deps.self, EncodeMemberJson(member)));
-  } else if (self->second.is_learner) {
-    changes.push_back(AddVoter(deps.self, EncodePromoteContext(deps.self)));
-  }
-  for (const auto& [id, member] : deps.members.members) {
-    if (id == deps.self) continue;
-    raftpb::ConfChange change;
-    change.set_type(raftpb::ConfChangeRemoveNode);
-    change.set_node_id(id.value());
-    changes.push_back(std::move(change));
-  }
-  return changes;
 }
 
 // Checks that the apply stage will accept every change. A rejected one could leave no voter.
@@ -140,18 +101,55 @@ std::vector<LogEntry> ToEntries(const std::vector<raftpb::ConfChange>& changes, 
 
 }  // namespace
 
+Status DropOwnRemoval(MemberId self, Index commit, std::vector<LogEntry>* entries) {
+  for (size_t i = 0; i < entries->size(); ++i) {
+    const LogEntry& entry = (*entries)[i];
+    if (entry.index <= commit || entry.type != EntryType::kConfChange) continue;
+    ASSIGN_OR_RETURN(const raftpb::ConfChange change, ParseChange(entry));
+    if (change.type() != raftpb::ConfChangeRemoveNode) continue;
+    if (change.node_id() != self.value()) continue;
+    LOG_INFO("discarding uncommitted WAL entries", {"entry-index", entry.index.value()},
+             {"commit-index-from-wal", commit.value()},
+             {"number-of-discarded-entries", entries->size() - i});
+    entries->resize(i);
+    break;
+  }
+  return absl::OkStatus();
+}
+
+StatusOr<std::vector<raftpb::ConfChange>> ChangesToSingleMember(
+    MemberId self, const MemberTable& table, const std::vector<std::string>& peer_urls) {
+  std::vector<raftpb::ConfChange> changes;
+  const auto own = table.members.find(self);
+  if (own == table.members.end()) {
+    const MemberInfo member{.id = self, .name = {}, .peer_urls = peer_urls, .client_urls = {}};
+    changes.push_back(AddVoter(self, EncodeMemberJson(member)));
+  } else if (own->second.is_learner) {
+    changes.push_back(AddVoter(self, EncodePromoteContext(self)));
+  }
+  for (const auto& [id, member] : table.members) {
+    if (id == self) continue;
+    raftpb::ConfChange change;
+    change.set_type(raftpb::ConfChangeRemoveNode);
+    change.set_node_id(id.value());
+    changes.push_back(std::move(change));
+  }
+  RETURN_IF_ERROR(CheckChanges(changes, table));
+  return changes;
+}
+
 Status ForceNewCluster(ForceDeps deps, wal::Wal& wal, wal::Replay* replay) {
   std::vector<LogEntry>& log = replay->entries;
   const Index former_commit = replay->hard_state.commit;
   const Index committed = std::max(former_commit, deps.applied.index);
-  RETURN_IF_ERROR(DropOwnRemoval(deps, committed, &log));
+  RETURN_IF_ERROR(DropOwnRemoval(deps.self, committed, &log));
   const auto unapplied = std::span(log).subspan(deps.applied.index - deps.start.index);
   const auto uncommitted = unapplied.subspan(committed - deps.applied.index);
   RETURN_IF_ERROR(ApplyChanges(unapplied.first(committed - deps.applied.index), &deps.members));
   MemberTable former = deps.members;
   RETURN_IF_ERROR(ApplyChanges(uncommitted, &deps.members));
-  const std::vector<raftpb::ConfChange> changes = ChangesToSingleMember(deps);
-  RETURN_IF_ERROR(CheckChanges(changes, deps.members));
+  ASSIGN_OR_RETURN(const auto changes,
+                   ChangesToSingleMember(deps.self, deps.members, deps.peer_urls));
   // The member may be alone only once its uncommitted changes are committed.
   const bool has_uncommitted_change = std::ranges::any_of(
       uncommitted, [](const LogEntry& entry) { return entry.type == EntryType::kConfChange; });

@@ -45,6 +45,13 @@ struct ForceDeps {
   std::vector<std::string> peer_urls;
 };
 
+// Drops an uncommitted removal of this member, together with all later entries.
+Status DropOwnRemoval(MemberId self, Index commit, std::vector<LogEntry>* entries);
+// Returns valid changes that leave this member as the only voter. It is added or promoted first, so
+// that there is always a voter.
+StatusOr<std::vector<raftpb::ConfChange>> ChangesToSingleMember(
+    MemberId self, const MemberTable& table, const std::vector<std::string>& peer_urls);
+
 // Appends the changes to `wal`, syncs it, and updates `replay` to match. FailedPrecondition and
 // DataLoss are returned before anything is written. After a WAL error, the state is undefined.
 // REQUIRES: `wal` is open for writing, `replay` was read from it, and PlanStart has found

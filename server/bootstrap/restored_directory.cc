@@ -52,16 +52,6 @@ Status ForgetHeldVersion(mvcc::Backend& backend) {
   return absl::OkStatus();
 }
 
-// Writes the same records as `snapshot restore --bump-revision --mark-compacted`.
-void BumpRevision(Revision revision, mvcc::Batch& batch, mvcc::Counters* counters) {
-  const std::string key = mvcc::EncodeRowKey({revision});
-  batch.Put(mvcc::Bucket::kKey, key, "");
-  batch.Put(mvcc::Bucket::kMeta, mvcc::kScheduledCompactKey, key);
-  counters->current_revision = revision;
-  ++counters->key_rows;
-  counters->size_in_use_bytes += mvcc::LogicalRowBytes(key.size(), 0);
-}
-
 // Replaces the imported membership and applied position with the new cluster's. Keeps the rest.
 Status Adjust(const std::vector<raftpb::ConfChange>& additions, const wal::WalSnapshot& start,
               MemberId self, const RestoreChanges& changes,
@@ -81,6 +71,15 @@ Status Adjust(const std::vector<raftpb::ConfChange>& additions, const wal::WalSn
 }
 
 }  // namespace
+
+void BumpRevision(Revision revision, mvcc::Batch& batch, mvcc::Counters* counters) {
+  const std::string key = mvcc::EncodeRowKey({revision});
+  batch.Put(mvcc::Bucket::kKey, key, "");
+  batch.Put(mvcc::Bucket::kMeta, mvcc::kScheduledCompactKey, key);
+  counters->current_revision = revision;
+  ++counters->key_rows;
+  counters->size_in_use_bytes += mvcc::LogicalRowBytes(key.size(), 0);
+}
 
 std::optional<std::vector<raftpb::ConfChange>> ParseFounders(std::span<const LogEntry> entries) {
   std::vector<raftpb::ConfChange> additions;

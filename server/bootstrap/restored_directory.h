@@ -59,4 +59,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions,
     const RestoreChanges& changes = {});
 
+// Writes the same records as `snapshot restore --bump-revision --mark-compacted`.
+void BumpRevision(Revision revision, mvcc::Batch& batch, mvcc::Counters* counters);
+
 }  // namespace kvorum::server

@@ -12,6 +12,7 @@
 #include "server/apply/older_requests.h"
 #include "server/auth/auth_store.h"
 #include "server/auth/forwarded_credential.h"
+#include "server/bootstrap/forced_snapshot.h"
 #include "server/caller.h"
 #include "server/exit_on_corruption.h"
 #include "server/metrics.h"
@@ -283,6 +284,13 @@ void PeerService::NormalizeMemberChange(LogEntry* entry) const {
 
 bool PeerService::Receive(raft::Message message) {
   if (deps_.directories->IgnoresMessagesOf(message.from)) return true;
+  // A forced snapshot cannot remove members that this one never knew. Raft's response would tell
+  // them the new term, with which they could depose the leader.
+  const uint64_t term = message.term.value();
+  if (term != 0 && term + kRecoveryJump / 2 < deps_.raft->term().value() &&
+      !deps_.membership->Find(message.from)) {
+    return true;
+  }
   if (DropWhatIsRefused(message)) return true;
   if (message.type == raft::MessageType::kProp) {
     for (LogEntry& entry : std::exchange(message.entries, {})) {

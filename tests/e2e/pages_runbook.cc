@@ -145,7 +145,7 @@ TEST_F(PagesRunbook, RecoverFromQuorumLoss) {
   for (size_t i = 0; i < 5; ++i) cluster.StartMember(i, "new");
   await(lost[0], "quorum_lost");
 
-  const std::vector<std::string> steps = Blocks("replace-member.md", "Recover from quorum loss");
+  const std::vector<std::string> steps = Blocks("quorum-loss.md", "Recover by hand");
   ASSERT_EQ(steps.size(), 4u) << "compare, its output, move aside, force";
   const auto on_host = [&](size_t i, std::string commands) {
     ReplaceAll(&commands, "/var/lib/kvorum/data", cluster.data_dir(i));

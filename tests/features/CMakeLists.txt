@@ -35,6 +35,10 @@ kvorum_test(feature_services_test PROGRAM api_tests
     lease_keys/lease_keys_service_test.cc
   DEPS kvorum_api_testing kvorum_features
   LABELS unit asan)
+kvorum_test(quorum_recovery_test PROGRAM features_tests
+  SOURCES recovery/comparison_test.cc
+  DEPS kvorum_features
+  LABELS unit asan)
 kvorum_test(join_port_test PROGRAM network_tests
   SOURCES join/join_port_test.cc
   DEPS kvorum_features

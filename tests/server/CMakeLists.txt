@@ -124,6 +124,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
   SOURCES
     authentication_test.cc
     bootstrap/force_new_cluster_test.cc
+    bootstrap/forced_snapshot_test.cc
     bootstrap/older_backend_test.cc
     cluster_leases_test.cc
     cluster_members_test.cc
@@ -131,6 +132,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     cluster_test.cc
     cluster_transfer_test.cc
     corruption/cluster_corruption_test.cc
+    datadir/local_request_test.cc
     etcdserver/store_exchange_test.cc
     five_members_test.cc
     log_catch_up_test.cc
@@ -141,6 +143,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
   TIMEOUT 600
   SLOW_CASES
     ForceNewClusterCrashTest.PowerCutsLeaveADirectoryThatStarts
+    ForcedSnapshotTest.ACrashAtAnyStepLeavesAllOrNothing
     SnapshotTest.PowerCutsDuringTheInstallation
     StoreExchangeTest.PowerLossAtAnyPointNeedsNoExtraSpace)
 # Runs 100 rounds of load, power cut and recovery.

@@ -33,9 +33,9 @@ std::optional<std::string> ParseTimelineFile(const std::string& text) {
 
 }  // namespace
 
-void LeaveTimeline(Env& env, const server::DataPaths& paths, bool has_backup) {
+bool LeaveTimeline(Env& env, const server::DataPaths& paths, bool has_backup) {
   server::StateFile file(env, paths.member, kTimelineFile);
-  if (has_backup || file.Exists()) file.TryWrite(kStartNewTimeline);
+  return !(has_backup || file.Exists()) || file.TryWrite(kStartNewTimeline);
 }
 
 TimelineFinder::TimelineFinder(const LocalMember& member, HistoryMatcher& matcher)

@@ -21,7 +21,8 @@ namespace kvorum::backup {
 
 // Records that the member has rewritten its history, so that it starts a timeline even if it
 // restarts first. Does nothing unless `has_backup` is set or the member had a backup before.
-void LeaveTimeline(Env& env, const server::DataPaths& paths, bool has_backup);
+// Returns false if the record could not be written.
+bool LeaveTimeline(Env& env, const server::DataPaths& paths, bool has_backup);
 
 class TimelineFinder {
  public:

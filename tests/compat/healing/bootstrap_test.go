@@ -122,7 +122,7 @@ func TestTwoWipedMembersWaitForTheSurvivor(t *testing.T) {
 	launch(wiped...)
 	for _, m := range wiped {
 		entry := m.awaitWaiting("quorum_lost")
-		if !strings.Contains(fmt.Sprint(entry["next-step"]), "--force-new-cluster") {
+		if !strings.Contains(fmt.Sprint(entry["next-step"]), "recover-quorum") {
 			t.Errorf("the log of %s lacks the recovery steps: %v", m.Name, entry)
 		}
 	}

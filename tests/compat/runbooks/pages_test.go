@@ -133,11 +133,7 @@ func TestReplaceADeadMemberThenLoseMost(t *testing.T) {
 
 	m.Run(1, kill)
 	m.Run(2, kill)
-	steps = peers.CodeBlocks(t, "replace-member.md", "Recover from quorum loss")
-	if report := m.Run(3, steps[0]); !strings.Contains(report, "Last entry: term ") {
-		t.Errorf("the report lacks the last entry:\n%s", report)
-	}
-	m.Run(3, steps[3])
+	m.Run(3, strings.TrimSpace(peers.CodeBlocks(t, "quorum-loss.md", "Recover")[0])+" --yes")
 	expectMembers(t, m, 3, "m3")
 	m.Run(3, again("etcdctl member add m1 --peer-urls=http://10.0.0.1:2380"))
 }

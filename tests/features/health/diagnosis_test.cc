@@ -131,7 +131,7 @@ TEST_F(DiagnosisTest, QuorumLossComesFirstAndSuggestsNoReplacement) {
   EXPECT_THAT(findings_[0].summary, HasSubstr("needs 2 of its 3 voting members, and 1 responds."));
   EXPECT_THAT(findings_[1].remedy, Not(HasSubstr("replace")));
   EXPECT_EQ(WorstOf(findings_), Severity::kCritical);
-  EXPECT_THAT(findings_[0].page, HasSubstr("docs/replace-member.md"));
+  EXPECT_THAT(findings_[0].page, HasSubstr("docs/quorum-loss.md"));
   state(0).auto_join = true;
   Codes();
   EXPECT_THAT(findings_[0].page, HasSubstr("docs/auto-join.md"));

@@ -297,7 +297,7 @@ TEST_F(JoinerTest, TwoOfThreeWaitAndLogTheRecoverySteps) {
   running_ = {{1, {}}};
   cluster_.self = MemberId(0);
   StartAll({2, 3});
-  EXPECT_THAT(LogOf([this] { Run(); }), HasSubstr("--force-new-cluster"));
+  EXPECT_THAT(LogOf([this] { Run(); }), HasSubstr("recover-quorum"));
   for (const uint64_t n : {2, 3}) ExpectWaiting(n, "quorum_lost");
   running_.clear();
   Run();

@@ -1,0 +1,250 @@
+#include "features/recovery/quorum_recovery.h"
+
+#include <absl/synchronization/mutex.h>
+
+#include <future>
+#include <utility>
+
+#include "base/log/log.h"
+#include "base/serialize.h"
+#include "base/strings.h"
+#include "base/threads/notification.h"
+#include "raft/log.h"
+#include "server/bootstrap/forced_snapshot.h"
+#include "server/bootstrap/replicated_state.h"
+#include "server/etcdserver/backend_catch_up.h"
+#include "server/stages/raft_loop.h"
+
+namespace kvorum::recovery {
+namespace {
+
+constexpr char kPositionPath[] = "/kvorum/position";
+// A leader notices the loss of its quorum within two election timeouts, and its followers one later.
+constexpr int kComparisonAttempts = 5;
+
+Position WithRaftState(Position position, const server::RaftLoop& loop) {
+  position.last = loop.node().log().LastEntryId();
+  position.has_leader = loop.node().HasActiveLeader();
+  position.fenced = loop.fenced();
+  return position;
+}
+
+// Returns the members that the uncommitted entries add, as learners. They may be running.
+std::vector<server::MemberInfo> PendingMembers(const raft::RawNode& node) {
+  std::vector<server::MemberInfo> members;
+  const auto entries = node.log().Entries(node.committed() + 1, raft::Config::kNoLimit);
+  for (const LogEntry& entry : entries.value_or(std::vector<LogEntry>())) {
+    raftpb::ConfChange change;
+    if (entry.type != EntryType::kConfChange || !ParseMessage(entry.data.view(), &change)) continue;
+    const StatusOr<server::ConfChangeContext> context = server::ContextOf(change);
+    if (!context.ok() || context->member.peer_urls.empty()) continue;
+    members.emplace_back(context->member).is_learner = true;
+  }
+  return members;
+}
+
+}  // namespace
+
+// The transport shares it, and stops before the Raft loop is destroyed.
+struct QuorumRecovery::Route {
+  void Handle(const std::shared_ptr<http::Exchange>& exchange) {
+    absl::MutexLock lock(&mutex);
+    if (raft == nullptr) return exchange->Respond({.body = own.Encode()});
+    // A pair is destroyed in reverse order, so the event loop outlives the exchange.
+    raft->Run([to = std::pair(accept_loop, exchange), base = own, loop = raft](raft::RawNode&) {
+      to.first->Post([peer = to.second, body = WithRaftState(base, *loop).Encode()] {
+        peer->Respond({.body = body});
+      });
+    });
+  }
+  void Publish(const Position& position, bool recovering) {
+    absl::MutexLock lock(&mutex);
+    own = position;
+    own.recovering = recovering;
+  }
+
+  absl::Mutex mutex;
+  Position own ABSL_GUARDED_BY(mutex);
+  server::RaftLoop* raft ABSL_GUARDED_BY(mutex) = nullptr;
+  std::shared_ptr<http::IoLoop> accept_loop ABSL_GUARDED_BY(mutex);
+};
+
+QuorumRecovery::QuorumRecovery(server::peer::Transport* peers)
+    : peers_(*peers), route_(std::make_shared<Route>()) {
+  peers->Mount(kPositionPath, std::bind_front(&Route::Handle, route_));
+}
+
+void QuorumRecovery::Attach(const server::ExtensionHost& host) {
+  host_.emplace(host);
+  const std::shared_ptr<http::IoLoop>& accept_loop = peers_.accept_loop();
+  absl::MutexLock lock(&route_->mutex);
+  route_->own = {.cluster = host.server.cluster_id(), .id = host.server.member_id()};
+  route_->raft = &host.raft;
+  route_->accept_loop = accept_loop;
+}
+
+StatusOr<Comparison> QuorumRecovery::ReadLocalState() {
+  if (host_->raft.fenced()) {
+    return absl::FailedPreconditionError(
+        "this member has lost a directory. Keep it running, and see docs/lost-directory.md");
+  }
+  Position own{.cluster = host_->server.cluster_id(), .id = host_->server.member_id()};
+  std::vector<server::MemberInfo> pending;
+  bool settled = false;
+  Notification done;
+  const auto read = [&](raft::RawNode& node) {
+    own = WithRaftState(own, host_->raft);
+    pending = PendingMembers(node);
+    settled = node.stable_index() == node.last_index() && node.applied() == node.committed();
+    done.Notify();
+  };
+  if (host_->raft.Run(read)) done.Wait();
+  // A stop could lose applied entries that the WAL lacks. The membership may be outdated too.
+  if (!settled && !own.has_leader) {
+    return absl::UnavailableError(
+        "this member has yet to write or apply some entries. Keep it running, check that its disks "
+        "work and have space, and repeat the command");
+  }
+  auto known = host_->state.membership().Table().members;
+  for (const server::MemberInfo& member : pending) known.emplace(member.id, member);
+  known.emplace(own.id, server::MemberInfo{.id = own.id, .is_learner = true});
+  Comparison members = {{.info = known[own.id], .position = own}};
+  for (const auto& [id, member] : known) {
+    if (id != own.id) members.push_back({.info = member});
+  }
+  return members;
+}
+
+StatusOr<Position> QuorumRecovery::Query(const std::string& url, ClusterId cluster,
+                                         Duration timeout) {
+  StatusOr<Position> position;
+  Notification done;
+  peers_.PostJson(url, {.path = kPositionPath, .max_reply_bytes = 4096}, timeout,
+                  [&](const StatusOr<std::string>& body) {
+                    position = body.ok() ? Position::Parse(*body) : body.status();
+                    done.Notify();
+                  });
+  done.Wait();
+  if (absl::IsUnimplemented(position.status())) {
+    ASSIGN_OR_RETURN(const auto theirs,
+                     peers_.QueryMembers({url}, timeout, server::Peers::Silence::kExpected));
+    if (theirs.id == cluster) return absl::UnimplementedError("it runs etcd or an earlier kvorum");
+  } else if (!position.ok() || position->cluster == cluster) {
+    return position;
+  } else if (position->id == MemberId(0)) {
+    return absl::NotFoundError("its server waits without data, or with damaged files");
+  }
+  return absl::NotFoundError("a member of another cluster has its URL");
+}
+
+Status QuorumRecovery::Compare(const server::Config& config, Comparison* members) {
+  const auto attempt = [&]() -> Status {
+    if (host_) {
+      ASSIGN_OR_RETURN(*members, ReadLocalState());
+    }
+    const Position own = *members->front().position;
+    const auto query = [&](ComparedMember* member) {
+      for (const std::string& url : member->info.peer_urls) {
+        StatusOr<Position>& found = member->position =
+            Query(url, own.cluster, config.request_timeout());
+        if (found.ok() && found->id == own.id)
+          found = absl::NotFoundError("this member has its URL");
+        if (found.ok() || absl::IsUnimplemented(found.status())) return;
+      }
+    };
+    std::vector<std::future<void>> queries;
+    for (size_t i = 1; i < members->size(); ++i)
+      queries.push_back(std::async(query, &(*members)[i]));
+    for (const std::future<void>& one : queries) one.wait();
+    return Judge(*members);
+  };
+  for (int attempts = 1;; ++attempts) {
+    const Status verdict = attempt();
+    if (!absl::IsUnavailable(verdict) || attempts == kComparisonAttempts) return verdict;
+    Notification().WaitFor(std::chrono::milliseconds(config.election_timeout_ms));
+  }
+}
+
+Status QuorumRecovery::CompareAgain(const server::Config& config, const Comparison& confirmed) {
+  Comparison now = confirmed;
+  RETURN_IF_ERROR(Compare(config, &now));
+  return CheckStillConfirmed(confirmed, now);
+}
+
+StatusOr<Comparison> QuorumRecovery::Discuss(server::LocalRequest& request) {
+  if (request.command().name != "recover-quorum") {
+    return absl::FailedPreconditionError(
+        "this host runs a member with data. If its cluster has lost the quorum, use `kvorumutl "
+        "recover-quorum`");
+  }
+  const server::Config& config = host_->server.config();
+  Comparison members;
+  const Status verdict = Compare(config, &members);
+  for (const ComparedMember& member : members) {
+    request.Say((&member == members.data() ? "This member:  " : "Other member: ") +
+                member.Describe());
+  }
+  RETURN_IF_ERROR(verdict);
+  const Revision revision = host_->server.revision();
+  const auto check_local = [&] {
+    return server::CheckForcedSnapshot(*host_->deps.env, server::DataPaths::Of(config), revision,
+                                       request.command().Number("bump-revision"));
+  };
+  RETURN_IF_ERROR(check_local());
+  request.Say(
+      StrCat("\nThis member will continue alone, and all others will be removed.\n",
+             "Acknowledged writes after revision ", revision.value(),
+             " may be LOST. If this member has crashed since\n",
+             "it last had a quorum, they can include writes that it acknowledged itself.\n"));
+  RETURN_IF_ERROR(request.Confirm("Are the members that were not compared permanently gone?"));
+  route_->Publish(*members.front().position, /*recovering=*/true);
+  Status still = CompareAgain(config, members);
+  still.Update(check_local());
+  if (still.ok()) return members;
+  route_->Publish(*members.front().position, /*recovering=*/false);
+  return still;
+}
+
+std::optional<ConfirmedRecovery> QuorumRecovery::Confirm(
+    const std::shared_ptr<server::LocalRequest>& request) {
+  StatusOr<Comparison> members = Discuss(*request);
+  if (!members.ok()) {
+    LOG_WARN("refused a recovery", {"error", members.status()});
+    request->Finish(members.status());
+    return std::nullopt;
+  }
+  std::vector<std::string> lines;
+  for (const ComparedMember& member : *members) lines.push_back(member.Describe());
+  LOG_WARN("an operator has confirmed a recovery from quorum loss", {"members", lines});
+  request->Say("Restarting the member. The recovery continues if this command is interrupted.");
+  return ConfirmedRecovery{.request = request, .members = *std::move(members)};
+}
+
+// The peer port was closed during the restart. It now shows the claim until the member runs, and
+// the last comparison follows the claim, so at least one of two runs sees the other.
+Status QuorumRecovery::Execute(const ConfirmedRecovery& confirmed, const server::Config& config,
+                               const server::Dependencies& deps,
+                               const std::function<Status()>& before_commit) {
+  const Position& own = *confirmed.members.front().position;
+  route_->Publish(own, /*recovering=*/true);
+  peers_.ServeEarly([](const auto& exchange) {
+    exchange->Respond(http::TextReply(503, "this member is restarting"));
+  });
+  const auto last_checks = [&]() -> Status {
+    RETURN_IF_ERROR(CompareAgain(config, confirmed.members));
+    return before_commit();
+  };
+  const server::ForcedSnapshotOptions options{
+      .identity = {.cluster = own.cluster, .member = own.id},
+      .last = own.last,
+      .bump_revision = confirmed.request->command().Number("bump-revision"),
+      .catch_up = std::bind_front(server::CatchUpBackend, std::cref(config), std::cref(deps)),
+      .before_commit = last_checks};
+  ASSIGN_OR_RETURN(const std::string copy, server::WriteForcedSnapshot(config, *deps.env, options));
+  LOG_WARN("removed all other members to recover from quorum loss", {"copy", copy},
+           {"bump-revision", options.bump_revision});
+  confirmed.request->Say("A copy of the former data is in " + copy);
+  return absl::OkStatus();
+}
+
+}  // namespace kvorum::recovery
