@@ -64,6 +64,7 @@ kvorum_library(kvorum_server
     bootstrap/nearby_data.cc
     bootstrap/next_step.cc
     bootstrap/open_store.cc
+    bootstrap/prebuilt_backend.cc
     bootstrap/received_snapshot.cc
     bootstrap/replicated_state.cc
     bootstrap/restored_directory.cc

@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/files/read_only_file.h"
 #include "base/strings.h"
 
 namespace kvorum::cli {
 namespace {
 
 // A read-only wrapper that reports the bytes read.
-class WatchedFile final : public File {
+class WatchedFile final : public ReadOnlyFile {
  public:
   WatchedFile(File& file, Progress& progress) : file_(file), progress_(progress) {}
 
@@ -19,19 +20,8 @@ class WatchedFile final : public File {
     return n;
   }
   StatusOr<uint64_t> Size() override { return file_.Size(); }
-  Status WriteAt(uint64_t, std::string_view) override { return ReadOnly(); }
-  Status WriteAt(uint64_t, std::span<const std::string_view>) override { return ReadOnly(); }
-  Status Truncate(uint64_t) override { return ReadOnly(); }
-  Status Preallocate(uint64_t) override { return ReadOnly(); }
-  Status SyncData() override { return ReadOnly(); }
-  Status Sync() override { return ReadOnly(); }
-  Status TryLock() override { return ReadOnly(); }
-  Status Unlock() override { return ReadOnly(); }
-  Status Close() override { return absl::OkStatus(); }
 
  private:
-  static Status ReadOnly() { return absl::InternalError("the file is read-only"); }
-
   File& file_;
   Progress& progress_;
 };

@@ -126,7 +126,7 @@ StatusOr<std::string> BackupBootstrap::ChoosePoint() {
 
 StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
                                                       const OnProgress& on_progress) {
-  join::RestoredFile file{.path = JoinPath(dir, "snapshot")};
+  join::RestoredFile file{.path = JoinPath(dir, "backend")};
   backup::RestoreRequest request{.env = &env_,
                                  .clock = &clock_,
                                  .store = target_.store.get(),
@@ -134,9 +134,9 @@ StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
                                  .timeline = timeline_,
                                  .point = point_,
                                  .work_dir = JoinPath(dir, "work"),
-                                 .output = file.path,
                                  .parallel_reads = backup::kParallelSegmentReads,
                                  .memory_limit_bytes = memory_limit_bytes_};
+  request.backend_output = file.path;
   request.on_progress = [&](const backup::RestoreProgress& progress) {
     return on_progress(ProgressText(progress));
   };

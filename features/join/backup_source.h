@@ -14,12 +14,12 @@
 
 namespace kvorum::join {
 
-// A snapshot file from which a founder can build its backend.
+// A backend directory without an owner and an applied index, which a founder makes its own.
 struct RestoredFile {
   std::string path;
   // Describes the data. Founders with the same text get the same state. It is not empty.
   std::string origin;
-  std::optional<Revision> bump_to;  // As in RestoreChanges (server/bootstrap/restored_directory.h).
+  std::optional<Revision> bump_to;  // As in PrebuiltSource (server/bootstrap/prebuilt_backend.h).
   std::vector<std::string> warnings;
 };
 
@@ -33,7 +33,7 @@ class BackupSource {
   // Returns a description of the point to restore, or "" if the cluster starts empty. Returns
   // AlreadyExists if there is a backup and the flags do not say what to do with it.
   virtual StatusOr<std::string> ChoosePoint() = 0;
-  // Writes a snapshot file, with its SHA-256, into the empty directory `dir`.
+  // Builds a backend in the empty directory `dir`.
   // REQUIRES: the last call of ChoosePoint has returned a point.
   virtual StatusOr<RestoredFile> Restore(const std::string& dir, const OnProgress& on_progress) = 0;
 

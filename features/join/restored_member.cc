@@ -4,11 +4,11 @@
 #include <vector>
 
 #include "base/files/durable_dirs.h"
-#include "base/sha256.h"
 #include "mvcc/backend/backend.h"
-#include "mvcc/boltfile/snapshot_sum.h"
+#include "mvcc/backend/checkpoint_dir.h"
 #include "mvcc/store/placeholder_store.h"
 #include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/prebuilt_backend.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/membership/membership.h"
 #include "server/membership/v2_store_json.h"
@@ -20,15 +20,6 @@ namespace kvorum::join {
 namespace {
 
 constexpr char kRestoreDirName[] = "restore.tmp";
-
-Status VerifyAndStripHash(Env& env, const std::string& path) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(path, OpenMode::kReadWrite));
-  ASSIGN_OR_RETURN(const uint64_t bytes, file->Size());
-  if (bytes < Sha256::kSize) return absl::DataLossError("the file is truncated");
-  RETURN_IF_ERROR(mvcc::boltfile::CheckSnapshotSum(*file, bytes));
-  RETURN_IF_ERROR(file->Truncate(bytes - Sha256::kSize));
-  return file->Close();
-}
 
 // The WAL appears atomically. Without its snapshot record, it would start a member that has the
 // same Raft log as the other founders but none of their data.
@@ -80,7 +71,7 @@ Status RemoveRestoreFiles(Env& env, const server::DataPaths& paths) {
 Status CreateRestoredMember(const server::Config& config, Env& env, Clock& clock,
                             const server::ClusterPlan& plan, const RestoredFile& file) {
   const server::DataPaths paths = server::DataPaths::Of(config);
-  RETURN_IF_ERROR(VerifyAndStripHash(env, file.path), file.path);
+  RETURN_IF_ERROR(mvcc::InspectCheckpoint(env, file.path, {}).status(), file.path);
   raftpb::ConfState voters;
   for (const server::MemberInfo& member : plan.members) voters.add_voters(member.id.value());
   const wal::WalSnapshot start{
@@ -89,11 +80,12 @@ Status CreateRestoredMember(const server::Config& config, Env& env, Clock& clock
   ASSIGN_OR_RETURN(const auto additions,
                    server::ReadRestoredMembers(env, paths, start, /*continues=*/false));
   RETURN_IF_ERROR(WriteFoundersSnapFile(env, paths, plan.self, additions));
-  // The alarms name members that no longer exist. A member raises an alarm again if it applies.
-  RETURN_IF_ERROR(server::ImportRestoredDatabase(
-                      env, paths, {.cluster = plan.cluster, .member = plan.self}, start, additions,
-                      {.database = file.path, .clear_alarms = true, .bump_to = file.bump_to})
-                      .status());
+  const mvcc::StoreIdentity identity{.cluster = plan.cluster, .member = plan.self};
+  RETURN_IF_ERROR(server::CreatePrebuiltBackend(env, paths, identity, start.index,
+                                                {.backend = file.path, .bump_to = file.bump_to}));
+  RETURN_IF_ERROR(
+      server::ImportRestoredDatabase(env, paths, identity, start, additions, /*prebuilt=*/true)
+          .status());
   return RemoveRestoreFiles(env, paths);
 }
 

@@ -134,7 +134,7 @@ StatusOr<std::unique_ptr<Backend>> InspectCheckpoint(Env& env, const std::string
 }
 
 Status CloneCheckpoint(Env& env, const std::string& from, const std::string& to) {
-  RETURN_IF_ERROR(env.CreateDir(to));
+  RETURN_IF_ERROR(env.CreateDirs(to));
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(from));
   for (const std::string& name : names) {
     if (MaxCheckpointFileBytes(name) == 0) continue;  // RocksDB recreates its other files.

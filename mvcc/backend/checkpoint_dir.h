@@ -38,7 +38,7 @@ StatusOr<std::unique_ptr<Backend>> InspectCheckpoint(Env& env, const std::string
                                                      const StoreIdentity& identity);
 // Creates the directory `to` with the files of the adopted checkpoint in `from`, and syncs it. The
 // SST files are hard links, or copies if the file system has no links. `from` stays valid whatever
-// happens to `to`.
+// happens to `to`. REQUIRES: `to` is missing or empty.
 Status CloneCheckpoint(Env& env, const std::string& from, const std::string& to);
 
 }  // namespace kvorum::mvcc

@@ -6,13 +6,15 @@
 #include <string_view>
 #include <vector>
 
+#include "base/files/read_only_file.h"
+
 namespace kvorum::mvcc {
 
 namespace {
 
 Status ViewIsReadOnly() { return absl::InternalError("an earlier version is read-only"); }
 
-class VersionViewFile final : public File {
+class VersionViewFile final : public ReadOnlyFile {
  public:
   explicit VersionViewFile(std::string_view bytes) : bytes_(bytes) {}
 
@@ -20,16 +22,6 @@ class VersionViewFile final : public File {
     return bytes_.copy(out.data(), out.size(), std::min<uint64_t>(offset, bytes_.size()));
   }
   StatusOr<uint64_t> Size() override { return bytes_.size(); }
-  Status Close() override { return absl::OkStatus(); }
-
-  Status WriteAt(uint64_t, std::string_view) override { return ViewIsReadOnly(); }
-  Status WriteAt(uint64_t, std::span<const std::string_view>) override { return ViewIsReadOnly(); }
-  Status Truncate(uint64_t) override { return ViewIsReadOnly(); }
-  Status Preallocate(uint64_t) override { return ViewIsReadOnly(); }
-  Status SyncData() override { return ViewIsReadOnly(); }
-  Status Sync() override { return ViewIsReadOnly(); }
-  Status TryLock() override { return ViewIsReadOnly(); }
-  Status Unlock() override { return ViewIsReadOnly(); }
 
  private:
   const std::string_view bytes_;

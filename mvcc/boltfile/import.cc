@@ -1,6 +1,7 @@
 #include "mvcc/boltfile/import.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -124,7 +125,8 @@ Status CheckKeyRow(std::string_view key, std::string_view value, RowRevision* la
 // Fills a new store.
 class Importer {
  public:
-  Importer(const Reader& reader, Backend& backend) : reader_(reader), backend_(backend) {}
+  Importer(const Reader& reader, Backend& backend, bool omit_index)
+      : reader_(reader), backend_(backend), omit_index_(omit_index) {}
 
   // Copies all rows. `position` overrides the file's index and term, unless they are 0.
   Status Run(Revision compacted, const CommitPosition& position);
@@ -139,6 +141,7 @@ class Importer {
 
   const Reader& reader_;
   Backend& backend_;
+  const bool omit_index_;
   TimePoint next_report_ = SystemClock().Now() + kReportEvery;
   Counters counters_ = kEmptyCounters;
   RowRevision last_;  // The last revision copied from bucket `key`.
@@ -176,6 +179,7 @@ Status Importer::CopyBucket(Bucket bucket) {
       counters_.current_revision = std::max(counters_.current_revision, last_.main);
       ++counters_.key_rows;
     }
+    if (omit_index_ && bucket == Bucket::kMeta && row.key() == kConsistentIndexKey) continue;
     backend_.batch().Put(bucket, row.key(), row.value());
     const int64_t bytes = LogicalRowBytes(row.key().size(), row.value().size());
     if (CountsForSize(bucket)) counters_.size_in_use_bytes += bytes;
@@ -210,7 +214,7 @@ StatusOr<ImportedStore> Build(const ImportOptions& options, const Reader& reader
   store.backend.memtable_bytes =
       std::min(store.backend.memtable_bytes, std::max(kMinMemtableBytes, proportional));
   ASSIGN_OR_RETURN(std::unique_ptr<Backend> backend, CreateStoreDir(store, options.number));
-  Importer importer(reader, *backend);
+  Importer importer(reader, *backend, options.omit_index);
   RETURN_IF_ERROR(importer.Run(meta.compacted, options.position.value_or(CommitPosition())),
                   options.database);
   return ImportedStore{.backend = std::move(backend),
@@ -230,13 +234,13 @@ Status AddNeeds(const ImportOptions& options, File& database, const Status& no_s
                                       ", where ", HumanBytes(free_bytes), " are free"));
 }
 
-Status CheckRows(const Reader& reader) {
+Status CheckRows(const Reader& reader, const PageObserver& observer = {}) {
   RETURN_IF_ERROR(RequireBucket(reader, Bucket::kKey).status());
   RowRevision last;
   for (const Bucket bucket : kEtcdBuckets) {
     const BucketInfo* const info = reader.FindBucket(BucketName(bucket));
     if (info == nullptr) continue;
-    Cursor row = reader.NewCursor(*info);
+    Cursor row = reader.NewCursor(*info, observer);
     for (row.SeekToFirst(); row.Valid(); row.Next()) {
       if (bucket == Bucket::kKey) RETURN_IF_ERROR(CheckKeyRow(row.key(), row.value(), &last));
     }
@@ -284,8 +288,7 @@ StatusOr<CommitPosition> CheckDatabase(Env& env, const std::string& path) {
   MetaRows meta;
   RETURN_IF_ERROR(meta.Read(*reader), path);
   RETURN_IF_ERROR(meta.RequirePosition(), path);
-  RETURN_IF_ERROR(CheckRows(*reader), path);
-  RETURN_IF_ERROR(VerifyFileChecksum(env, path), path);
+  RETURN_IF_ERROR(VerifyFileChecksum(env, path, std::bind_front(CheckRows, *reader)), path);
   return std::move(meta.position);
 }
 
@@ -293,15 +296,19 @@ Status CheckDatabaseRows(Env& env, const std::string& path) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(path, OpenMode::kRead));
   const StatusOr<Reader> reader = Reader::Open(*file);
   RETURN_IF_ERROR(reader.status(), path);
-  RETURN_IF_ERROR(CheckRows(*reader), path);
-  RETURN_IF_ERROR(VerifyFileChecksum(env, path), path);
+  RETURN_IF_ERROR(VerifyFileChecksum(env, path, std::bind_front(CheckRows, *reader)), path);
   return absl::OkStatus();
 }
 
 StatusOr<ImportedStore> ImportDatabase(const ImportOptions& options) {
   Env& env = *options.store.env;
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(options.database, OpenMode::kRead));
-  const StatusOr<Reader> reader = Reader::Open(*file);
+  return ImportDatabase(options, *file);
+}
+
+StatusOr<ImportedStore> ImportDatabase(const ImportOptions& options, File& file) {
+  Env& env = *options.store.env;
+  const StatusOr<Reader> reader = Reader::Open(file);
   RETURN_IF_ERROR(reader.status(), options.database);
   MetaRows meta;
   RETURN_IF_ERROR(meta.Read(*reader), options.database);
@@ -319,7 +326,7 @@ StatusOr<ImportedStore> ImportDatabase(const ImportOptions& options) {
     if (!removed.ok())
       LOG_WARN("failed to remove a partially built RocksDB backend", {"error", removed.ToString()});
     if (absl::IsResourceExhausted(imported.status())) {
-      return AddNeeds(options, *file, imported.status());
+      return AddNeeds(options, file, imported.status());
     }
   }
   return imported;

@@ -36,6 +36,8 @@ struct ImportOptions {
   uint64_t number = 0;  // The directory is store-<number>.
   // If set, overrides the Raft position recorded in the file.
   std::optional<CommitPosition> position;
+  // If true, the file's applied index is not copied, so the store counts as an unfinished import.
+  bool omit_index = false;
 };
 
 struct ImportedStore {
@@ -72,5 +74,7 @@ Status CheckDatabaseRows(Env& env, const std::string& path);
 // the file predates etcd 3.5 or no entry was ever applied. Returns ResourceExhausted if the disk is
 // full, and Internal for other I/O errors.
 StatusOr<ImportedStore> ImportDatabase(const ImportOptions& options);
+// Reads `file`, for which `options.database` is only the name in messages.
+StatusOr<ImportedStore> ImportDatabase(const ImportOptions& options, File& file);
 
 }  // namespace kvorum::mvcc::boltfile

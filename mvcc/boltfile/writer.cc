@@ -13,7 +13,8 @@ namespace {
 constexpr PageId kFreelist = kFirstDataPage;
 }  // namespace
 
-Writer::Writer() : output_(nullptr, std::numeric_limits<uint64_t>::max()), root_(output_) {}
+Writer::Writer(Sink sink)
+    : output_(std::move(sink), std::numeric_limits<uint64_t>::max()), root_(output_) {}
 
 Writer::Writer(const FileLayout& layout, Sink sink, uint64_t txid)
     : layout_(layout), txid_(txid), output_(std::move(sink), layout.pages), root_(output_) {}

@@ -49,8 +49,9 @@ class Writer {
   // so the first commit to the file overwrites the older meta page.
   static constexpr uint64_t kTxid = 2;
 
-  // Creates a writer for the sizing pass.
-  Writer();
+  // Creates a writer for the sizing pass. `sink` receives the file with invalid meta pages, so a
+  // caller that can replace those through WriteHead needs no second pass.
+  explicit Writer(Sink sink = nullptr);
   // Creates a writer for the writing pass.
   Writer(const FileLayout& layout, Sink sink, uint64_t txid = kTxid);
 
@@ -59,12 +60,13 @@ class Writer {
   // Adds a row to the current bucket. REQUIRES: StartBucket was called.
   Status Add(std::string_view key, std::string_view value);
   StatusOr<FileLayout> Finish();
+  // Writes only the pages that precede the nodes. The methods above call it themselves.
+  Status WriteHead();
 
   // Returns the memory in use, excluding the page buffer.
   size_t memory_bytes() const;
 
  private:
-  Status WriteHead();
   Status FinishBucket();
 
   const std::optional<FileLayout> layout_;

@@ -12,6 +12,7 @@
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/open_store.h"
+#include "server/bootstrap/prebuilt_backend.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/stale_copy.h"
@@ -199,12 +200,24 @@ class DirectoryInspector {
     return imported ? Origin::kImported : Origin::kForeign;
   }
 
+  bool HasPrebuiltBackend() const {
+    if (!facts_.wal->is_restored() || facts_.backend || facts_.other_stores.size() != 1) {
+      return false;
+    }
+    const StoreDirFacts& dir = facts_.other_stores.front();
+    return dir.path == mvcc::StoreDirPath(paths_.member, log_.start.index.value()) && !dir.empty &&
+           dir.flushed.ok() && *dir.flushed == Index(0) &&
+           IsPrebuiltBackend(env_, paths_, owner(), dir.path);
+  }
+
   Status ReadDatabase(const TakeoverOptions& options, DatabaseFacts* database) {
     const std::string path = paths_.etcd_database();
     const StatusOr<Summary> head = mvcc::boltfile::ReadDatabaseSummary(env_, path);
     ASSIGN_OR_RETURN(database->origin, OriginOf(head));
     if (head.ok()) database->applied = {.term = head->position.term, .index = head->position.index};
     if (facts_.backend && database->origin != Origin::kForeign) return absl::OkStatus();
+    database->prebuilt = head.ok() && HasPrebuiltBackend();
+    if (database->prebuilt) return absl::OkStatus();
     // The file of a restore may have any version and member list.
     const bool has_run = head.ok() && !facts_.wal->is_restored();
     if (has_run) {

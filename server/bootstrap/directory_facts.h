@@ -78,6 +78,8 @@ struct DatabaseFacts {
   Status unsupported;  // See CheckConvertible.
   // Set if etcd has run on the file, and both statuses are OK.
   std::optional<TakeoverPlan> takeover;
+  // True if a verified backend has its contents (prebuilt_backend.h), which are then not read.
+  bool prebuilt = false;
 };
 
 struct DirectoryFacts {

@@ -114,6 +114,10 @@ StatusOr<std::optional<BackendRollback>> PlanBackendRollback(Env& env, const Dat
         VerifyStoreVersion(env, paths, dir, log.replay.metadata, *version);
     RETURN_IF_ERROR(applied.status(), "its newest complete version is unusable");
     rollback.applied = *applied;
+    // An import records its index last, so this version is unfinished.
+    if (applied->index == Index(0) && dir != mvcc::StoreDirPath(paths.member, 0)) {
+      rollback.store.newest_complete.reset();
+    }
   }
   return rollback;
 }

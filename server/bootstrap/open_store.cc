@@ -84,7 +84,8 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenPlannedBackend(Env& env, const Dire
                {"snapshot-index", facts.received->index.value()});
       return InstallReceivedDatabase(env, paths, identity, facts.received->index);
     case StartAction::kImport:
-      return ImportRestoredDatabase(env, paths, identity, facts.wal->start, *facts.wal->founders);
+      return ImportRestoredDatabase(env, paths, identity, facts.wal->start, *facts.wal->founders,
+                                    facts.database->prebuilt);
     case StartAction::kTakeOver: {
       const DatabaseFacts& database = *facts.database;
       return TakeOverEtcdDirectory(env, paths, identity, facts.wal->start.index, *database.applied,

@@ -12,6 +12,7 @@
 #include "mvcc/revision.h"
 #include "server/bootstrap/bolt_backend.h"
 #include "server/bootstrap/etcd_files.h"
+#include "server/bootstrap/prebuilt_backend.h"
 #include "server/membership/membership.h"
 
 namespace kvorum::server {
@@ -19,12 +20,6 @@ namespace {
 
 // No restore creates more members than this, so a longer WAL need not be read.
 constexpr Index kMaxMembers(1000);
-
-Status ClearBucket(mvcc::Backend& backend, mvcc::Bucket bucket) {
-  const std::unique_ptr<mvcc::Iterator> row = backend.NewIterator(bucket);
-  for (; row->Valid(); row->Next()) backend.batch().Delete(bucket, row->key());
-  return row->status();
-}
 
 // Replaces the stored membership with the members in `additions`.
 StatusOr<raftpb::ConfState> WriteMembers(const std::vector<raftpb::ConfChange>& additions,
@@ -54,14 +49,11 @@ Status ForgetHeldVersion(mvcc::Backend& backend) {
 
 // Replaces the imported membership and applied position with the new cluster's. Keeps the rest.
 Status Adjust(const std::vector<raftpb::ConfChange>& additions, const wal::WalSnapshot& start,
-              MemberId self, const RestoreChanges& changes,
-              mvcc::boltfile::ImportedStore* imported) {
+              MemberId self, mvcc::boltfile::ImportedStore* imported) {
   mvcc::Backend& backend = *imported->backend;
   ASSIGN_OR_RETURN(const raftpb::ConfState state, WriteMembers(additions, self, backend));
   RETURN_IF_ERROR(ForgetHeldVersion(backend));
   mvcc::Counters counters = imported->counters;
-  if (changes.clear_alarms) RETURN_IF_ERROR(ClearBucket(backend, mvcc::Bucket::kAlarm));
-  if (changes.bump_to) BumpRevision(*changes.bump_to, backend.batch(), &counters);
   counters.size_in_use_bytes += backend.TakeSizeDelta();
   counters.size_bytes = counters.size_in_use_bytes;
   RETURN_IF_ERROR(backend.Commit(
@@ -124,16 +116,18 @@ StatusOr<bool> HasSameUserData(Env& env, const std::string& database, mvcc::Back
 StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
     const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions,
-    const RestoreChanges& changes) {
+    bool prebuilt) {
   mvcc::boltfile::ImportOptions options;
-  options.database = changes.database.empty() ? paths.etcd_database() : changes.database;
-  LOG_INFO("building the RocksDB backend from a restored snapshot", {"path", options.database});
+  options.database = paths.etcd_database();
+  LOG_INFO("building the RocksDB backend from a restored snapshot", {"path", options.database},
+           {"prebuilt", prebuilt});
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
   options.number = start.index.value();
   options.position = {.index = start.index, .term = start.term};
-  ASSIGN_OR_RETURN(mvcc::boltfile::ImportedStore imported, mvcc::boltfile::ImportDatabase(options));
-  if (const Status status = Adjust(additions, start, identity.member, changes, &imported);
-      !status.ok()) {
+  ASSIGN_OR_RETURN(mvcc::boltfile::ImportedStore imported,
+                   prebuilt ? OpenPrebuiltBackend(env, paths, start.index)
+                            : mvcc::boltfile::ImportDatabase(options));
+  if (const Status status = Adjust(additions, start, identity.member, &imported); !status.ok()) {
     imported.backend.reset();
     (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
     return status;

@@ -40,24 +40,16 @@ StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const Da
 // Returns true if the bbolt file and `backend` have the same keys, leases, users and roles.
 StatusOr<bool> HasSameUserData(Env& env, const std::string& database, mvcc::Backend& backend);
 
-// The options of an import whose file `snapshot restore` has not prepared.
-struct RestoreChanges {
-  std::string database;  // If set, this file is read instead of `snap/db`, and is not removed.
-  bool clear_alarms = false;
-  // If set, this becomes the current revision, and all earlier revisions are compacted.
-  // REQUIRES: it is above the file's revision.
-  std::optional<Revision> bump_to;
-};
-
 // Builds the backend, makes it current and returns it, flushed. `additions` is the non-empty result
-// of ReadRestoredMembers. Takes about 2 us per record.
+// of ReadRestoredMembers. Takes about 2 us per record. With `prebuilt`, it only completes the
+// backend of prebuilt_backend.h, and does not read the file.
 //
 // Returns FailedPrecondition if the file is not an etcd database, or an error of
 // mvcc::boltfile::ImportDatabase. After these errors nothing has changed.
 StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
     const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions,
-    const RestoreChanges& changes = {});
+    bool prebuilt = false);
 
 // Writes the same records as `snapshot restore --bump-revision --mark-compacted`.
 void BumpRevision(Revision revision, mvcc::Batch& batch, mvcc::Counters* counters);

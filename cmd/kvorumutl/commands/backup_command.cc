@@ -190,6 +190,7 @@ StatusOr<backup::Restored> RestoreDataDir(BackupSession& session, const backup::
   options.clear_alarms = true;
   backup::RestoreRequest request = session.NewRequest();
   request.point = point;
+  options.backend = request.backend_output = request.work_dir + "-backend";
   StatusOr<backup::Restored> restored;
   const auto replay = [&](std::function<Status(const mvcc::Store&)> use) {
     request.on_restored = [&](const mvcc::Store& store) {

@@ -14,6 +14,7 @@
 #include "cmd/cli/progress.h"
 #include "cmd/kvorumutl/database/backup_archive.h"
 #include "cmd/kvorumutl/database/database_file.h"
+#include "cmd/kvorumutl/database/member_database.h"
 #include "cmd/kvorumutl/database/output_dirs.h"
 #include "features/backup/restore/snapshot_output.h"
 #include "mvcc/backend/schema.h"
@@ -22,6 +23,7 @@
 #include "mvcc/boltfile/snapshot_sum.h"
 #include "mvcc/revision.h"
 #include "mvcc/store/store.h"
+#include "server/bootstrap/prebuilt_backend.h"
 #include "server/bootstrap/stale_copy.h"
 #include "wal/segment.h"
 #include "wal/snap/snapshotter.h"
@@ -102,9 +104,11 @@ class Restorer {
   // Prepares, and then creates the empty bbolt file. From then on, no server mistakes the directory
   // for that of a new member, so this precedes all long work.
   Status Begin();
-  // These two complete the restore. REQUIRES: Begin has succeeded.
+  // These two write the bbolt file. REQUIRES: Begin has succeeded.
   Status FromSnapshot();
   Status FromStore(const mvcc::Store& store, const WriteProgress& on_progress);
+  // Writes the other files.
+  Status Finish();
 
  private:
   struct Source {
@@ -119,7 +123,7 @@ class Restorer {
   Status Write(const Source& source);
   StatusOr<DatabaseChange> PlanChange(const SourceFacts& facts);
   Status PlanBump(Revision latest, DatabaseChange* change);
-  Status WriteDatabase(const Source& source, const DatabaseChange& change);
+  Status KeepBackend();
   Status WriteLog();
 
   const RestoreOptions& options_;
@@ -133,6 +137,7 @@ class Restorer {
   std::unique_ptr<File> database_;
   std::unique_ptr<File> snapshot_;
   uint64_t snapshot_bytes_ = 0;
+  std::optional<Revision> bumped_;
   std::optional<cli::Progress> progress_;
 };
 
@@ -188,6 +193,7 @@ Status Restorer::PlanBump(Revision latest, DatabaseChange* change) {
     return absl::InvalidArgumentError("--bump-revision would exceed the maximum revision");
   }
   const Revision bumped(main + static_cast<int64_t>(options_.bump_revision));
+  bumped_ = bumped;
   Log().Info("bumping latest revision", {{"latest-revision", main},
                                          {"bump-amount", options_.bump_revision},
                                          {"new-latest-revision", bumped.value()}});
@@ -218,11 +224,18 @@ StatusOr<DatabaseChange> Restorer::PlanChange(const SourceFacts& facts) {
   return change;
 }
 
-Status Restorer::WriteDatabase(const Source& source, const DatabaseChange& change) {
-  RETURN_IF_ERROR(source.write(change, *database_));
-  RETURN_IF_ERROR(bolt::AddFileChecksum(env_, JoinPath(snap_dir_, "db")));
-  RETURN_IF_ERROR(database_->Sync());
-  return database_->Close();
+// The directory is complete without the backend, whose copy from another volume may not fit.
+Status Restorer::KeepBackend() {
+  const server::DataPaths paths = MemberPaths(options_.data_dir, options_.wal_dir);
+  const Index start = cluster_.hard_state.commit;
+  server::PrebuiltSource source{.backend = options_.backend, .bump_to = bumped_};
+  ASSIGN_OR_RETURN(source.fingerprint, bolt::ReadFileFingerprint(env_, paths.etcd_database()));
+  const Status kept = server::CreatePrebuiltBackend(
+      env_, paths, {.cluster = cluster_.cluster, .member = cluster_.self}, start, source);
+  if (!absl::IsResourceExhausted(kept)) return kept;
+  Log().Warn("cannot keep the RocksDB backend; the first start builds it again",
+             {{"error", kept.ToString()}});
+  return mvcc::RemoveStoreDir(env_, member_dir_, start.value());
 }
 
 Status Restorer::WriteLog() {
@@ -256,7 +269,13 @@ Status Restorer::Write(const Source& source) {
   }
   RETURN_IF_ERROR(facts.status());
   ASSIGN_OR_RETURN(const DatabaseChange change, PlanChange(*facts));
-  RETURN_IF_ERROR(WriteDatabase(source, change));
+  RETURN_IF_ERROR(source.write(change, *database_));
+  RETURN_IF_ERROR(database_->Sync());
+  return database_->Close();
+}
+
+Status Restorer::Finish() {
+  if (!options_.backend.empty()) RETURN_IF_ERROR(KeepBackend());
   for (const server::MemberInfo& member : cluster_.members) {
     Log().Info("added member", {{"cluster-id", HexId(cluster_.cluster)},
                                 {"local-member-id", "0"},
@@ -268,6 +287,7 @@ Status Restorer::Write(const Source& source) {
   RETURN_IF_ERROR(WriteLog());
   RETURN_IF_ERROR(server::RemoveStaleCopyFiles(env_, options_.data_dir));
   created_.Keep();
+  LogStep("restored snapshot");
   return absl::OkStatus();
 }
 
@@ -288,27 +308,22 @@ Status Restorer::Begin() {
 
 Status Restorer::FromSnapshot() {
   RETURN_IF_ERROR(OpenSnapshot());
-  // The file is read to verify its hash, to size the new file, and to write it.
-  constexpr uint64_t kPasses = 3;
+  // The file is read to verify its hash, and to write the new file.
+  constexpr uint64_t kPasses = 2;
   progress_.emplace(context_, "restoring " + options_.snapshot, snapshot_bytes_ * kPasses);
   const std::unique_ptr<File> watched = cli::WatchReads(*snapshot_, *progress_);
   if (!options_.skip_hash_check)
     RETURN_IF_ERROR(mvcc::boltfile::CheckSnapshotSum(*watched, snapshot_bytes_));
-  RETURN_IF_ERROR(
-      Write({.read_facts = [&] { return ReadFacts(*watched, options_); },
-             .write = [&](const DatabaseChange& change,
-                          File& to) { return RewriteDatabase(*watched, change, to); }}));
-  LogStep("restored snapshot");
-  return absl::OkStatus();
+  return Write({.read_facts = [&] { return ReadFacts(*watched, options_); },
+                .write = [&](const DatabaseChange& change,
+                             File& to) { return RewriteDatabase(*watched, change, to); }});
 }
 
 Status Restorer::FromStore(const mvcc::Store& store, const WriteProgress& on_progress) {
-  RETURN_IF_ERROR(Write(
+  return Write(
       {.read_facts = [&] { return ReadFacts(store); },
        .write = [&](const DatabaseChange& change,
-                    File& to) { return WriteStoreAsDatabase(store, change, to, on_progress); }}));
-  LogStep("restored snapshot");
-  return absl::OkStatus();
+                    File& to) { return WriteStoreAsDatabase(store, change, to, on_progress); }});
 }
 
 }  // namespace
@@ -323,16 +338,18 @@ Status CheckRestoreOptions(const RestoreOptions& options, const cli::CommandCont
 Status Restore(const RestoreOptions& options, const cli::CommandContext& context) {
   Restorer restorer(options, context);
   RETURN_IF_ERROR(WithGoErrorText(restorer.Begin()));
-  return WithGoErrorText(restorer.FromSnapshot());
+  RETURN_IF_ERROR(WithGoErrorText(restorer.FromSnapshot()));
+  return WithGoErrorText(restorer.Finish());
 }
 
 Status RestoreFromStore(const RestoreOptions& options, const StoreBuilder& build,
                         const cli::CommandContext& context, const WriteProgress& on_progress) {
   Restorer restorer(options, context);
   RETURN_IF_ERROR(WithGoErrorText(restorer.Begin()));
-  return build([&](const mvcc::Store& store) {
+  RETURN_IF_ERROR(build([&](const mvcc::Store& store) {
     return WithGoErrorText(restorer.FromStore(store, on_progress));
-  });
+  }));
+  return WithGoErrorText(restorer.Finish());
 }
 
 }  // namespace kvorum::utl

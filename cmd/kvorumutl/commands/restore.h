@@ -41,6 +41,9 @@ struct RestoreOptions {
   uint64_t bump_revision = 0;
   // The name of the caller's temporary directory, which the two directories may contain.
   std::string ignored_entry;
+  // If set, the StoreBuilder leaves its backend here, which spares the member an import
+  // (server/bootstrap/prebuilt_backend.h). It requires `clear_alarms`.
+  std::string backend;
 };
 
 // Returns the error with which Restore would reject the directories or the cluster's flags. It

@@ -32,7 +32,6 @@ Status WriteCopy(File& from, const std::string& to, const DatabaseChange& change
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<File> copy, env.Open(to, OpenMode::kCreateNew));
   RETURN_IF_ERROR(RewriteDatabase(from, change, *copy));
-  RETURN_IF_ERROR(mvcc::boltfile::AddFileChecksum(env, to));
   RETURN_IF_ERROR(copy->Sync());
   // The copy is about to replace the only original.
   RETURN_IF_ERROR(mvcc::boltfile::Check(*copy).status(), to);
@@ -80,9 +79,7 @@ Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
   ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(env, path));
   const std::string copy = StrCat(path, kCopySuffix);
   absl::Cleanup remove = [&] { (void)env.RemoveFile(copy); };
-  // The file is read once to size the copy, and once to write it.
-  constexpr uint64_t kPasses = 2;
-  cli::Progress progress(context, what, meta->pages * meta->page_bytes * kPasses);
+  cli::Progress progress(context, what, meta->pages * meta->page_bytes);
   const std::unique_ptr<File> watched = cli::WatchReads(*database->file, progress);
   RETURN_IF_ERROR(WriteCopy(*watched, copy, change, env));
   RETURN_IF_ERROR(env.Rename(copy, path));

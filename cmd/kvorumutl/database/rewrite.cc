@@ -1,11 +1,15 @@
 #include "cmd/kvorumutl/database/rewrite.h"
 
+#include <algorithm>
 #include <memory>
 #include <set>
 #include <string_view>
 #include <utility>
 
+#include "base/crc32c.h"
+#include "base/files/env_posix.h"
 #include "mvcc/boltfile/export.h"
+#include "mvcc/boltfile/file_checksum.h"
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/boltfile/writer.h"
 #include "mvcc/store/store.h"
@@ -17,7 +21,7 @@ namespace bolt = mvcc::boltfile;
 
 constexpr size_t kBufferBytes = 1 << 20;
 
-// Buffers small chunks into large sequential writes.
+// Buffers small chunks into large sequential writes, and computes the checksum of the data pages.
 class FileSink {
  public:
   FileSink(File& file, uint64_t total, WriteProgress on_progress)
@@ -27,18 +31,31 @@ class FileSink {
     buffer_ += bytes;
     return buffer_.size() < kBufferBytes ? absl::OkStatus() : Flush();
   }
-  Status Flush() {
-    RETURN_IF_ERROR(file_.WriteAt(written_, buffer_));
-    written_ += buffer_.size();
-    buffer_.clear();
-    return on_progress_ ? on_progress_(written_, total_) : absl::OkStatus();
+  // Completes the file with its meta pages and its checksum.
+  Status Finish(const bolt::FileLayout& layout) {
+    RETURN_IF_ERROR(Flush());
+    RETURN_IF_ERROR(bolt::Writer(layout, std::bind_front(&FileSink::Write, this)).WriteHead());
+    RETURN_IF_ERROR(file_.WriteAt(0, buffer_));
+    RETURN_IF_ERROR(bolt::StoreFileChecksum(file_, crc_));
+    return on_progress_ ? on_progress_(total_, total_) : absl::OkStatus();
   }
 
  private:
+  Status Flush() {
+    RETURN_IF_ERROR(file_.WriteAt(written_, buffer_));
+    WriteBehind(file_, written_, buffer_.size());
+    const size_t meta_bytes = written_ == 0 ? bolt::kFirstDataPage * bolt::kPageBytes : 0;
+    crc_ = Crc32c(crc_, std::string_view(buffer_).substr(meta_bytes));
+    written_ += buffer_.size();
+    buffer_.clear();
+    return on_progress_ ? on_progress_(std::min(written_, total_ - 1), total_) : absl::OkStatus();
+  }
+
   File& file_;
   const uint64_t total_;
   const WriteProgress on_progress_;
   uint64_t written_ = 0;
+  uint32_t crc_ = 0;
   std::string buffer_;
 };
 
@@ -104,19 +121,6 @@ Status CopyBucket(mvcc::Iterator& rows, mvcc::Bucket bucket, const DatabaseChang
   return merger.Finish();
 }
 
-// Calls `feed` twice, to size the file and to write it.
-Status WriteInTwoPasses(const std::function<Status(bolt::Writer&)>& feed, File& to,
-                        const WriteProgress& on_progress) {
-  bolt::Writer sizing;
-  RETURN_IF_ERROR(feed(sizing));
-  ASSIGN_OR_RETURN(const bolt::FileLayout layout, sizing.Finish());
-  FileSink sink(to, layout.bytes(), on_progress);
-  bolt::Writer writer(layout, [&sink](std::string_view bytes) { return sink.Write(bytes); });
-  RETURN_IF_ERROR(feed(writer));
-  RETURN_IF_ERROR(writer.Finish().status());
-  return sink.Flush();
-}
-
 }  // namespace
 
 Status RewriteDatabase(File& from, const DatabaseChange& change, File& to) {
@@ -124,28 +128,28 @@ Status RewriteDatabase(File& from, const DatabaseChange& change, File& to) {
   std::set<std::string> names;
   for (const bolt::BucketInfo& bucket : reader.buckets()) names.insert(bucket.name);
   for (const auto& [name, rows] : change) names.insert(name);
-  const auto feed = [&](bolt::Writer& writer) -> Status {
-    for (const std::string& name : names) {
-      RETURN_IF_ERROR(CopyBucket(reader, name, change, writer), name);
-    }
-    return absl::OkStatus();
-  };
-  return WriteInTwoPasses(feed, to, nullptr);
+  FileSink sink(to, 0, nullptr);
+  bolt::Writer writer(std::bind_front(&FileSink::Write, &sink));
+  for (const std::string& name : names) {
+    RETURN_IF_ERROR(CopyBucket(reader, name, change, writer), name);
+  }
+  ASSIGN_OR_RETURN(const bolt::FileLayout layout, writer.Finish());
+  return sink.Finish(layout);
 }
 
 Status WriteStoreAsDatabase(const mvcc::Store& from, const DatabaseChange& change, File& to,
                             const WriteProgress& on_progress) {
   const std::unique_ptr<mvcc::Iterator> rows = from.NewTwoPassIterator();
-  bool sized = false;
-  const auto feed = [&](bolt::Writer& writer) -> Status {
-    if (std::exchange(sized, true)) rows->Seek("");
-    for (const mvcc::Bucket bucket : mvcc::kEtcdBuckets) {
-      RETURN_IF_ERROR(CopyBucket(*rows, bucket, change, writer), BucketName(bucket));
-    }
-    if (rows->Valid()) return absl::DataLossError("a record belongs to no known bucket");
-    return rows->status();
-  };
-  return WriteInTwoPasses(feed, to, on_progress);
+  rows->Seek("");  // The second pass has the values.
+  FileSink sink(to, from.size_in_use_bytes(), on_progress);
+  bolt::Writer writer(std::bind_front(&FileSink::Write, &sink));
+  for (const mvcc::Bucket bucket : mvcc::kEtcdBuckets) {
+    RETURN_IF_ERROR(CopyBucket(*rows, bucket, change, writer), BucketName(bucket));
+  }
+  if (rows->Valid()) return absl::DataLossError("a record belongs to no known bucket");
+  RETURN_IF_ERROR(rows->status());
+  ASSIGN_OR_RETURN(const bolt::FileLayout layout, writer.Finish());
+  return sink.Finish(layout);
 }
 
 }  // namespace kvorum::utl

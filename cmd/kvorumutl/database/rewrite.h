@@ -2,8 +2,8 @@
 // Copies a bbolt file or a store to a new, densely packed file, applying changes on the way. This
 // replaces bbolt's in-place updates.
 //
-// The source is read twice, as the writer requires (mvcc/boltfile/writer.h). Unknown buckets and
-// records are copied unchanged.
+// The source is read once, and the result has the checksum of mvcc/boltfile/file_checksum.h.
+// Unknown buckets and records are copied unchanged.
 
 #include <cstdint>
 #include <functional>
@@ -34,7 +34,8 @@ using DatabaseChange = std::map<std::string, BucketChange, std::less<>>;
 // an I/O error.
 Status RewriteDatabase(File& from, const DatabaseChange& change, File& to);
 
-// Receives the bytes written so far, and the size of the file. An error cancels the write.
+// Receives the bytes written so far, and an estimate of the total. They are equal only in the last
+// call. An error cancels the write.
 using WriteProgress = std::function<Status(uint64_t done, uint64_t total)>;
 
 // Like RewriteDatabase, for the committed rows of a store. REQUIRES: `change` names only etcd's

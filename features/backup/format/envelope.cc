@@ -4,12 +4,15 @@
 #include <zstd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <span>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/files/read_only_file.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "features/backup/format/cipher.h"
@@ -309,6 +312,83 @@ StatusOr<const Key*> FindObjectKey(const KeyRing& keys, const EnvelopeHeader& he
                        known));
 }
 
+// Returns the declared size of a payload, or more than kFrameTextBytes if it has none.
+uint64_t TextBytesOf(std::string_view payload) {
+  return ZSTD_getFrameContentSize(payload.data(), payload.size());
+}
+
+class FrameDecompressor {
+ public:
+  explicit FrameDecompressor(std::string path) : path_(std::move(path)) {}
+
+  Status Run(uint64_t frame, std::string_view payload, std::string* text) {
+    if (zstd_ == nullptr) return absl::ResourceExhaustedError("cannot allocate a zstd context");
+    text->resize(std::min<uint64_t>(TextBytesOf(payload), kFrameTextBytes));
+    const size_t size = ZSTD_decompressDCtx(zstd_.get(), text->data(), text->size(), payload.data(),
+                                            payload.size());
+    if (size == text->size()) return absl::OkStatus();
+    return Modified(path_, StrCat("frame ", frame, " cannot be decompressed"));
+  }
+
+ private:
+  const std::string path_;
+  const std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> zstd_{ZSTD_createDCtx(),
+                                                                   &ZSTD_freeDCtx};
+};
+
+// Keeps payloads in a local file, and decompresses them on demand.
+class SpooledObject final : public ReadOnlyFile {
+ public:
+  SpooledObject(std::unique_ptr<File> spool, std::string path)
+      : spool_(std::move(spool)), decompressor_(std::move(path)) {}
+
+  Status Append(std::string_view payload) {
+    const End last = ends_.back();
+    ends_.push_back(
+        {last.text + TextBytesOf(payload), last.spool + payload.size(), Crc32c(0, payload)});
+    return spool_->WriteAt(last.spool, payload);
+  }
+  StatusOr<uint64_t> Size() override { return ends_.back().text; }
+  StatusOr<size_t> ReadAt(uint64_t offset, std::span<char> out) override {
+    size_t done = 0;
+    while (done < out.size() && offset + done < ends_.back().text) {
+      const size_t frame =
+          std::ranges::upper_bound(ends_, offset + done, {}, &End::text) - ends_.begin();
+      ASSIGN_OR_RETURN(const std::string_view text, TextOf(frame));
+      done += text.copy(&out[done], out.size() - done, offset + done - ends_[frame - 1].text);
+    }
+    return done;
+  }
+
+ private:
+  struct End {
+    uint64_t text;
+    uint64_t spool;
+    uint32_t crc;
+  };
+
+  StatusOr<std::string_view> TextOf(size_t frame) {
+    auto& [cached, text] = cache_[frame % cache_.size()];
+    if (cached == frame) return text;
+    cached = 0;
+    payload_.resize(ends_[frame].spool - ends_[frame - 1].spool);
+    RETURN_IF_ERROR(spool_->ReadAt(ends_[frame - 1].spool, payload_).status());
+    if (Crc32c(0, payload_) != ends_[frame].crc) {
+      return absl::InternalError("the downloaded copy is damaged; check the local disk");
+    }
+    RETURN_IF_ERROR(decompressor_.Run(frame, payload_, &text));
+    cached = frame;
+    return text;
+  }
+
+  const std::unique_ptr<File> spool_;
+  FrameDecompressor decompressor_;
+  std::vector<End> ends_ = {End()};  // Frames are numbered from 1.
+  std::string payload_;
+  // A scan of a bbolt file reads each branch page first, which lies a few frames after its leaves.
+  std::array<std::pair<size_t, std::string>, 12> cache_;
+};
+
 class FrameReader final : public EnvelopeReader {
  public:
   FrameReader(StoredObject object, FrameSeal seal)
@@ -322,37 +402,45 @@ class FrameReader final : public EnvelopeReader {
     return text;
   }
 
+  StatusOr<std::unique_ptr<File>> Download(
+      std::unique_ptr<File> spool, const std::function<Status(uint64_t)>& on_progress) override {
+    CHECK_EQ(frames_, 0u);
+    auto file = std::make_unique<SpooledObject>(std::move(spool), object_.path());
+    for (;;) {
+      RETURN_IF_ERROR(on_progress(*file->Size()));
+      if (ended_) return file;
+      ASSIGN_OR_RETURN(const std::string payload, ReadPayload());
+      RETURN_IF_ERROR(file->Append(payload));
+    }
+  }
+
  private:
   StatusOr<std::string> ReadFrame() {
+    ASSIGN_OR_RETURN(const std::string payload, ReadPayload());
+    std::string text;
+    RETURN_IF_ERROR(decompressor_.Run(frames_, payload, &text));
+    return text;
+  }
+
+  StatusOr<std::string> ReadPayload() {
     ++frames_;
     ASSIGN_OR_RETURN(const uint32_t word, object_.ReadWord());
     const size_t size = word & ~kFinalFrame;
     if (size > kMaxPayloadBytes) return BadFrame("is too large");
-    ASSIGN_OR_RETURN(std::string frame, object_.ReadExactly(size + seal_.trailer_bytes()));
-    if (!seal_.Unseal(word, frame)) return BadFrame("fails its integrity check");
+    ASSIGN_OR_RETURN(std::string payload, object_.ReadExactly(size + seal_.trailer_bytes()));
+    if (!seal_.Unseal(word, payload)) return BadFrame("fails its integrity check");
     ended_ = (word & kFinalFrame) != 0;
     if (ended_) RETURN_IF_ERROR(object_.CheckEnd());
-    ASSIGN_OR_RETURN(std::string text, Decompress({frame.data(), size}));
-    if (text.empty() && !ended_) return BadFrame("is empty");
-    return text;
-  }
-
-  StatusOr<std::string> Decompress(std::string_view payload) {
-    if (zstd_ == nullptr) return absl::ResourceExhaustedError("cannot allocate a zstd context");
+    payload.resize(size);
     // The first check keeps the input away from the decoders of zstd's legacy formats.
     if (!payload.starts_with(Bytes32(ZSTD_MAGICNUMBER)) ||
         ZSTD_findFrameCompressedSize(payload.data(), payload.size()) != payload.size()) {
       return BadFrame("is not one zstd frame");
     }
-    // The values for an unknown size and for an error exceed the limit too.
-    const uint64_t size = ZSTD_getFrameContentSize(payload.data(), payload.size());
-    if (size > kFrameTextBytes) return BadFrame("does not declare a size of at most 1 MiB");
-    std::string text(size, '\0');
-    if (ZSTD_decompressDCtx(zstd_.get(), text.data(), size, payload.data(), payload.size()) !=
-        size) {
-      return BadFrame("cannot be decompressed");
-    }
-    return text;
+    const uint64_t bytes = TextBytesOf(payload);
+    if (bytes > kFrameTextBytes) return BadFrame("does not declare a size of at most 1 MiB");
+    if (bytes == 0 && !ended_) return BadFrame("is empty");
+    return payload;
   }
 
   Status BadFrame(std::string_view what) const {
@@ -361,8 +449,7 @@ class FrameReader final : public EnvelopeReader {
 
   StoredObject object_;
   FrameSeal seal_;
-  const std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> zstd_{ZSTD_createDCtx(),
-                                                                   &ZSTD_freeDCtx};
+  FrameDecompressor decompressor_{object_.path()};
   uint64_t frames_ = 0;
   bool ended_ = false;
   Status status_;  // Repeats a failure, so that a later call cannot report a verified end.

@@ -10,10 +10,12 @@
 // The store and the keys must outlive a reader or writer, which is not thread-safe.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "base/files/env.h"
 #include "base/status.h"
 #include "features/backup/format/keys.h"
 #include "features/backup/store/object_store.h"
@@ -41,6 +43,11 @@ class EnvelopeReader {
 
   // Returns the next chunk, or "" once the end of the object is verified.
   virtual StatusOr<std::string> Next() = 0;
+  // Verifies the whole object and saves it in the empty file `spool`, decrypted but compressed.
+  // Returns a read-only view of the contents, which suits one thread that reads them roughly in
+  // order. `on_progress` receives their size so far, and its error cancels the call.
+  virtual StatusOr<std::unique_ptr<File>> Download(
+      std::unique_ptr<File> spool, const std::function<Status(uint64_t)>& on_progress) = 0;
 };
 
 // These write or read an object that fits in memory. WriteObject returns the stored size.

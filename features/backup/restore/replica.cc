@@ -21,36 +21,32 @@ constexpr uint64_t kReplicaBatchBytes = 1 << 20;
 constexpr int64_t kUnlimitedQuota = -1;
 constexpr Duration kBusyFilesPause = std::chrono::milliseconds(5);
 
-Status DownloadBase(const RestoreRequest& request, const std::string& object,
-                    const std::string& path) {
+std::string ReplicaDir(const RestoreRequest& request) {
+  return JoinPath(request.work_dir, "replica");
+}
+
+// Downloads `object` and builds store-0 from it. Returns its position in the Raft log.
+StatusOr<mvcc::CommitPosition> ImportBase(const RestoreRequest& request, const std::string& object,
+                                          const mvcc::StoreDirOptions& store) {
+  const std::string path = JoinPath(store.member_dir, "base.zst");
   ASSIGN_OR_RETURN(const auto reader, EnvelopeReader::Open(*request.store, *request.keys, object));
-  ASSIGN_OR_RETURN(const auto file, request.env->Open(path, OpenMode::kCreateNew));
-  for (uint64_t bytes = 0;;) {
-    RETURN_IF_ERROR(
-        ReportProgress(request, {.phase = RestoreProgress::Phase::kDownload, .done = bytes}));
-    ASSIGN_OR_RETURN(const std::string chunk, reader->Next());
-    if (chunk.empty()) return file->Close();
-    RETURN_IF_ERROR(file->WriteAt(bytes, chunk));
-    bytes += chunk.size();
-  }
+  ASSIGN_OR_RETURN(auto spool, request.env->Open(path, OpenMode::kCreateNew));
+  const auto report = [&request](uint64_t bytes) {
+    return ReportProgress(request, {.phase = RestoreProgress::Phase::kDownload, .done = bytes});
+  };
+  ASSIGN_OR_RETURN(const auto file, reader->Download(std::move(spool), report));
+  RETURN_IF_ERROR(ReportProgress(request, {.phase = RestoreProgress::Phase::kImport}));
+  const auto imported = mvcc::boltfile::ImportDatabase(
+      {.database = path, .store = store, .omit_index = !request.backend_output.empty()}, *file);
+  const Status status = WithContext(imported.status(), StrCat("cannot load ", object));
+  if (absl::IsFailedPrecondition(status)) return absl::DataLossError(status.message());
+  RETURN_IF_ERROR(status);
+  RETURN_IF_ERROR(request.env->RemoveFile(path));
+  return imported->position;
 }
 
-// Builds a backend in `dir` from the bbolt file `database`, and removes that file.
-StatusOr<std::unique_ptr<mvcc::Backend>> ImportBase(Env& env, const std::string& database,
-                                                    const std::string& dir) {
-  const mvcc::StoreDirOptions options{.env = &env, .member_dir = dir};
-  const Status imported =
-      mvcc::boltfile::ImportDatabase({.database = database, .store = options}).status();
-  if (absl::IsFailedPrecondition(imported)) return absl::DataLossError(imported.message());
-  RETURN_IF_ERROR(imported);
-  RETURN_IF_ERROR(env.RemoveFile(database));
-  RETURN_IF_ERROR(mvcc::PublishStoreDir(env, dir, 0));
-  return mvcc::OpenStoreDir(options);
-}
-
-StatusOr<std::unique_ptr<server::ReplicatedState>> OpenBaseState(const RestoreRequest& request,
-                                                                 const std::string& database,
-                                                                 const std::string& dir) {
+StatusOr<std::unique_ptr<server::ReplicatedState>> OpenBaseState(
+    const RestoreRequest& request, const mvcc::StoreDirOptions& store) {
   server::Config config;
   config.memory_limit_bytes = request.memory_limit_bytes;
   config.auth_token_ttl = Duration(1);  // Nobody uses the tokens of replayed logins.
@@ -58,7 +54,8 @@ StatusOr<std::unique_ptr<server::ReplicatedState>> OpenBaseState(const RestoreRe
   config.election_timeout_ms = config.heartbeat_interval_ms;
   config.max_learners = std::numeric_limits<int64_t>::max();
   server::Recovered recovered;
-  ASSIGN_OR_RETURN(recovered.backend, ImportBase(*request.env, database, dir));
+  RETURN_IF_ERROR(mvcc::PublishStoreDir(*store.env, store.member_dir, 0));
+  ASSIGN_OR_RETURN(recovered.backend, mvcc::OpenStoreDir(store));
   recovered.membership = std::make_unique<server::Membership>(MemberId(), config.max_learners);
   RETURN_IF_ERROR(recovered.membership->Load(*recovered.backend));
   return server::ReplicatedState::Open(recovered, config, *request.clock, NewSeededRandom(0));
@@ -124,7 +121,8 @@ server::ApplyResult Replica::MinimumTtlApplier::Apply(
   return next_.Apply(raised, context);
 }
 
-Replica::Replica(const RestoreRequest& request, std::unique_ptr<server::ReplicatedState> state)
+Replica::Replica(const RestoreRequest& request, std::unique_ptr<server::ReplicatedState> state,
+                 const mvcc::CommitPosition& position)
     : request_(request),
       state_(std::move(state)),
       store_(state_->store().Get()),
@@ -132,21 +130,19 @@ Replica::Replica(const RestoreRequest& request, std::unique_ptr<server::Replicat
       applier_(*state_, kUnlimitedQuota),
       no_waiters_(*request.clock),
       entries_(minimum_ttl_, state_->membership(), no_waiters_),
-      index_(store_->opened_at().index),
-      term_(store_->opened_at().term) {}
+      index_(position.index),
+      term_(position.term) {}
 
 StatusOr<std::unique_ptr<Replica>> Replica::Load(const RestoreRequest& request,
                                                  const BaseName& base) {
   const std::string object = base.Path(request.timeline);
-  const std::string dir = JoinPath(request.work_dir, "replica");
-  const std::string database = JoinPath(dir, "base.db");
-  RETURN_IF_ERROR(request.env->RemoveAll(dir));
-  RETURN_IF_ERROR(request.env->CreateDir(dir));
-  RETURN_IF_ERROR(DownloadBase(request, object, database));
-  RETURN_IF_ERROR(ReportProgress(request, {.phase = RestoreProgress::Phase::kImport}));
-  StatusOr<std::unique_ptr<server::ReplicatedState>> state = OpenBaseState(request, database, dir);
+  const mvcc::StoreDirOptions store{.env = request.env, .member_dir = ReplicaDir(request)};
+  RETURN_IF_ERROR(request.env->RemoveAll(store.member_dir));
+  RETURN_IF_ERROR(request.env->CreateDir(store.member_dir));
+  ASSIGN_OR_RETURN(const mvcc::CommitPosition position, ImportBase(request, object, store));
+  StatusOr<std::unique_ptr<server::ReplicatedState>> state = OpenBaseState(request, store);
   RETURN_IF_ERROR(state.status(), StrCat("cannot load ", object));
-  std::unique_ptr<Replica> replica(new Replica(request, *std::move(state)));
+  std::unique_ptr<Replica> replica(new Replica(request, *std::move(state), position));
   const Revision revision = replica->store().current_revision();
   if (replica->index() != base.index || revision != base.revision) {
     return absl::DataLossError(StrCat(object, " holds index ", replica->index().value(),
@@ -154,6 +150,14 @@ StatusOr<std::unique_ptr<Replica>> Replica::Load(const RestoreRequest& request,
                                       base.index.value(), " and ", base.revision.value()));
   }
   return replica;
+}
+
+Status Replica::KeepBackend(std::unique_ptr<Replica> replica) {
+  const RestoreRequest& request = replica->request_;
+  CHECK(request.output.empty());
+  RETURN_IF_ERROR(replica->store_->backend().Flush());
+  replica.reset();
+  return request.env->Rename(mvcc::StoreDirPath(ReplicaDir(request), 0), request.backend_output);
 }
 
 Status Replica::Apply(const LogEntry& entry, const ApplySettings& settings) {
@@ -173,6 +177,8 @@ bool Replica::NeedsSettling() const { return batch_bytes_ >= kReplicaBatchBytes;
 
 Status Replica::Commit() {
   mvcc::CommitPosition position{.index = index_, .term = term_};
+  // In a member's SST files, an index of the former cluster would look like lost WAL entries.
+  if (!request_.backend_output.empty()) position.index = Index(0);
   if (!batch_.conf_changes.empty()) {
     position.conf_state = server::EncodeConfStateJson(state_->membership().conf_state());
   }

@@ -28,6 +28,8 @@ class Replica {
   // must outlive the result.
   static StatusOr<std::unique_ptr<Replica>> Load(const RestoreRequest& request,
                                                  const BaseName& base);
+  // Closes a settled replica, and moves its backend to the request's `backend_output`.
+  static Status KeepBackend(std::unique_ptr<Replica> replica);
 
   // Applies the entry after index(). Returns FailedPrecondition, and changes nothing, for an entry
   // on which a member would exit.
@@ -55,7 +57,8 @@ class Replica {
     int64_t seconds_ = 0;
   };
 
-  Replica(const RestoreRequest& request, std::unique_ptr<server::ReplicatedState> state);
+  Replica(const RestoreRequest& request, std::unique_ptr<server::ReplicatedState> state,
+          const mvcc::CommitPosition& position);
 
   Status Commit();
   Status FinishCompactions();

@@ -40,6 +40,7 @@ class PointRestorer {
   // Builds the state of the requested point.
   StatusOr<Restored> Run();
   const mvcc::Store& store() const { return replica_->store(); }
+  Status KeepBackend() { return Replica::KeepBackend(std::move(replica_)); }
 
  private:
   // Replays from the last of `bases`, or from an earlier one if that is unreadable.
@@ -185,6 +186,7 @@ StatusOr<Restored> Restore(const RestoreRequest& request) {
     ASSIGN_OR_RETURN(restored, restorer.Run());
     if (point.time) RETURN_IF_ERROR(CheckTimeIsCertain(request, restored));
     if (request.on_restored) RETURN_IF_ERROR(request.on_restored(restorer.store()));
+    if (!request.backend_output.empty()) return restorer.KeepBackend();
     return request.output.empty() ? absl::OkStatus() : output.Write(restorer.store());
   }));
   return restored;

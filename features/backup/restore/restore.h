@@ -1,7 +1,7 @@
 #pragma once
 // Restores a point of a continuous backup. It builds a RocksDB backend from a base snapshot,
 // replays the segments through the apply code of a member, and writes the result as an etcd
-// snapshot file.
+// snapshot file or keeps that backend.
 //
 // A missing, modified or conflicting object fails the restore with an error that names it, unless
 // another segment or an older base snapshot replaces an unreadable one. The result never silently
@@ -80,6 +80,9 @@ struct RestoreRequest {
   // Optional. Receives the restored state before the work directory is removed. An error fails the
   // restore.
   std::function<Status(const mvcc::Store&)> on_restored;
+  // If set, the RocksDB backend is moved to this path, on the file system of `work_dir`. It has no
+  // owner and no applied index (server/bootstrap/prebuilt_backend.h). It excludes `output`.
+  std::string backend_output;
 };
 
 struct Restored {

@@ -5,6 +5,7 @@ kvorum_test(utl_test
     commands/defrag_test.cc
     commands/export_test.cc
     commands/migrate_test.cc
+    commands/prebuilt_backend_test.cc
     commands/restore_test.cc
     commands/status_test.cc
     database/backup_archive_test.cc
@@ -12,4 +13,6 @@ kvorum_test(utl_test
     database/history_hash_test.cc
     database/log_version_test.cc
     database/rewrite_test.cc
-  DEPS kvorum_utl kvorum_testing)
+  DEPS kvorum_utl kvorum_testing
+  SLOW_CASES
+    PrebuiltBackendTest.SurvivesAPowerLossAtEachSync)

@@ -1,9 +1,8 @@
 #pragma once
 // FakeBackup restores an empty database.
 
-#include "base/sha256.h"
 #include "features/join/backup_source.h"
-#include "mvcc/boltfile/writer.h"
+#include "mvcc/backend/store_dir.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 
@@ -21,10 +20,10 @@ class FakeBackup final : public BackupSource {
   StatusOr<RestoredFile> Restore(const std::string& dir, const OnProgress& on_progress) override {
     ++restores;
     const RestoredFile file{
-        .path = JoinPath(dir, "snapshot"), .origin = point.value(), .warnings = warnings};
+        .path = mvcc::StoreDirPath(dir, 0), .origin = point.value(), .warnings = warnings};
     during_restore();
     RETURN_IF_ERROR(on_progress("halfway"));
-    RETURN_IF_ERROR((*env_)->WriteFile(file.path, SnapshotBytes()));
+    RETURN_IF_ERROR(mvcc::CreateStoreDir({.env = env_->get(), .member_dir = dir}, 0).status());
     return file;
   }
   std::unique_ptr<BackupSource> ForCommand(const server::LocalCommand&) const override {
@@ -40,24 +39,6 @@ class FakeBackup final : public BackupSource {
   int restores = 0;
 
  private:
-  static std::string SnapshotBytes() {
-    const auto feed = [](mvcc::boltfile::Writer& writer) {
-      EXPECT_OK(writer.StartBucket("key"));
-      EXPECT_OK(writer.StartBucket("meta"));
-      return writer.Finish().value();
-    };
-    mvcc::boltfile::Writer sizing;
-    std::string bytes;
-    mvcc::boltfile::Writer writer(feed(sizing), [&bytes](std::string_view chunk) {
-      bytes += chunk;
-      return absl::OkStatus();
-    });
-    feed(writer);
-    Sha256 sum;
-    sum.Update(bytes);
-    return bytes + sum.Finish();
-  }
-
   const std::unique_ptr<FaultEnv>* env_;
 };
 

@@ -46,6 +46,20 @@ TEST_F(BoltFileChecksumTest, DetectsAFlippedBitInAnyDataPage) {
   }
 }
 
+TEST_F(BoltFileChecksumTest, KeepsPaceWithAScanAndCoversWhatItSkips) {
+  checksummed_.back() ^= 1;
+  ASSERT_OK(env_.WriteFile("/db", checksummed_));
+  int64_t read = 0;
+  const auto scan = [&](const PageObserver& observer) {
+    const int64_t before = env_.bytes_read();
+    const Status status = observer(3, 1);
+    read = env_.bytes_read() - before;
+    return status;
+  };
+  EXPECT_CODE(kDataLoss, VerifyFileChecksum(env_, "/db", scan));
+  EXPECT_EQ(read, 1 << 20);
+}
+
 TEST_F(BoltFileChecksumTest, AcceptsAFileWithoutChecksum) { EXPECT_OK(Verify(plain_)); }
 
 TEST_F(BoltFileChecksumTest, LapsesAfterALaterTransaction) {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "mvcc/boltfile/checker.h"
+#include "mvcc/boltfile/file_checksum.h"
 #include "tests/cmd/kvorumutl/tool_fixture.h"
 
 namespace kvorum::utl {
@@ -44,6 +45,19 @@ TEST_F(RewriteTest, AddsReplacesAndOmitsRecordsInOrder) {
       {"b", {{"k0", "new"}, {"k3", "other"}, {"k4", "new"}, {"k5", "5"}, {"k6", "new"}}},
       {"c", {{"z", "1"}}}};
   EXPECT_EQ(rows, after);
+}
+
+TEST_F(RewriteTest, OnePassWritesTheSameBytesAsTwoPassesAndAChecksum) {
+  for (const size_t bytes : {size_t{1}, size_t{3} << 20}) {
+    const std::string image = *WriteImage({{"b", {{"k", std::string(bytes, 'v')}}}});
+    ASSERT_OK(env_.WriteFile("/from", image));
+    ASSERT_OK(mvcc::boltfile::AddFileChecksum(env_, "/from"));
+    const int64_t before = env_.bytes_read();
+    ASSERT_OK(RewriteDatabase(**env_.Open("/from", OpenMode::kRead), {},
+                              **env_.Open("/to", OpenMode::kTruncate)));
+    EXPECT_LT(env_.bytes_read() - before, std::ssize(image) * 3 / 2);
+    EXPECT_TRUE(env_.ReadFile("/to") == env_.ReadFile("/from"));
+  }
 }
 
 TEST_F(RewriteTest, ReportsACorruptFile) {

@@ -12,6 +12,7 @@
 #include "base/strings.h"
 #include "tests/features/backup/format/forged_object.h"
 #include "tests/testing/expect_ok.h"
+#include "tests/testing/fault_env.h"
 
 namespace kvorum::backup {
 namespace {
@@ -70,6 +71,26 @@ class EnvelopeTest : public ::testing::TestWithParam<bool> {
   MemoryObjectStore store_;
 };
 INSTANTIATE_TEST_SUITE_P(Encrypted, EnvelopeTest, ::testing::Bool());
+
+TEST_P(EnvelopeTest, ADownloadStaysCompressedAndIsReadAtAnyOffset) {
+  std::string text;
+  for (size_t n = 0; text.size() < 14 * kMiB; ++n) StrAppend(&text, n, std::string(1000, 'v'));
+  ASSERT_OK(WriteObject(store_, keys_, kPath, text));
+  FaultEnv env;
+  ASSERT_OK_AND_ASSIGN(const auto reader, EnvelopeReader::Open(store_, keys_, kPath));
+  ASSERT_OK_AND_ASSIGN(const auto file,
+                       reader->Download(*env.Open("/spool", OpenMode::kCreate),
+                                        [](uint64_t) { return absl::OkStatus(); }));
+  EXPECT_EQ(*file->Size(), text.size());
+  EXPECT_LT(env.Stat("/spool")->size, kMiB);
+  std::string part(2 * kMiB, '\0');
+  for (const size_t at : {kMiB - 1, 12 * kMiB, size_t{0}, text.size(), 12 * kMiB + 5000}) {
+    ASSERT_OK_AND_ASSIGN(const size_t read, file->ReadAt(at, part));
+    EXPECT_TRUE(part.substr(0, read) == text.substr(at, part.size())) << at;
+  }
+  ASSERT_OK((*env.Open("/spool", OpenMode::kReadWrite))->WriteAt(100, "damage"));
+  EXPECT_CODE(kInternal, file->ReadAt(0, part));
+}
 
 TEST_P(EnvelopeTest, RoundTripsAroundFrameBoundariesWithADeterministicSize) {
   for (const size_t size : {size_t{0}, size_t{1}, kMiB - 1, kMiB, kMiB + 1, 3 * kMiB}) {
