@@ -21,6 +21,10 @@ namespace {
 constexpr size_t kChunkBytes = 16 << 20;
 // Contiguous records do not need a large chunk, and a small one stays in the CPU cache.
 constexpr size_t kOrderedChunkBytes = 1 << 20;
+// Records of this size share a block with few others, so a large chunk saves nothing. If they are
+// scattered, each costs a lookup, and several threads read small chunks at once.
+constexpr size_t kLargeRecordBytes = 4 << 10;
+constexpr size_t kParallelChunkBytes = 2 << 20;
 constexpr int64_t kFirstReadRows = 256;
 constexpr int64_t kMaxReadRows = 32 << 10;
 constexpr int64_t kReadGrowth = 4;
@@ -174,6 +178,9 @@ Task<Reply> RangeCalls::RangeOnPool(UnaryCall& call, const RangeRequest& request
       co_return CheckSendSize(bytes + encoder.row_bytes());
     }
     rows = NextReadRows(chunk.kvs, bytes);
+    if (bytes > chunk.kvs.size() * kLargeRecordBytes && !LieTogether(chunk.kvs)) {
+      list.ReadAhead(static_cast<int64_t>(kParallelChunkBytes * chunk.kvs.size() / bytes) + 1);
+    }
     encoder.Add(std::move(chunk.kvs));
   }
   const RangeResponse rest = RestOf(list);

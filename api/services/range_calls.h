@@ -2,7 +2,7 @@
 // RangeCalls executes Range and RangeStream and encodes their responses.
 //
 // A small cached result is encoded inline. A large one is read in chunks on the read pool
-// (range_reader.h), and each chunk is encoded before the next is read. Range sends all chunks as
+// (range_reader.h), and each chunk is encoded as soon as it is read. Range sends all chunks as
 // one message. RangeStream sends each chunk as a message and reads the next one meanwhile, so it
 // holds at most two.
 //

@@ -1,10 +1,12 @@
 #include "server/calls/range_reader.h"
 
 #include <algorithm>
+#include <atomic>
 #include <limits>
 #include <utility>
 
 #include "base/check.h"
+#include "base/threads/notification.h"
 #include "mvcc/key_value_view.h"
 #include "server/apply/range.h"
 #include "server/metrics.h"
@@ -12,6 +14,35 @@
 namespace kvorum::server {
 
 using etcdserverpb::RangeRequest;
+
+namespace {
+
+constexpr int64_t kMaxPartsAhead = 4;
+
+std::string KeyAfterChunk(const RangeResult& chunk) {
+  const auto last = mvcc::KeyValueView::Parse(chunk.kvs.back().bytes.view());
+  CHECK(last.has_value()) << "invalid KeyValue record in the backend";
+  return std::string(last->key) + '\0';
+}
+
+}  // namespace
+
+// A chunk whose keys are known. The first thread that claims it reads its records.
+struct RangeReader::Part {
+  void Read(Server& server) {
+    if (claimed.exchange(true)) return;
+    error = server.RangeChunk(request, /*with_count=*/false, &result);
+    finished.Notify();
+  }
+
+  RangeRequest request;
+  int64_t end_row = 0;  // The number of records in this chunk and all earlier ones.
+  bool more = false;
+  std::atomic<bool> claimed = false;
+  Notification finished;
+  Error error = Error::kOk;
+  RangeResult result;
+};
 
 bool IsPlainList(const RangeRequest& request) {
   const bool by_key = request.sort_target() == RangeRequest::KEY;
@@ -27,6 +58,7 @@ RangeReader::RangeReader(Server* server, RangeRequest request, Form form)
       limit_(std::max<int64_t>(request_.limit(), 0)) {}
 
 RangeReader::~RangeReader() {
+  for (const std::shared_ptr<Part>& part : ahead_) part->claimed = true;
   if (form_ == Form::kChunks && reading_) CountRange(done_, *reading_);
   // In etcd the count of a stream that ends at its limit is a range, too.
   if (form_ == Form::kStream && done_ && more_) CountRange(true, Duration(0));
@@ -62,7 +94,7 @@ std::optional<mvcc::RangeSize> RangeReader::Measure(int64_t max_rows, int64_t ma
 Error RangeReader::Read(int64_t max_rows, RangeResult* chunk) {
   if (form_ == Form::kWhole) return server_.Range(request_, chunk);
   const TimePoint begin = SystemClock().Now();
-  const Error error = ReadChunk(max_rows, chunk);
+  const Error error = ahead_.empty() ? ReadChunk(max_rows, chunk) : TakePart(chunk);
   const Duration took = SystemClock().Now() - begin;
   reading_ = reading_.value_or(Duration(0)) + took;
   if (form_ == Form::kStream) CountRange(error == Error::kOk, took);
@@ -75,10 +107,47 @@ Error RangeReader::ReadChunk(int64_t max_rows, RangeResult* chunk) {
   return server_.RangeChunk(request_, limited() && !started_, chunk);
 }
 
+// The index alone tells where each chunk ends.
+void RangeReader::ReadAhead(int64_t max_rows) {
+  if (tasks_ == nullptr) tasks_ = std::make_shared<int>();
+  while (!done_ && std::ssize(ahead_) < kMaxPartsAhead) {
+    const Part* const last = ahead_.empty() ? nullptr : ahead_.back().get();
+    if (last != nullptr && (!last->more || last->end_row == limit_)) return;
+    const int64_t first_row = last != nullptr ? last->end_row : rows_;
+    const auto part = std::make_shared<Part>();
+    RangeRequest& request = part->request = request_;
+    if (last != nullptr) request.set_key(last->request.range_end());
+    request.set_limit(limited() ? std::min(max_rows, limit_ - first_row) : max_rows);
+    request.set_keys_only(true);
+    RangeResult keys;
+    // Next reports a lasting error when it reaches this chunk.
+    if (server_.RangeChunk(request, false, &keys) != Error::kOk || keys.kvs.empty()) return;
+    request.set_keys_only(request_.keys_only());
+    request.set_range_end(KeyAfterChunk(keys));
+    request.clear_limit();
+    part->end_row = first_row + std::ssize(keys.kvs);
+    part->more = keys.more;
+    ahead_.push_back(part);
+    if (tasks_.use_count() > kMaxPartsAhead) continue;  // They must not fill a busy pool's queue.
+    (void)server_.RunOnReadPool([&server = server_, part, task = tasks_] { part->Read(server); });
+  }
+}
+
+Error RangeReader::TakePart(RangeResult* chunk) {
+  const std::shared_ptr<Part> first = ahead_.front();
+  for (const std::shared_ptr<Part>& part : ahead_) {
+    if (first->finished.WaitFor(Duration(0))) break;
+    part->Read(server_);
+  }
+  first->finished.Wait();
+  ahead_.pop_front();
+  *chunk = std::move(first->result);
+  chunk->more = first->more;
+  return first->error;
+}
+
 void RangeReader::ResumeAfter(const RangeResult& chunk) {
-  const auto last = mvcc::KeyValueView::Parse(chunk.kvs.back().bytes.view());
-  CHECK(last.has_value()) << "invalid KeyValue record in the backend";
-  request_.set_key(std::string(last->key) + '\0');
+  request_.set_key(KeyAfterChunk(chunk));
   if (request_.revision() <= 0) request_.set_revision(revision_.value());
 }
 

@@ -9,6 +9,8 @@
 // Next blocks, so call it on the read pool. Not thread-safe.
 
 #include <cstdint>
+#include <deque>
+#include <memory>
 #include <optional>
 
 #include "base/clock.h"
@@ -39,6 +41,10 @@ class RangeReader {
   // `chunk->more` is set if further records exist, even beyond the request's limit. REQUIRES:
   // !done().
   Error Next(int64_t max_rows, RangeResult* chunk);
+  // Lets idle threads of the read pool read the next few chunks, of `max_rows` records each. Next
+  // then returns those, whatever its own limit. It never waits for a thread that is busy elsewhere.
+  // REQUIRES: Next has succeeded.
+  void ReadAhead(int64_t max_rows);
 
   // Returns the size of the rows that are still to be read, or of at most `max_rows` of them if
   // that is positive and the read is chunked. See read_size.h for `max_keys`.
@@ -53,8 +59,11 @@ class RangeReader {
   etcdserverpb::RangeResponse Summary() const;
 
  private:
+  struct Part;
+
   Error Read(int64_t max_rows, RangeResult* chunk);
   Error ReadChunk(int64_t max_rows, RangeResult* chunk);
+  Error TakePart(RangeResult* chunk);
   void ResumeAfter(const RangeResult& chunk);
   bool limited() const { return limit_ > 0; }
 
@@ -68,7 +77,9 @@ class RangeReader {
   int64_t count_ = 0;
   bool more_ = false;
   Revision revision_;
-  std::optional<Duration> reading_;  // Total read time; unset before the first chunk.
+  std::optional<Duration> reading_;          // Total read time; unset before the first chunk.
+  std::deque<std::shared_ptr<Part>> ahead_;  // The chunks that follow, in order.
+  std::shared_ptr<int> tasks_;               // Each task in the read pool holds a reference.
 };
 
 }  // namespace kvorum::server

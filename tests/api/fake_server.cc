@@ -167,6 +167,7 @@ Error FakeServer::Range(const etcdserverpb::RangeRequest& request, server::Range
       continue;
     }
     mvcc::Row row;
+    row.revision.main = Revision(kv.mod_revision());
     row.bytes = SharedBytes(kv.SerializeAsString());
     result->kvs.push_back(std::move(row));
   }

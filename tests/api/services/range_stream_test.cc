@@ -59,10 +59,10 @@ class RangeStreamTest : public FrontEndTest {
     FrontEndTest::SetUp();
     kv_ = etcdserverpb::KV::NewStub(NewChannel());
   }
-  void Fill(int keys, size_t value_bytes) {
+  void Fill(int keys, size_t value_bytes, int stride = 1) {
     for (int i = 0; i < keys; ++i) {
       etcdserverpb::PutRequest request;
-      request.set_key("k" + std::to_string(10000 + i));
+      request.set_key("k" + std::to_string(10000 + i * stride % keys));
       request.set_value(std::string(value_bytes, 'v'));
       etcdserverpb::PutResponse response;
       grpc::ClientContext context;
@@ -144,6 +144,51 @@ TEST_F(RangeStreamTest, CountsOneRangePerMessageAndOnePerLargeUnaryRead) {
   }
   server_.read_error = Error::kCompacted;
   EXPECT_EQ(ranges([&] { ASSERT_FALSE(Stream(Everything(), &messages).ok()); }), 1u);
+}
+
+TEST_F(RangeStreamTest, AUnaryReadSharesLargeScatteredRecordsAmongThreads) {
+  Fill(600, 16000, /*stride=*/7);
+  server_.wants_pool = true;
+  grpc::ClientContext context;
+  RangeResponse response;
+  const auto before = server_.pool_runs();
+  ASSERT_TRUE(kv_->Range(&context, Everything(), &response).ok());
+  EXPECT_GE(server_.pool_runs() - before, 4);
+  ASSERT_EQ(response.kvs_size(), 600);
+  for (int i = 0; i < 600; ++i) EXPECT_EQ(response.kvs(i).key(), "k" + std::to_string(10000 + i));
+}
+
+TEST_F(RangeStreamTest, ReadingAheadChangesNoResultAndNeedsNoFreeThread) {
+  Fill(50, 1);
+  RangeRequest request = Everything();
+  for (const bool pool_full : {false, true}) {
+    server_.pool_full = pool_full;
+    for (const int limit : {0, 2, 3, 17, 49, 50, 51}) {
+      request.set_limit(limit);
+      server::RangeReader list(&server_, request, server::RangeReader::Form::kChunks);
+      int read = 0;
+      for (int step = 0; !list.done(); ++step) {
+        server::RangeResult chunk;
+        ASSERT_EQ(list.Next(2, &chunk), Error::kOk);
+        for (const mvcc::Row& row : chunk.kvs) EXPECT_EQ(row.revision.main, Revision(2 + read++));
+        if (step % 8 < 3) list.ReadAhead(3);
+      }
+      EXPECT_EQ(read, limit == 0 ? 50 : std::min(limit, 50));
+      EXPECT_EQ(list.Summary().more(), read < 50);
+      EXPECT_EQ(list.Summary().count(), 50);
+    }
+  }
+}
+
+TEST_F(RangeStreamTest, ACompactionFailsAChunkThatIsReadAhead) {
+  Fill(50, 1);
+  server_.pool_full = true;
+  server_.compacted_after = 3;  // The first chunk, and the keys of two more.
+  server::RangeReader list(&server_, Everything(), server::RangeReader::Form::kChunks);
+  server::RangeResult chunk;
+  ASSERT_EQ(list.Next(2, &chunk), Error::kOk);
+  list.ReadAhead(3);
+  EXPECT_EQ(list.Next(2, &chunk), Error::kCompacted);
 }
 
 TEST_F(RangeStreamTest, LaterMessagesAreReadAtTheFirstRevision) {
