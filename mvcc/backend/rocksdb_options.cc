@@ -61,20 +61,23 @@ class ForwardingLogger : public rocksdb::Logger {
 
 // Ends a compaction's output file after the last revision, unless that would leave a small file.
 // The rows of the later buckets would make the file overlap all future revisions, so the next
-// compaction would rewrite it.
+// compaction would rewrite it. In an import, which has no `meta` rows yet, even a small file ends
+// there: the flushed files that overlap nothing move to the next level without a rewrite.
 class RevisionPartitioner : public rocksdb::SstPartitioner {
  public:
   const char* Name() const override { return "kvorum.RevisionPartitioner"; }
   rocksdb::PartitionerResult ShouldPartition(const rocksdb::PartitionerRequest& request) override {
-    const bool cut = request.current_output_file_size >= kSmallFileBytes &&
-                     IsRevision(*request.prev_user_key) && !IsRevision(*request.current_user_key);
+    const bool importing = IsIn(Bucket::kLocal, *request.current_user_key);
+    const bool cut = (importing || request.current_output_file_size >= kSmallFileBytes) &&
+                     IsIn(Bucket::kKey, *request.prev_user_key) &&
+                     !IsIn(Bucket::kKey, *request.current_user_key);
     return cut ? rocksdb::kRequired : rocksdb::kNotRequired;
   }
   bool CanDoTrivialMove(const rocksdb::Slice&, const rocksdb::Slice&) override { return true; }
 
  private:
-  static bool IsRevision(const rocksdb::Slice& key) {
-    return !key.empty() && key[0] == static_cast<char>(Bucket::kKey);
+  static bool IsIn(Bucket bucket, const rocksdb::Slice& key) {
+    return !key.empty() && key[0] == static_cast<char>(bucket);
   }
 };
 

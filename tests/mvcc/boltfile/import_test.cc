@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
+#include <rocksdb/sst_partitioner.h>
 
 #include <algorithm>
 #include <vector>
@@ -66,6 +67,17 @@ TEST_F(ImportDatabaseTest, AStoreSurvivesTheTransfer) {
   EXPECT_EQ(Put("new", "row"), current + 1);
   Commit();
   EXPECT_EQ(store_->size_in_use_bytes(), in_use + 17 + 18 + kRowOverheadBytes);
+}
+
+TEST_F(ImportDatabaseTest, ACompactionLeavesNoFileThatOverlapsTheLaterRevisions) {
+  const auto partitioner =
+      MakeRocksDbOptions({}, nullptr).sst_partitioner_factory->CreatePartitioner({});
+  const auto ends_small_file_before = [&](Bucket next) {
+    return partitioner->ShouldPartition(
+               {BackendKey(Bucket::kKey, "a"), BackendKey(next, "b"), 1}) == rocksdb::kRequired;
+  };
+  EXPECT_TRUE(ends_small_file_before(Bucket::kLocal));
+  EXPECT_FALSE(ends_small_file_before(Bucket::kMeta));
 }
 
 // RocksDB can move such files to the next level without rewriting them.
