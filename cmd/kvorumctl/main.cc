@@ -48,7 +48,7 @@ int main(int argc, char** argv) {
 #ifdef __SANITIZE_ADDRESS__
   __lsan_do_leak_check();
 #endif
-  // An abandoned connection attempt keeps gRPC's threads running, and they cannot be joined. Exit
-  // handlers would free the state of OpenSSL while those threads use it.
+  // If one of gRPC's threads releases the last channel, gRPC shuts down on a detached thread. Exit
+  // handlers could then free the state of OpenSSL while those threads use it.
   std::_Exit(std::cout.good() ? code : kvorum::cli::kExitError);
 }
