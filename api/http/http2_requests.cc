@@ -17,6 +17,8 @@ namespace {
 
 // The charge for a request, in addition to its headers.
 constexpr size_t kHttp2RequestBytes = 4 << 10;
+// The largest body that a client may finish after its response.
+constexpr uint64_t kMaxDrainedBodyBytes = 4 << 20;
 
 // Returns false if the request has a content length that is not a number.
 bool ParseContentLength(const http::Request& request, std::optional<uint64_t>* length) {
@@ -99,16 +101,18 @@ void Http2Requests::OnBodyEnd(int32_t stream) {
   }
 }
 
-// curl 7.88 discards a complete response if a reset follows it. A body that the client can finish
-// without our help is therefore received, and dropped by OnBody.
+// curl 7.88 discards a complete response if a reset follows it. A body of a known, moderate size
+// is therefore received, and dropped by OnBody.
 bool Http2Requests::OnResponseEnd(int32_t stream) {
   const auto it = streams_.find(stream);
   if (it == streams_.end()) return false;
   const OpenStream& open = it->second;
+  const uint64_t length = open.content_length.value_or(UINT64_MAX);
   const bool drains =
-      open.content_length && !http::ExpectsContinue(open.exchange->request()) &&
-      std::cmp_less_equal(*open.content_length - open.body_bytes,
-                          nghttp2_session_get_stream_local_window_size(session_, stream));
+      length <= kMaxDrainedBodyBytes && !http::ExpectsContinue(open.exchange->request());
+  if (drains && open.body_bytes < length) {
+    nghttp2_submit_window_update(session_, NGHTTP2_FLAG_NONE, stream, static_cast<int32_t>(length));
+  }
   OnClosed(stream);
   return drains;
 }

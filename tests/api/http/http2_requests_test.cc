@@ -190,7 +190,7 @@ TEST_F(Http2Test, ResponseDoesNotWaitForTheRestOfTheBody) {
   EXPECT_EQ(client->response(stream).error_code, 0u);
 }
 
-TEST_F(Http2Test, AnEarlyResponseResetsOnlyABodyThatCannotFinish) {
+TEST_F(Http2Test, AnEarlyResponseLetsAModerateBodyFinish) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   const auto post = [&](const Http2Client::Headers& headers) {
@@ -199,9 +199,9 @@ TEST_F(Http2Test, AnEarlyResponseResetsOnlyABodyThatCannotFinish) {
     client->Ask("GET", "/show/a");  // A reset would precede this response.
     return stream;
   };
-  const int32_t small = post({{"content-length", "3"}});
+  const int32_t small = post({{"content-length", "300000"}});
   ASSERT_FALSE(client->response(small).closed);
-  client->SendMore(small, "abc", /*open=*/false);
+  client->SendMore(small, std::string(300'000, 'x'), /*open=*/false);
   EXPECT_EQ(client->Await(small).error_code, 0u);
   EXPECT_TRUE(client->response(post({{"content-length", "4000000000"}})).closed);
   EXPECT_TRUE(client->response(post({{"content-length", "3"}, {"expect", "100-continue"}})).closed);
