@@ -183,7 +183,7 @@ StatusOr<std::vector<WalSnapshot>> ReadSnapshotRecords(Decoder& decoder) {
       // Drops snapshots from a leader whose hard state was never written. The log continued from
       // its old position, and the commit index may have passed the snapshot's index since.
       ASSIGN_OR_RETURN(const LogEntry entry, DecodeEntry(record.data));
-      while (!snapshots.empty() && snapshots.back().index >= entry.index) snapshots.pop_back();
+      std::erase_if(snapshots, [&](const WalSnapshot& s) { return s.index >= entry.index; });
     }
   }
   std::erase_if(snapshots, [&](const WalSnapshot& s) { return s.index > state.commit; });

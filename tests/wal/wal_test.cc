@@ -619,6 +619,17 @@ TEST_F(WalTest, SnapshotIsInvalidIfTheLogContinuedBelowIt) {
   EXPECT_EQ(snapshots[1].index, Index(5));
 }
 
+// An interrupted recovery from quorum loss leaves a record far ahead of the leader's next snapshot.
+TEST_F(WalTest, SnapshotIsInvalidIfTheLogContinuedFromALowerOne) {
+  auto wal = Create();
+  ASSERT_OK(wal->Save(State(1, 1, 10), Entries(1, 1, 10)));
+  ASSERT_OK(wal->SaveSnapshot(At(25, 9)));
+  ASSERT_OK(wal->SaveSnapshot(At(20, 1)));
+  ASSERT_OK(wal->Save(State(1, 1, 30), Entries(1, 21, 30)));
+  wal.reset();
+  EXPECT_EQ(FurthestSnapshot(ValidSnapshotEntries(env_, dir_).value()).index, Index(20));
+}
+
 TEST(FurthestSnapshotTest, ReturnsTheHighestIndexOrZero) {
   EXPECT_EQ(FurthestSnapshot({}).index, Index(0));
   const std::vector<WalSnapshot> records = {At(0, 0), At(40, 1), At(90, 2), At(60, 2)};
