@@ -216,7 +216,21 @@ class Decider {
 
   // ---- A cluster exists ----
 
+  // A recovery from quorum loss keeps the cluster ID, so two clusters can share one.
+  static std::optional<Decision> CheckSplit(const std::vector<Responder>& peers) {
+    for (const Responder& one : peers) {
+      for (const Responder& other : peers) {
+        if (!one.leads() || !other.leads() || one.state().id == other.state().id) continue;
+        if (FindMember(one.state().members, other.state().id) != nullptr) continue;
+        return WaitFor(Reason::kDifferentClusters,
+                       StrCat(one.url, " and ", other.url, " lead two clusters with the same ID"));
+      }
+    }
+    return std::nullopt;
+  }
+
   Decision Join(ClusterId cluster, const std::vector<Responder>& peers) const {
+    if (const std::optional<Decision> split = CheckSplit(peers)) return *split;
     const State& informant = BestInformed(peers);
     const std::vector<server::MemberInfo>& members = informant.members;
     const auto enter = [&](MemberId id) {

@@ -221,7 +221,7 @@ class JoinerTest : public testing::Test {
                      .peer_urls = {url},
                      .cluster = member->second.cluster,
                      .has_data = true,
-                     .leader = cluster_.self,
+                     .leader = member->second.leader.value_or(cluster_.self),
                      .members = member->second.stale_members.value_or(Listing().members),
                      .replaying = member->second.replaying,
                      .size = cluster_.size,
@@ -247,6 +247,7 @@ class JoinerTest : public testing::Test {
     bool replaying = false;
     std::vector<MemberId> replaced;
     bool has_token = true;
+    std::optional<MemberId> leader;
   };
   ManualClock clock_;
   const std::unique_ptr<Random> random_ = NewSeededRandom(1);

@@ -76,6 +76,18 @@ TEST_F(NewcomerTest, JoinsNeitherOfTwoClustersBehindOneName) {
   ExpectJoined(4);
 }
 
+TEST_F(NewcomerTest, JoinsNeitherOfTwoClustersWithOneId) {
+  UseSeed(4, {1, 3});
+  running_[3] = {.stale_members = std::vector{StartedMember(3)}, .leader = MemberId(3)};
+  cluster_.size = 5;
+  Start(4);
+  Run();
+  ExpectWaiting(4, "different_clusters");
+  running_[3] = {};
+  Run();
+  ExpectJoined(4);
+}
+
 TEST_F(NewcomerTest, IsASpareOnlyOnceItIsAcceptedAndHasDiskSpace) {
   int reports = 0;
   hosts_[4].hooks.on_spare = [&reports] { ++reports; };
