@@ -162,13 +162,19 @@ void Routes::Stream(const Exchange& exchange) {
 
 void Routes::AcceptStream(const Exchange& exchange, MemberId from, StreamKind kind) {
   const std::string local = HexId(context_->self());
+  const http::Request& request = exchange->request();
   if (context_->handler->IsRemoved(from)) {
+    // A sender that addresses an ID which never existed here has been recovered from quorum loss,
+    // and has given this URL to a new member. Status 410 would make it exit.
+    const MemberId to(ParseHexId(request.HeaderText("X-Raft-To")).value_or(0));
+    if (to != context_->self() && !registry_->IsPeer(to) && !context_->handler->IsRemoved(to)) {
+      return RefuseStream(exchange, 412, "to field mismatch");
+    }
     LOG_WARN("rejected stream from remote peer because it was removed", {"local-member-id", local},
              {"remote-peer-id-stream-handler", local}, {"remote-peer-id-from", HexId(from)});
     RefuseStream(exchange, 410, "removed member");
     return;
   }
-  const http::Request& request = exchange->request();
   if (!registry_->IsPeer(from)) {
     // The sender belongs to another cluster with the same ID, or its addition is not applied here
     // yet.

@@ -391,6 +391,16 @@ TEST_F(RoutesTest, MessageIsNotAcknowledgedIfRaftIsFull) {
   EXPECT_EQ(Post("/raft", MessageBytes(member_.id), RaftHeaders()).status, 500);
 }
 
+TEST_F(RoutesTest, ReportsNoRemovalToASenderThatAddressesAnUnknownMember) {
+  member_.transport->AddPeer(MemberId(2), {"http://127.0.0.1:1"});
+  member_.handler.Remove(MemberId(3));
+  member_.handler.Remove(MemberId(4));
+  for (const int to : {1, 2, 4, 5}) {
+    const RawReply reply = Stream("message/3", StrCat(RaftHeaders(), "X-Raft-To: ", to, "\r\n"));
+    EXPECT_EQ(reply.status, to == 5 ? 412 : 410) << to;
+  }
+}
+
 TEST_F(RoutesTest, StreamErrorPrecedenceMatchesEtcd) {
   member_.transport->AddPeer(MemberId(2), {"http://127.0.0.1:1"});
   const std::string good = RaftHeaders() + "X-Raft-To: 1\r\n";
