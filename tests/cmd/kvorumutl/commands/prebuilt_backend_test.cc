@@ -1,5 +1,6 @@
 // Tests the backend that `backup restore` leaves for the first start.
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -9,6 +10,7 @@
 #include "base/files/copy_file.h"
 #include "cmd/kvorumutl/database/member_database.h"
 #include "features/backup/store/open_store.h"
+#include "mvcc/backend/checkpoint_dir.h"
 #include "mvcc/backend/store_version.h"
 #include "mvcc/boltfile/export.h"
 #include "mvcc/boltfile/meta.h"
@@ -69,6 +71,12 @@ class PrebuiltBackendTest : public ToolTest {
     EXPECT_EQ(RestoreBackup(flags), 0) << err();
     EXPECT_OK(env_.RemoveAll(kBackend));
     return Started().value();
+  }
+  void AppendEntryOfLeader() {
+    ASSERT_OK_AND_ASSIGN(const auto log, wal::Wal::Open(env_, "/r/member/wal", {}));
+    const std::vector<LogEntry> entries = {{.term = Term(2), .index = Index(2)}};
+    ASSERT_OK(log.wal->Save({.term = Term(2), .commit = Index(2)}, entries));
+    ASSERT_OK(log.wal->Close());
   }
   void FlipBit(const std::string& path, size_t offset) {
     std::string bytes = env_.ReadFile(path).value();
@@ -134,11 +142,20 @@ TEST_F(PrebuiltBackendTest, ACommitToTheFileInvalidatesIt) {
 
 TEST_F(PrebuiltBackendTest, AnEntryInTheWalInvalidatesIt) {
   ASSERT_EQ(RestoreBackup(), 0) << err();
-  ASSERT_OK_AND_ASSIGN(const auto log, wal::Wal::Open(env_, "/r/member/wal", {}));
-  const std::vector<LogEntry> entries = {{.term = Term(2), .index = Index(2)}};
-  ASSERT_OK(log.wal->Save({.term = Term(2), .commit = Index(2)}, entries));
-  ASSERT_OK(log.wal->Close());
+  AppendEntryOfLeader();
   EXPECT_FALSE(UsesPrebuilt());
+}
+
+// A copy of the directory can mix files from before and after the first start.
+TEST_F(PrebuiltBackendTest, ARollbackNeverReturnsToIt) {
+  ASSERT_EQ(RestoreBackup(), 0) << err();
+  ASSERT_OK(mvcc::CloneCheckpoint(env_, kBackend, "/prebuilt"));
+  ASSERT_OK(Started());
+  AppendEntryOfLeader();
+  ASSERT_OK(env_.Rename(JoinPath(kBackend, "CURRENT"), "/prebuilt/CURRENT"));
+  ASSERT_OK(env_.RemoveAll(kBackend));
+  ASSERT_OK(mvcc::CloneCheckpoint(env_, "/prebuilt", kBackend));
+  EXPECT_THAT(Started().status().ToString(), ::testing::HasSubstr("has no complete version"));
 }
 
 TEST_F(PrebuiltBackendTest, DamageIsNeverServed) {
