@@ -131,7 +131,10 @@ int FileReleaser::TakeSyncError(int dir) {
 
 bool FileReleaser::Shrink(HeldFile& file, uint64_t bytes) {
   if (!std::exchange(file.removal_synced, true)) return SyncRemoval(file);
-  file.pending_bytes -= std::min<uint64_t>(bytes, file.pending_bytes);
+  // A cut within a folio of the page cache would zero its rest, which a pipe or a socket may still
+  // hold after sendfile(2), although the sender has closed the file.
+  const uint64_t rest = file.pending_bytes - std::min<uint64_t>(bytes, file.pending_bytes);
+  file.pending_bytes = (rest + kStepBytes - 1) / kStepBytes * kStepBytes;
   // A journal discards blocks when it commits, so it would merge unsynced steps again.
   return ftruncate(file.fd->get(), static_cast<off_t>(file.pending_bytes)) == 0 &&
          options_.sync(file.fd->get()) == 0 && file.pending_bytes > 0;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 
 #include <cerrno>
@@ -113,6 +114,20 @@ TEST_F(FileReleaserTest, WaitsForDescriptorsAndMappingsWithoutDelayingOtherFiles
   EXPECT_EQ(Release().size(), 4u);
 }
 
+TEST_F(FileReleaserTest, BytesThatAFormerReaderHasSplicedStayIntact) {
+  ASSERT_OK(PosixEnv().WriteFile(path_, std::string(kStep + 10, 'x')));
+  int ends[2] = {};
+  ASSERT_EQ(pipe(ends), 0);
+  const OwnedFd out(ends[0]);
+  const OwnedFd in(ends[1]);
+  std::string bytes(20, '?');
+  ASSERT_EQ(sendfile(in.get(), OwnedFd(open(path_.c_str(), O_RDONLY)).get(), nullptr, 20), 20);
+  Remove(path_);
+  EXPECT_THAT(Release(), ElementsAre(kDirectory, kStep, 0));
+  ASSERT_EQ(read(out.get(), bytes.data(), bytes.size()), 20);
+  EXPECT_EQ(bytes, std::string(20, 'x'));
+}
+
 TEST_F(FileReleaserTest, NeverShrinksAFileThatStillHasAName) {
   std::filesystem::create_hard_link(path_, other_);
   Remove(other_);
@@ -151,7 +166,7 @@ TEST_F(FileReleaserTest, ABacklogIsLimitedAndEnlargesTheSteps) {
     Create(path_);
     Remove(path_);
   }
-  EXPECT_THAT(Release(), ElementsAre(kDirectory, 0, kDirectory, kSize / 2, kStep / 2, 0));
+  EXPECT_THAT(Release(), ElementsAre(kDirectory, 0, kDirectory, 2 * kStep, kStep, 0));
 }
 
 TEST_F(FileReleaserTest, ALateReaderIsNeitherBlockedNorFatal) {
