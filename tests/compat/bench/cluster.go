@@ -20,7 +20,8 @@ func newCluster(binary, dir string, members, port int, secure *secure) Cluster {
 	var cluster Cluster
 	for i := range members {
 		name := fmt.Sprintf("bench%d", i)
-		member := &Server{name: name, binary: binary, dir: filepath.Join(dir, name), port: port + 2*i, secure: secure}
+		member := &Server{name: name, binary: binary, dir: filepath.Join(dir, name), port: port + 2*i, secure: secure,
+			peerSecure: secure}
 		cluster = append(cluster, member)
 	}
 	cluster.setInitialCluster()

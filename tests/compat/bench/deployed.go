@@ -30,6 +30,12 @@ func deployedSession(sizes Sizes) Session {
 		Workload{Name: "catch-up", Run: deployedCatchUp})
 }
 
+// plaintextSession creates the pods with TLS only between the members.
+func plaintextSession() Session {
+	return phasedSession(Workload{keyword: deployedKeyword, configure: func(s *Server) { s.secure = nil }},
+		Workload{Name: "plaintext", Run: deployedCreate})
+}
+
 var deployedGoals = []Goal{
 	{Workload: "deployed-create", Metric: CPUPerOp, Bound: 0.45},
 	{Workload: "deployed-create", Metric: P99, Bound: 0.6},
@@ -38,6 +44,7 @@ var deployedGoals = []Goal{
 	{Workload: "deployed-update", Metric: Anonymous, Bound: 0.8},
 	{Workload: "deployed-catch-up", Metric: Took, Bound: 0.5},
 	{Workload: "deployed-catch-up", Metric: Sent, Bound: 0.35},
+	{Workload: "deployed-plaintext", Metric: CPUPerOp, Bound: 0.55},
 }
 
 // phasedSession returns a session on three members with mTLS. Each phase is named after the keyword of

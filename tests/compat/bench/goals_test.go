@@ -137,7 +137,7 @@ func TestLongSessionsRunOnlyByTheirName(t *testing.T) {
 
 func TestPhasesAreSelectedByName(t *testing.T) {
 	for args, want := range map[string]string{
-		"--run deployed":                   "deployed-create, deployed-update, deployed-catch-up",
+		"--run deployed":                   "deployed-create, deployed-update, deployed-unbatched, deployed-catch-up",
 		"--run deployed --phases catch-up": "deployed-create, deployed-catch-up",
 		"--run deployed --phases create":   "deployed-create",
 		"--run deployed --phases restart":  "invalid --phases",

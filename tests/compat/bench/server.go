@@ -44,8 +44,9 @@ type Server struct {
 	maxProcs       int      // GOMAXPROCS; if it is not 0, samples include the shares of the threads
 	metricsURL     string   // of a separate listener for metrics and probes, if it is not empty
 	secure         *secure
-	auth           bool // calls need a user
-	authEnabled    bool // by now
+	peerSecure     *secure // the same, unless only the peers use TLS
+	auth           bool    // calls need a user
+	authEnabled    bool    // by now
 	cmd            *exec.Cmd
 	exited         chan error
 
@@ -56,13 +57,15 @@ type Server struct {
 
 func (s *Server) Addr() string { return fmt.Sprintf("127.0.0.1:%d", s.port) }
 
-func (s *Server) peerURL() string { return fmt.Sprintf("%s127.0.0.1:%d", s.secure.scheme(), s.port+1) }
+func (s *Server) peerURL() string {
+	return fmt.Sprintf("%s127.0.0.1:%d", s.peerSecure.scheme(), s.port+1)
+}
 
 func (s *Server) advertisedPeerURL() string {
 	if s.peerProxy == nil {
 		return s.peerURL()
 	}
-	return s.secure.scheme() + s.peerProxy.Addr
+	return s.peerSecure.scheme() + s.peerProxy.Addr
 }
 
 func (s *Server) flags() []string {
@@ -71,7 +74,7 @@ func (s *Server) flags() []string {
 	if s.joins {
 		state = "existing"
 	}
-	return append(slices.Concat(s.secure.serverFlags(), s.authFlags(), s.metricsFlags(), s.ownFlags),
+	return append(slices.Concat(s.peerSecure.serverFlags(), s.authFlags(), s.metricsFlags(), s.ownFlags),
 		"--name="+s.name, "--data-dir="+s.dataDir(),
 		"--listen-client-urls="+client, "--advertise-client-urls="+client,
 		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+s.advertisedPeerURL(),

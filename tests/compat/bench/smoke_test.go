@@ -41,6 +41,7 @@ var expected = map[string][]Metric{
 
 	"deployed-create":    {OpsPerSecond, P99, CPUPerOp},
 	"deployed-update":    {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous},
+	"deployed-plaintext": {CPUPerOp},
 	"deployed-unbatched": {WakeupsPerOp},
 	"deployed-catch-up":  {P99, WatchP99, Took, Sent},
 

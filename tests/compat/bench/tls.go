@@ -183,6 +183,9 @@ func (p Plan) sessions() []Session {
 		return callSessions(p.Members)
 	}
 	phased := []Session{deployedSession(p.Sizes), largeSession(p.Sizes)}
+	if len(p.Phases) == 0 {
+		phased = append(phased, plaintextSession())
+	}
 	if p.TLS {
 		return slices.Concat(callSessions(p.Members), phased, slowDiskSessions(), floodSessions())
 	}
