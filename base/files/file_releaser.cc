@@ -48,7 +48,8 @@ int FileReleaser::Unlink(const FileLocation& at, absl::FunctionRef<int()> unlink
   const int result = unlink();
   if (file == nullptr || !Inspect(*file)) return result;
   absl::MutexLock lock(&mutex_);
-  if (files_.size() >= options_.max_files) return result;
+  // One hung file system must not keep the space of the others.
+  if (files_.size() >= options_.max_files || SystemClock().Now() >= stalled_at_) return result;
   if (options_.threaded && !running_) {
     StatusOr<std::thread> thread = StartThread("file-release", [this] { Run(); });
     if (!thread.ok()) return result;
@@ -145,6 +146,7 @@ bool FileReleaser::Step() {
   {
     absl::MutexLock lock(&mutex_);
     files = files_;
+    stalled_at_ = SystemClock().Now() + options_.max_step_time;
   }
   uint64_t backlog = 0;
   for (const auto& file : files) backlog += file->pending_bytes;
@@ -158,6 +160,9 @@ bool FileReleaser::Step() {
     absl::MutexLock lock(&mutex_);
     std::erase(files_, file);
   }
+  files.clear();
+  absl::MutexLock lock(&mutex_);
+  stalled_at_ = TimePoint::max();
   return worked;
 }
 

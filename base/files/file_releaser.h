@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/files/env_posix.h"
 
 namespace kvorum {
@@ -30,10 +31,11 @@ class FileReleaser {
   static constexpr uint64_t kStepBytes = 2 << 20;
 
   struct Options {
-    uint64_t min_free_bytes = 1'000'000'000;  // With less free space, files are freed at once.
-    uint64_t backlog_steps = 512;             // A step frees at least this fraction of the backlog.
-    size_t max_files = 1024;                  // Further files are freed at once.
-    bool threaded = true;                     // If false, the caller runs Step.
+    uint64_t min_free_bytes = 1'000'000'000;           // With less, files are freed at once.
+    uint64_t backlog_steps = 512;                      // The most steps for the whole backlog.
+    size_t max_files = 1024;                           // Further files are freed at once.
+    Duration max_step_time = std::chrono::seconds(5);  // Likewise, while a step takes longer.
+    bool threaded = true;                              // If false, the caller runs Step.
     std::function<int(int)> sync = fsync;
   };
   // A threaded instance must never be destroyed. Makes the process ignore SIGIO.
@@ -68,6 +70,7 @@ class FileReleaser {
   absl::Mutex mutex_;
   std::vector<std::shared_ptr<HeldFile>> files_ ABSL_GUARDED_BY(mutex_);
   bool running_ ABSL_GUARDED_BY(mutex_) = false;
+  TimePoint stalled_at_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
   DirectoryId syncing_ ABSL_GUARDED_BY(mutex_);
   std::map<DirectoryId, int> sync_errors_ ABSL_GUARDED_BY(mutex_);
 };

@@ -87,6 +87,21 @@ TEST_F(FileReleaserTest, ShrinksInStepsAfterTheRemovalIsDurable) {
   EXPECT_THAT(Release(), ElementsAre(kDirectory, 2 * kStep, kStep, 0));
 }
 
+TEST_F(FileReleaserTest, HoldsNoFurtherFilesWhileAStepHangs) {
+  const auto remove_other = [this](int /*fd*/) {
+    Create(other_);
+    Remove(other_);
+    return 0;
+  };
+  releaser_.emplace(
+      FileReleaser::Options{.max_step_time = {}, .threaded = false, .sync = remove_other});
+  Remove(path_);
+  ASSERT_TRUE(releaser_->Step());
+  EXPECT_EQ(Pending(), kSize);
+  remove_other(0);
+  EXPECT_EQ(Pending(), 2 * kSize);
+}
+
 TEST_F(FileReleaserTest, PromisesSpaceOnlyOnTheSameFileSystemAndWhileEnoughIsFree) {
   Remove(path_);
   EXPECT_EQ(Pending(), kSize);
