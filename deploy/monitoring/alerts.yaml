@@ -11,7 +11,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has lost quorum and cannot accept writes"
-          description: "Reachable members: {{ $value }}. Start the others, or see docs/replace-member.md."
+          description: "Reachable members: {{ $value }}. Start the others, or see docs/quorum-loss.md."
       - alert: etcdMembersDown
         expr: up{job=~".*(etcd|kvorum).*"} == 0
         for: 10m

@@ -591,7 +591,8 @@ std::string_view NextStep(Reason reason) {
              "entry with `etcdctl member remove`, move any damaged files aside, run `etcdctl "
              "member add --learner`, and run `etcdctl member promote` once it has caught up";
     case Reason::kNoLeader:
-      return "if this persists, start the other members and check that they can reach each other";
+      return "if this persists, start the other members and check that they can reach each other; "
+             "if a majority is permanently lost, see docs/quorum-loss.md";
     case Reason::kQuorumLost:
       return "bring back the lost data directories if they still exist. Otherwise keep the "
              "survivors running, and run `kvorumutl recover-quorum --data-dir DIR` on the host of "

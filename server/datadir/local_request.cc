@@ -185,8 +185,8 @@ Status SendLocalRequest(const std::string& member_dir, const LocalCommand& comma
       SendPacket(server.get(), terminal.confirm(text) ? Packet::kYes : Packet::kNo);
     } else {
       return absl::UnavailableError(
-          "the server has stopped without reporting the outcome. Check its log, and repeat the "
-          "command once it runs again");
+          "the server has stopped without reporting the outcome, or has just joined a cluster. "
+          "Check its log before you repeat the command");
     }
   }
 }

@@ -30,11 +30,11 @@ tests:
           - exp_labels: {severity: critical, job: kvorum-a}
             exp_annotations:
               summary: kvorum-a has lost quorum and cannot accept writes
-              description: "Reachable members: 1. Start the others, or see docs/replace-member.md."
+              description: "Reachable members: 1. Start the others, or see docs/quorum-loss.md."
           - exp_labels: {severity: critical, job: kvorum-b}
             exp_annotations:
               summary: kvorum-b has lost quorum and cannot accept writes
-              description: "Reachable members: 0. Start the others, or see docs/replace-member.md."
+              description: "Reachable members: 0. Start the others, or see docs/quorum-loss.md."
   - name: each condition has its alert, and only a strict audit log blocks writes
     interval: 1m
     input_series:
