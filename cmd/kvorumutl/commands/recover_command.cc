@@ -33,6 +33,10 @@ cli::Ending RunInServer(const cli::Invocation& invocation, const cli::CommandCon
     *context.out << SafeServerText(line) << "\n" << std::flush;
   };
   const auto confirm = [&](const std::string& question) {
+    if (!flags.Bool("mark-compacted")) {
+      print("The revision will NOT be bumped, and this command cannot do that later.");
+      print("Kubernetes requires --bump-revision 1000000000 --mark-compacted.");
+    }
     const bool yes = flags.Bool("yes");
     if (!yes && context.err_is_terminal && isatty(STDIN_FILENO) != 0) {
       return cli::ConfirmOnTerminal(SafeServerText(question));
