@@ -107,6 +107,11 @@ StatusOr<Comparison> QuorumRecovery::ReadLocalState() {
   }
   auto known = host_->state.membership().Table().members;
   for (const server::MemberInfo& member : pending) known.emplace(member.id, member);
+  // A running member whose addition this one has missed keeps dialing it.
+  for (const auto& [id, urls] : peers_.RemoteUrls()) {
+    if (host_->state.membership().IsRemoved(id)) continue;
+    known.emplace(id, server::MemberInfo{.id = id, .peer_urls = urls, .is_learner = true});
+  }
   known.emplace(own.id, server::MemberInfo{.id = own.id, .is_learner = true});
   Comparison members = {{.info = known[own.id], .position = own}};
   for (const auto& [id, member] : known) {

@@ -237,6 +237,7 @@ void Transport::RemovePeer(MemberId id) {
     absl::MutexLock lock(&mutex_);
     if (auto node = peers_.extract(id)) peer = std::move(node.mapped());
     if (auto node = remotes_.extract(id)) remote = std::move(node.mapped());
+    remote_urls_.erase(id);
   }
   if (remote != nullptr) remote->Stop();
   if (peer == nullptr) {
@@ -262,6 +263,7 @@ void Transport::AddRemote(MemberId id, const Urls& urls) {
     return;
   }
   remotes_.emplace(id, std::make_shared<Remote>(&context_, id, std::move(dialable)));
+  remote_urls_[id] = urls;
   LOG_INFO("added new remote peer", {"local-member-id", HexId(context_.self())},
            {"remote-peer-id", HexId(id)}, {"remote-peer-urls", urls});
 }
@@ -294,6 +296,11 @@ std::shared_ptr<Peer> Transport::Find(MemberId id) const {
   absl::MutexLock lock(&mutex_);
   const auto it = peers_.find(id);
   return it == peers_.end() ? nullptr : it->second;
+}
+
+std::map<MemberId, Peers::Urls> Transport::RemoteUrls() const {
+  absl::MutexLock lock(&mutex_);
+  return remote_urls_;
 }
 
 std::shared_ptr<Remote> Transport::FindRemote(MemberId id) const {

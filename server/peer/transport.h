@@ -131,6 +131,8 @@ class Transport final : public Peers, private PeerRegistry {
   void RemovePeer(MemberId id) override;
   // See PeerRegistry. At most kMaxRemotes.
   void AddRemote(MemberId id, const Urls& urls) override;
+  // Returns the senders that were not peers when they first connected.
+  std::map<MemberId, Urls> RemoteUrls() const;
 
   void Send(std::vector<raft::Message> messages) override;
   // Fails immediately if the recipient is not a peer or kMaxOutgoingSnapshots are in progress.
@@ -188,6 +190,7 @@ class Transport final : public Peers, private PeerRegistry {
   bool running_ ABSL_GUARDED_BY(mutex_) = false;
   std::map<MemberId, std::shared_ptr<Peer>> peers_ ABSL_GUARDED_BY(mutex_);
   std::map<MemberId, std::shared_ptr<Remote>> remotes_ ABSL_GUARDED_BY(mutex_);
+  std::map<MemberId, Urls> remote_urls_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::server::peer

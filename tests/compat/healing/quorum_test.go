@@ -182,6 +182,27 @@ func TestRecoverQuorumOnlyOnTheNewestSurvivor(t *testing.T) {
 	newer.expectUndisturbedBy(older, c.members[2], c.members[3])
 }
 
+func TestRecoverQuorumComparesAMemberWhoseAdditionWasMissed(t *testing.T) {
+	t.Parallel()
+	c := newClusterAt(t, plainSite, kvorums(3), "--strict-reconfig-check=false").start()
+	leader, followers := c.leader()
+	older := followers[0]
+	older.Stop()
+	added := c.newMember()
+	retry(t, leader.MemberAdd, &pb.MemberAddRequest{PeerURLs: []string{added.PeerURL}})
+	added.AddFlags(initialCluster(leader, older, followers[1], added), "--initial-cluster-state=existing")
+	added.Launch()
+	added.put("key", "newest")
+	leader.Kill()
+	followers[1].Kill()
+	added.recoverQuorum("", 1, "not confirmed")
+	older.Launch()
+	older.awaitLog("added new remote peer", 0)
+	older.recoverQuorum("--yes", 1, added.PeerURL+") has newer data")
+	added.recoverQuorum("--yes", 0)
+	added.expectValue("key", "newest")
+}
+
 func TestRecoverQuorumNeverSucceedsTwice(t *testing.T) {
 	t.Parallel()
 	c := newClusterAt(t, plainSite, kvorums(4)).start()
