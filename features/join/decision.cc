@@ -523,6 +523,11 @@ bool ListsAsReplaced(const State& state, MemberId id) {
   return std::ranges::find(state.replaced, id) != state.replaced.end();
 }
 
+bool ProvesReplacement(const State& state, MemberId id, const std::set<MemberId>& removed) {
+  const auto is_removed = [&removed](const auto& member) { return removed.contains(member.id); };
+  return ListsAsReplaced(state, id) && std::ranges::none_of(state.members, is_removed);
+}
+
 std::string ListText(const server::InitialCluster& list) {
   std::vector<std::string> members;
   for (const auto& [name, urls] : list) members.push_back(absl::StrJoin(urls, "+"));

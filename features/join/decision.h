@@ -75,6 +75,9 @@ Decision Decide(const View& view);
 
 // Returns true if the sender of `state` knows that the leader has replaced `id`.
 bool ListsAsReplaced(const State& state, MemberId id);
+// The same for a running member that has applied the removals `removed`. A sender that still lists
+// one of those is catching up, or was left behind by a recovery from quorum loss.
+bool ProvesReplacement(const State& state, MemberId id, const std::set<MemberId>& removed);
 // Returns the URLs of `list` in a form that is the same for all members with that list.
 std::string ListText(const server::InitialCluster& list);
 // Returns what a founder confirms: its list, and the origin of the data if there is any.

@@ -276,7 +276,7 @@ void Service::CheckForReplacement() {
          [this, id = self.id, cluster = self.cluster](const Responses& responses) {
            for (const auto& [url, response] : responses) {
              if (response.ok() && response->sender.cluster == cluster &&
-                 ListsAsReplaced(response->sender, id)) {
+                 ProvesReplacement(response->sender, id, deps_.membership->Table().removed)) {
                return deps_.on_replaced();
              }
            }

@@ -88,6 +88,15 @@ TEST_F(NewcomerTest, JoinsNeitherOfTwoClustersWithOneId) {
   ExpectJoined(4);
 }
 
+TEST(ProvesReplacementTest, IgnoresTheClusterThatARecoveryLeftBehind) {
+  const State successor{.id = MemberId(4),
+                        .members = {StartedMember(2), StartedMember(3), StartedMember(4)},
+                        .replaced = {MemberId(1)}};
+  EXPECT_TRUE(ProvesReplacement(successor, MemberId(1), {MemberId(9)}));
+  EXPECT_FALSE(ProvesReplacement(successor, MemberId(1), {MemberId(2), MemberId(3)}));
+  EXPECT_FALSE(ProvesReplacement(successor, MemberId(2), {}));
+}
+
 TEST_F(NewcomerTest, IsASpareOnlyOnceItIsAcceptedAndHasDiskSpace) {
   int reports = 0;
   hosts_[4].hooks.on_spare = [&reports] { ++reports; };
