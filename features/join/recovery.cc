@@ -28,6 +28,12 @@ StatusOr<Recovery::Action> Recovery::Next(const Responses& peers, bool is_listed
                                           const Clock& clock) {
   for (const auto& [url, response] : peers) {
     if (response.ok()) RETURN_IF_ERROR(CheckPeerAllowsRecovery(url, response->sender));
+    if (absl::IsUnimplemented(response.status())) {
+      return absl::FailedPreconditionError(
+          StrCat(url, " runs a server without --auto-join, such as etcd, which may have newer ",
+                 "data; see docs/quorum-loss.md. If it has no useful data, stop it, or remove its ",
+                 "address from the list of members and restart the waiting hosts"));
+    }
   }
   const TimePoint now = clock.Now();
   ASSIGN_OR_RETURN(const std::string timelines, backup_->DescribeTimelines());

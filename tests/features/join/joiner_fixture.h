@@ -89,14 +89,15 @@ class JoinerTest : public testing::Test {
     Host& host = hosts_[n];
     host.handlers = {};
     host.reason.clear();
-    host.joiner.emplace(Joiner::Deps{.config = &host.config,
-                                     .options = host.options,
-                                     .env = host.env.get(),
-                                     .clock = &clock_,
-                                     .random = random_.get(),
-                                     .port = &host,
-                                     .query_members = [this](const auto&) { return Listing(); },
-                                     .hooks = host.hooks});
+    host.joiner.emplace(
+        Joiner::Deps{.config = &host.config,
+                     .options = host.options,
+                     .env = host.env.get(),
+                     .clock = &clock_,
+                     .random = random_.get(),
+                     .port = &host,
+                     .query_members = [this](const auto&) { return QueryMembers(); },
+                     .hooks = host.hooks});
     host.error = host.joiner->Begin(damage);
     if (!host.error.ok()) Stop(n);
   }
@@ -192,6 +193,10 @@ class JoinerTest : public testing::Test {
     for (const auto& [id, member] : cluster_.table.members) listing.members.push_back(member);
     return listing;
   }
+  StatusOr<server::Peers::Cluster> QueryMembers() {
+    RETURN_IF_ERROR(query_error_);
+    return Listing();
+  }
   Verdict Lead(const Request& request) {
     const Admission admission = Admit(request, cluster_);
     const server::MemberInfo& member = admission.member;
@@ -249,6 +254,7 @@ class JoinerTest : public testing::Test {
     bool has_token = true;
     std::optional<MemberId> leader;
   };
+  Status query_error_;
   ManualClock clock_;
   const std::unique_ptr<Random> random_ = NewSeededRandom(1);
   std::array<Host, 6> hosts_;  // By member number, from 1.

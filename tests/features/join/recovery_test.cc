@@ -109,6 +109,12 @@ TEST_F(TotalLossTest, RefusesIfAMemberWithDataAppearsAtAnyTime) {
   EXPECT_EQ(tool->questions, 0);
 }
 
+TEST_F(TotalLossTest, RefusesIfOneAddressOfANameRunsEtcd) {
+  running_[4] = {.has_flag = false};
+  query_error_ = absl::UnavailableError("the first address is a waiting host");
+  ExpectRefusal(Recover(1), "without --auto-join");
+}
+
 TEST_F(TotalLossTest, DamagedFilesCountAsData) {
   GiveData(2);
   Start(2, Damage());
