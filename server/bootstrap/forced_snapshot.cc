@@ -68,8 +68,7 @@ class ForcedSnapshotWriter {
     ASSIGN_OR_RETURN(auto log, wal::OpenRepairing(env_, paths_.wal, facts.wal->start, wal_options));
     wal_ = std::move(log.wal);
     RETURN_IF_ERROR(ApplyKeptEntries(*facts.backend->applied, std::move(log.replay)));
-    // The term is rounded, because it must match the record that an interrupted run has left.
-    record_.term = Term((facts.wal->hard_state.term.value() / kRecoveryJump + 2) * kRecoveryJump);
+    record_.term = ForcedSnapshotTerm(facts.wal->hard_state.term);
     record_.index = options_.last.index + kRecoveryJump;
     RETURN_IF_ERROR(RemoveOthersAndBump());
     // The next start would refuse a damaged checkpoint.

@@ -18,6 +18,11 @@ namespace kvorum::server {
 // entry or message of the old cluster can be mistaken for one of the new.
 inline constexpr uint64_t kRecoveryJump = 1'000'000;
 
+// The term is rounded, because it must match the record that an interrupted run has left.
+inline Term ForcedSnapshotTerm(Term current) {
+  return Term((current.value() / kRecoveryJump + 2) * kRecoveryJump);
+}
+
 struct ForcedSnapshotOptions {
   // The member and the last entry that the WAL must have.
   mvcc::StoreIdentity identity;

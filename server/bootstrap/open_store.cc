@@ -7,8 +7,10 @@
 #include "base/strings.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/etcd_files.h"
+#include "server/bootstrap/forced_snapshot.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "server/bootstrap/restored_directory.h"
+#include "wal/snap/snapshotter.h"
 
 namespace kvorum::server {
 namespace {
@@ -46,6 +48,19 @@ Status KeepStore(Env& env, const DirectoryFacts& facts, const std::string& dir) 
   return env.SyncDir(paths.member);
 }
 
+// Deletes the `.snap` file of a forced snapshot that was never committed. To PlanBackendRollback,
+// it would prove that the WAL has lost entries. REQUIRES: an intact backend matches the WAL.
+Status RemoveAbandonedSnapFile(Env& env, const DataPaths& paths, Term term) {
+  const std::string name = wal::snap::SnapName(ForcedSnapshotTerm(term), Index(0));
+  const std::string prefix = name.substr(0, name.find('-') + 1);
+  for (const std::string& file : env.List(paths.snap).value_or(std::vector<std::string>())) {
+    if (!file.starts_with(prefix) || !file.ends_with(".snap")) continue;
+    RETURN_IF_ERROR(env.RemoveAll(JoinPath(paths.snap, file)));
+    RETURN_IF_ERROR(env.SyncDir(paths.snap));
+  }
+  return absl::OkStatus();
+}
+
 // Moves aside or deletes the parts that the plan does not use. This precedes the building of a new
 // backend, because the disk may not have space for both.
 Status ClearUnusedParts(Env& env, const DirectoryFacts& facts, const StartPlan& plan) {
@@ -53,6 +68,9 @@ Status ClearUnusedParts(Env& env, const DirectoryFacts& facts, const StartPlan& 
   const bool installs = plan.action == StartAction::kInstall;
   RETURN_IF_ERROR(RemoveReceivedSnapshots(
       env, paths, [&](Index index) { return !installs || index != facts.received->index; }));
+  if (plan.action == StartAction::kOpen) {
+    RETURN_IF_ERROR(RemoveAbandonedSnapFile(env, paths, facts.wal->hard_state.term));
+  }
   for (const std::string& dir : plan.kept_stores) RETURN_IF_ERROR(KeepStore(env, facts, dir));
   RETURN_IF_ERROR(plan.uses_backend() ? FinishTakeover(env, paths)
                                       : mvcc::DisownStoreDir(env, paths.member));

@@ -188,6 +188,10 @@ TEST(ForcedSnapshotTest, ACrashAtAnyStepLeavesAllOrNothing) {
                          .seed = static_cast<uint64_t>(calls)});
     ASSERT_OK(c.Open(c.survivor));
     c.StepFor(std::chrono::milliseconds(100));
+    // An abandoned file with the term 2,000,000 would prevent a rollback of the backend.
+    EXPECT_THAT(*c.env().List("/data/member/snap"),
+                testing::Contains(testing::MatchesRegex("0+1e8480-.*snap"))
+                    .Times(c.member().Members().size() == 1 ? 1 : 0));
     if (c.member().Members().size() == 1) {
       ++recovered;
       EXPECT_TRUE(c.env().Exists("/data/before-recovery/member/STORE"));
