@@ -21,7 +21,7 @@ struct StartupGap {
 StatusOr<std::optional<StartupGap>> FindStartupGap(Env& env, const std::string& path,
                                                    Index committed, WallTime now);
 
-// What the newest records show about the process that wrote them.
+// The facts that the newest records show about the process that wrote them.
 struct LastRun {
   // If another member wrote them, as before a restore or a rejoin, its last revision.
   std::optional<Revision> other_member;

@@ -10,7 +10,7 @@
 
 namespace kvorum::recovery {
 
-// What a member tells its peers about itself.
+// The state that a member reports to its peers.
 struct Position {
   ClusterId cluster;
   MemberId id;              // 0 while the server has not opened a member.

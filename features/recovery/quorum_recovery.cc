@@ -19,7 +19,7 @@ namespace kvorum::recovery {
 namespace {
 
 constexpr char kPositionPath[] = "/kvorum/position";
-// A leader notices the loss of its quorum within two election timeouts, and its followers one later.
+// A leader notices a lost quorum within two election timeouts, and its followers one later.
 constexpr int kComparisonAttempts = 5;
 
 Position WithRaftState(Position position, const server::RaftLoop& loop) {

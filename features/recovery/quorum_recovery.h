@@ -1,5 +1,5 @@
 #pragma once
-// QuorumRecovery is the server's side of `kvorumutl recover-quorum`; see docs/design/quorum-loss.md.
+// QuorumRecovery executes `kvorumutl recover-quorum`; see docs/design/quorum-loss.md.
 //
 // Confirm runs beside the member. The process then stops the member, and calls Execute on a new
 // object with a new transport, before it opens the member again. The route on the peer port only

@@ -2,8 +2,8 @@
 // WriteForcedSnapshot has the effect of --force-new-cluster on a stopped member, and can bump the
 // revision in the same atomic step.
 //
-// It applies the kept entries, the removals and then the bump to a clone of the backend, and records
-// the clone in the WAL like a checkpoint from a leader. The next start installs it (start_plan.h).
+// It applies the kept entries, the removals and then the bump to a clone of the backend, and
+// records it in the WAL like a checkpoint from a leader. The next start installs it (start_plan.h).
 // After a crash or an error, the member is therefore either unchanged or completely recovered.
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 #pragma once
-// The restore of a continuous backup builds a RocksDB backend in order to replay the log. It leaves
+// A restore that replays log entries builds a RocksDB backend for that purpose. It leaves
 // that backend in member/store-<n>, so that the first start need not build it again from `snap/db`.
 //
 // STORE does not name a prebuilt backend, and it has no applied index. Every start that does not

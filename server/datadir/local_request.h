@@ -1,7 +1,7 @@
 #pragma once
 // Carries a command of kvorumutl to the server that runs in a data directory. The server executes
-// it, because it has the settings and the TLS keys, and owns the files. The tool prints the server's
-// text, and passes on the operator's answers.
+// it, because it has the settings and the TLS keys, and owns the files. The tool prints the
+// server's text, and passes on the operator's answers.
 //
 // The tool listens on a Unix socket in member/, and deletes it once the server has connected. A
 // request therefore needs write access to that directory, and cannot arrive over the network. It is

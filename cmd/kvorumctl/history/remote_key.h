@@ -12,7 +12,7 @@ namespace kvorum::ctl::history {
 
 class RemoteKey final : public KeySource {
  public:
-  // What an element of a replay describes. Only kMergedDeletes lets it stand for several keys.
+  // The subject of an element of a replay. Only kMergedDeletes lets it stand for several keys.
   enum class Rows { kOneKey, kMergedDeletes, kEachKey };
 
   // `session` must be open, and must outlive this object.
