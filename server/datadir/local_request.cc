@@ -110,7 +110,7 @@ class SocketRequest final : public LocalRequest {
   LocalCommand command_;
 };
 
-StatusOr<int> AcceptServer(const std::string& member_dir, Duration patience) {
+StatusOr<int> AcceptServer(const std::string& member_dir, Duration timeout) {
   const std::string path = JoinPath(member_dir, kRequestSocket);
   const OwnedFd listener = NewPacketSocket();
   unlink(path.c_str());
@@ -123,8 +123,7 @@ StatusOr<int> AcceptServer(const std::string& member_dir, Duration patience) {
         StrCat("cannot create ", path, ": ", std::strerror(error),
                ". Check --data-dir, and run the command as root or as the server's user"));
   }
-  const bool connected =
-      listen(listener.get(), 1) == 0 && BecomesReadable(listener.get(), patience);
+  const bool connected = listen(listener.get(), 1) == 0 && BecomesReadable(listener.get(), timeout);
   unlink(path.c_str());
   const int fd = connected ? accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC) : -1;
   if (fd >= 0) return fd;
@@ -168,8 +167,8 @@ LocalRequestListener::~LocalRequestListener() {
 }
 
 Status SendLocalRequest(const std::string& member_dir, const LocalCommand& command,
-                        const LocalTerminal& terminal, Duration patience) {
-  ASSIGN_OR_RETURN(const int fd, AcceptServer(member_dir, patience));
+                        const LocalTerminal& terminal, Duration timeout) {
+  ASSIGN_OR_RETURN(const int fd, AcceptServer(member_dir, timeout));
   const OwnedFd server(fd);
   for (const auto& [name, value] : command.flags) {
     SendPacket(server.get(), Packet::kFlag, StrCat(name, "=", value));

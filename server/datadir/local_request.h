@@ -60,8 +60,8 @@ struct LocalTerminal {
   std::function<bool(const std::string& question)> confirm;
 };
 
-// The tool's end. Returns the result of the command, or fails if no server connects in `patience`.
+// The tool's end. Returns the result of the command, or fails if no server connects in time.
 Status SendLocalRequest(const std::string& member_dir, const LocalCommand& command,
-                        const LocalTerminal& terminal, Duration patience);
+                        const LocalTerminal& terminal, Duration timeout);
 
 }  // namespace kvorum::server

@@ -22,10 +22,10 @@ class LocalRequestTest : public testing::Test {
       request->Finish(request->Confirm("Sure?"));
     });
   }
-  Status Send(const std::function<bool()>& answer, Duration patience = std::chrono::minutes(1)) {
+  Status Send(const std::function<bool()>& answer, Duration timeout = std::chrono::minutes(1)) {
     const LocalTerminal terminal{.print = [this](const std::string& line) { printed_ += line; },
                                  .confirm = [&](const std::string&) { return answer(); }};
-    return SendLocalRequest(dir_, {.name = "run", .flags = {{"flag", "a=b"}}}, terminal, patience);
+    return SendLocalRequest(dir_, {.name = "run", .flags = {{"flag", "a=b"}}}, terminal, timeout);
   }
 
   const TempDir root_;
