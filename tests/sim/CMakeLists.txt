@@ -1,4 +1,4 @@
-# The deterministic cluster simulator (docs/design/testing.md, "Simulation").
+# The deterministic cluster simulator (tests/sim/README.md).
 
 add_subdirectory(backend)
 add_subdirectory(check)

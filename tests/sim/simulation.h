@@ -1,5 +1,5 @@
 #pragma once
-// Runs one seed of the cluster simulation. docs/design/testing.md describes what is simulated.
+// Runs one seed of the cluster simulation. tests/sim/README.md describes what is simulated.
 //
 // A run has three phases. The cluster forms while the clients start. Faults are then injected.
 // Finally, every member must serve again, all clients must finish and all members must reach the
