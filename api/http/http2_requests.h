@@ -33,7 +33,7 @@
 #include "api/wire/message_budget.h"
 #include "base/net/socket_address.h"
 #include "net/http/served_connection.h"
-#include "net/tls/stream.h"
+#include "net/tls/session/stream.h"
 
 namespace kvorum::api {
 

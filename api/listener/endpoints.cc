@@ -5,7 +5,7 @@
 
 #include "base/go/urls.h"
 #include "base/log/log.h"
-#include "net/tls/ciphers.h"
+#include "net/tls/session/ciphers.h"
 
 namespace kvorum::api {
 

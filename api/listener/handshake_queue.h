@@ -15,7 +15,7 @@
 
 #include "api/async/event_loop.h"
 #include "api/async/task.h"
-#include "net/tls/stream.h"
+#include "net/tls/session/stream.h"
 
 namespace kvorum::api {
 

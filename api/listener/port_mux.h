@@ -27,8 +27,8 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "base/threads/worker_pool.h"
-#include "net/tls/context.h"
-#include "net/tls/stream.h"
+#include "net/tls/session/context.h"
+#include "net/tls/session/stream.h"
 
 namespace kvorum::api {
 

@@ -15,7 +15,7 @@
 #include "api/transport/grpc_connection.h"
 #include "api/transport/http_streams.h"
 #include "api/transport/local_call.h"
-#include "net/tls/session.h"
+#include "net/tls/session/session.h"
 
 namespace kvorum::api {
 

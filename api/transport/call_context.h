@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "base/types.h"
-#include "net/tls/session.h"
+#include "net/tls/session/session.h"
 
 namespace kvorum::api {
 

@@ -39,7 +39,7 @@
 #include "api/transport/routes.h"
 #include "api/transport/server_stream.h"
 #include "net/http/linger.h"
-#include "net/tls/session.h"
+#include "net/tls/session/session.h"
 
 namespace kvorum::api {
 

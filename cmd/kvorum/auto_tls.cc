@@ -6,7 +6,7 @@
 
 #include "base/go/urls.h"
 #include "base/log/log.h"
-#include "net/tls/self_signed.h"
+#include "net/tls/session/self_signed.h"
 
 namespace kvorum {
 namespace {

@@ -6,7 +6,7 @@
 // certificate is required. Explicitly configured certificates take precedence.
 
 #include "base/status.h"
-#include "net/tls/self_signed.h"
+#include "net/tls/session/self_signed.h"
 #include "server/config.h"
 
 namespace kvorum {

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "net/tls/expiry.h"
+#include "net/tls/inspect/expiry.h"
 #include "server/config.h"
 #include "server/discovery/options.h"
 

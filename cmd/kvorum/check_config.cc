@@ -12,7 +12,7 @@
 #include "base/strings.h"
 #include "cmd/kvorum/certificate_files.h"
 #include "features/audit/destination.h"
-#include "net/tls/differences.h"
+#include "net/tls/inspect/differences.h"
 #include "server/bootstrap/cluster_plan.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/has_member.h"

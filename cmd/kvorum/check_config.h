@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "net/tls/expiry.h"
+#include "net/tls/inspect/expiry.h"
 #include "server/config.h"
 #include "server/discovery/options.h"
 

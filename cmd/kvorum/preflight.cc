@@ -5,7 +5,7 @@
 #include "base/go/human_bytes.h"
 #include "base/strings.h"
 #include "cmd/kvorum/auto_tls.h"
-#include "net/tls/context.h"
+#include "net/tls/session/context.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/start_plan.h"

@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "features/backup/format/names.h"
 #include "features/backup/store/gated_store.h"
-#include "net/tls/files.h"
+#include "net/tls/files/files.h"
 
 namespace kvorum::backup {
 namespace {

@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "features/health/diagnosis_rules.h"
 #include "features/health/time_text.h"
-#include "net/tls/expiry.h"
+#include "net/tls/inspect/expiry.h"
 
 namespace kvorum::health {
 namespace {

@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "base/url_credentials.h"
 #include "base/utf8.h"
-#include "net/tls/reload_status.h"
+#include "net/tls/session/reload_status.h"
 #include "proto/kvorum.pb.h"
 #include "server/conditions.h"
 #include "server/jobs/auto_compactor.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "api/rpc/service.h"
-#include "net/tls/expiry.h"
+#include "net/tls/inspect/expiry.h"
 #include "server/conditions.h"
 #include "server/extension/extensions.h"
 

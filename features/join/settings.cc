@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "features/join/follower_health.h"
 #include "features/join/survey.h"
-#include "net/tls/shared_ca.h"
+#include "net/tls/inspect/shared_ca.h"
 #include "server/membership/initial_cluster.h"
 
 namespace kvorum::join {

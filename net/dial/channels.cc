@@ -18,9 +18,9 @@
 #include "base/net/ip_address.h"
 #include "base/strings.h"
 #include "net/dial/rpc_timeout.h"
-#include "net/tls/files.h"
-#include "net/tls/flag_errors.h"
-#include "net/tls/server_verifier.h"
+#include "net/tls/files/files.h"
+#include "net/tls/inspect/flag_errors.h"
+#include "net/tls/verify/server_verifier.h"
 
 namespace kvorum::dial {
 namespace {

@@ -21,7 +21,7 @@
 #include "net/http/message.h"
 #include "net/http/resolver.h"
 #include "net/http/url.h"
-#include "net/tls/context.h"
+#include "net/tls/session/context.h"
 
 namespace kvorum::http {
 

@@ -31,8 +31,8 @@
 #include "base/status.h"
 #include "net/http/message.h"
 #include "net/http/parser.h"
-#include "net/tls/session.h"
-#include "net/tls/stream.h"
+#include "net/tls/session/session.h"
+#include "net/tls/session/stream.h"
 
 namespace kvorum::http {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "net/tls/context.h"
+#include "net/tls/session/context.h"
 
 namespace kvorum::http {
 

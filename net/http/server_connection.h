@@ -25,7 +25,7 @@
 #include "net/http/linger.h"
 #include "net/http/message_stream.h"
 #include "net/http/served_connection.h"
-#include "net/tls/stream.h"
+#include "net/tls/session/stream.h"
 
 namespace kvorum::http {
 

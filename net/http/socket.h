@@ -2,7 +2,7 @@
 // Setup of newly connected sockets.
 
 #include "base/status.h"
-#include "net/tls/stream.h"
+#include "net/tls/session/stream.h"
 
 namespace boost::asio {
 class io_context;

@@ -6,7 +6,7 @@
 #include <boost/asio/post.hpp>
 
 #include "base/strings.h"
-#include "net/tls/rejection.h"
+#include "net/tls/session/rejection.h"
 
 namespace kvorum::http {
 

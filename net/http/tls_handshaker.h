@@ -24,9 +24,9 @@
 #include "base/clock.h"
 #include "base/net/socket_address.h"
 #include "base/threads/worker_pool.h"
-#include "net/tls/context.h"
-#include "net/tls/stream.h"
-#include "net/tls/verify.h"
+#include "net/tls/session/context.h"
+#include "net/tls/session/stream.h"
+#include "net/tls/verify/verify.h"
 
 namespace kvorum::http {
 

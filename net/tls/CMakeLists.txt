@@ -1,43 +1,43 @@
 # TLS for all ports. Start reading at tls.h. OpenSSL is used mainly here. Within this folder,
-# only stream.h and stream.cc use Asio.
+# only session/stream.h and its source use Asio.
 kvorum_library(kvorum_tls
   SOURCES
-    certificate.cc
-    chain.cc
-    ciphers.cc
-    client_hello.cc
-    common_name.cc
-    context.cc
-    differences.cc
-    expiry.cc
-    expiry_monitor.cc
-    file_hints.cc
-    files.cc
-    flag_errors.cc
-    go_chain.cc
+    files/file_hints.cc
+    files/files.cc
+    files/pem.cc
+    files/pem_blocks.cc
+    files/system_cas.cc
     go_errors.cc
-    key_usage.cc
-    material.cc
-    name_constraints.cc
-    names.cc
-    openssl_chain.cc
-    pem.cc
-    pem_blocks.cc
-    policies.cc
-    rejection.cc
-    reload_status.cc
-    reloader.cc
-    reverse_lookup.cc
-    self_signed.cc
-    server_verifier.cc
-    session.cc
-    session_hooks.cc
-    shared_ca.cc
-    signature.cc
-    socket_bio.cc
-    stream.cc
-    system_cas.cc
-    verify.cc
+    inspect/common_name.cc
+    inspect/differences.cc
+    inspect/expiry.cc
+    inspect/expiry_monitor.cc
+    inspect/flag_errors.cc
+    inspect/shared_ca.cc
+    session/ciphers.cc
+    session/client_hello.cc
+    session/context.cc
+    session/key_usage.cc
+    session/material.cc
+    session/rejection.cc
+    session/reload_status.cc
+    session/reloader.cc
+    session/self_signed.cc
+    session/session.cc
+    session/session_hooks.cc
+    session/socket_bio.cc
+    session/stream.cc
+    verify/reverse_lookup.cc
+    verify/server_verifier.cc
+    verify/verify.cc
+    x509/certificate.cc
+    x509/chain.cc
+    x509/go_chain.cc
+    x509/name_constraints.cc
+    x509/names.cc
+    x509/openssl_chain.cc
+    x509/policies.cc
+    x509/signature.cc
   DEPS
     kvorum_base absl::synchronization absl::time Boost::headers OpenSSL::SSL OpenSSL::Crypto
     PkgConfig::PC_CARES)

@@ -2,16 +2,21 @@
 // tls: the TLS implementation of the client, peer and metrics listeners and of outgoing peer
 // connections.
 //
-// A Context (context.h) holds the settings of one kind of port, and provides each handshake with
-// the current contents of the certificate, key, CA and CRL files. A Session (session.h) runs TLS
-// over one connected socket, without blocking and without an event loop. A Stream (stream.h) adapts
-// a Session or a plaintext socket to Asio and Beast.
+// Each subfolder may use only those above it:
+//   files/    reads certificates, keys, CRLs and the system's CAs.
+//   x509/     has Go's rules for certificate chains and host names.
+//   verify/   checks a peer outside a Session: a client's address, or the server of a gRPC client.
+//   session/  runs connections. A Context holds the settings of one kind of port, and provides each
+//             handshake with the current contents of its files. A Session runs TLS over one
+//             socket, without blocking and without an event loop. A Stream adapts a Session or a
+//             plaintext socket to Asio and Beast.
+//   inspect/  examines a configuration for the operator: expiry, mistakes, differences from etcd.
 //
 // Guarantees to callers:
 //   1. A changed certificate, key, CA bundle or CRL takes effect at the next handshake. (etcd does
 //      not reload the CA bundle.) An unusable key pair or CA bundle leaves the previous one in use,
 //      and an unusable CRL rejects certificates. Established connections are not affected.
-//   2. A handshake never blocks on the network or on DNS. The checks that need DNS are in verify.h.
+//   2. A handshake never blocks on the network or on DNS. The checks that need DNS are in verify/.
 //   3. Any invalid input results in an error with the Go message that etcd logs (go_errors.h).
 //   4. Session resumption is disabled, so every connection's certificate is verified.
 //   5. The peer receives the same alert that Go sends, so clients print the same errors as with
@@ -59,6 +64,14 @@ struct Options {
   std::vector<std::string> client_alpn;
 
   bool empty() const { return cert_file.empty() && key_file.empty(); }
+};
+
+// The identity in the peer's certificate. Empty if the peer sent no certificate.
+struct PeerIdentity {
+  bool verified = false;  // True if the certificate was verified against the trusted CAs.
+  std::string common_name;
+  std::vector<std::string> dns_names;
+  std::vector<std::string> ip_addresses;  // In text form.
 };
 
 }  // namespace kvorum::tls

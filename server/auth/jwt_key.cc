@@ -12,8 +12,8 @@
 
 #include "base/constant_time.h"
 #include "base/strings.h"
-#include "net/tls/file_hints.h"
-#include "net/tls/pem_blocks.h"
+#include "net/tls/files/file_hints.h"
+#include "net/tls/files/pem_blocks.h"
 
 namespace kvorum::server {
 namespace {

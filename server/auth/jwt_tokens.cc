@@ -7,7 +7,7 @@
 #include "base/go/go_duration.h"
 #include "base/log/log.h"
 #include "base/utf8.h"
-#include "net/tls/files.h"
+#include "net/tls/files/files.h"
 
 namespace kvorum::server {
 namespace {

@@ -55,7 +55,7 @@
 #include "net/http/port.h"
 #include "net/http/proxy_selector.h"
 #include "net/http/server.h"
-#include "net/tls/context.h"
+#include "net/tls/session/context.h"
 #include "server/config.h"
 #include "server/peer/duplicate_reports.h"
 #include "server/peer/limits.h"

@@ -10,8 +10,8 @@
 #include <string>
 #include <utility>
 
-#include "net/tls/context.h"
-#include "net/tls/session.h"
+#include "net/tls/session/context.h"
+#include "net/tls/session/session.h"
 #include "tests/api/http/raw_client.h"
 
 namespace kvorum::api {

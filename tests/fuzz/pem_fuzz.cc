@@ -2,7 +2,7 @@
 #include <iterator>
 
 #include "base/check.h"
-#include "net/tls/pem_blocks.h"
+#include "net/tls/files/pem_blocks.h"
 #include "server/auth/jwt_key.h"
 #include "tests/fuzz/target.h"
 

@@ -113,7 +113,9 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
       {"raft", {"quorum", "tracker", "confchange", ""}},
       {"wal", {"", "snap"}},
       {"mvcc", {"", "backend", "boltfile", "index", "usage", "store", "watch"}},
-      {"net", {"tls", "protojson", "http", "dial"}},
+      {"net",
+       {"tls", "tls/files", "tls/x509", "tls/verify", "tls/session", "tls/inspect", "protojson",
+        "http", "dial"}},
       {"server",
        {"", "extension", "wait", "membership", "lease", "alarm", "auth", "peer", "datadir",
         "bootstrap", "apply", "discovery", "stages", "health", "snapshot", "calls", "jobs",
@@ -159,15 +161,17 @@ const std::vector<LibraryBoundary>& LibraryBoundaries() {
       {"zstd", {"zstd"}, {"features/backup/format/"}},
       // These headers declare OpenSSL's types.
       {"OpenSSL",
-       {"net/tls/certificate.h", "net/tls/chain.h", "net/tls/go_chain.h", "net/tls/key_usage.h",
-        "net/tls/openssl_chain.h", "net/tls/signature.h", "net/tls/system_cas.h",
-        "net/tls/client_hello.h", "net/tls/material.h", "net/tls/names.h", "net/tls/pem.h",
-        "net/tls/session_impl.h", "net/tls/reloader.h", "net/tls/socket_bio.h"},
+       {"net/tls/x509/certificate.h", "net/tls/x509/chain.h", "net/tls/x509/go_chain.h",
+        "net/tls/session/key_usage.h", "net/tls/x509/openssl_chain.h", "net/tls/x509/signature.h",
+        "net/tls/files/system_cas.h", "net/tls/session/client_hello.h",
+        "net/tls/session/material.h", "net/tls/x509/names.h", "net/tls/files/pem.h",
+        "net/tls/session/session_impl.h", "net/tls/session/reloader.h",
+        "net/tls/session/socket_bio.h"},
        {"net/tls/"}},
       {"OpenSSL", {"net/tls/openssl_ptr.h"}, {"net/tls/", "server/auth/"}},
       {"nghttp2", {"nghttp2/"}, {"api/http/", "api/transport/"}},
       {"prometheus-cpp", {"prometheus/"}, {"base/metrics"}},
-      {"c-ares", {"ares"}, {"net/dial/srv_lookup.cc", "net/tls/reverse_lookup.cc"}},
+      {"c-ares", {"ares"}, {"net/dial/srv_lookup.cc", "net/tls/verify/reverse_lookup.cc"}},
       {"libyaml", {"yaml.h"}, {"cmd/kvorum/flags/yaml"}},
       {"libprofiler", {"gperftools/"}, {"api/http/cpu_profile"}},
   };
@@ -518,8 +522,8 @@ Findings CheckNoWallClockTimeouts(const SourceFile& file) {
                  "FUTEX_CLOCK_REALTIME"},
        .calls = {"time", "gettimeofday", "timespec_get"},
        // The clock itself, certificate validity, and the Date header of HTTP.
-       .exempt_files = {"base/clock.h", "base/system_clock.cc", "net/tls/chain.cc",
-                        "net/tls/self_signed.cc", "net/http/message.cc"}},
+       .exempt_files = {"base/clock.h", "base/system_clock.cc", "net/tls/x509/chain.cc",
+                        "net/tls/session/self_signed.cc", "net/http/message.cc"}},
   };
   Findings found;
   if (!IsCpp(file) || IsTest(file)) return found;

@@ -104,8 +104,8 @@ TEST(LibraryBoundaries, LargeLibrariesStayInTheirFolders) {
   EXPECT_EQ(count("api/http/health.cc", "openssl/ssl.h"), 1u);
   EXPECT_EQ(count("base/log/log.cc", "openssl/evp.h"), 1u);
   EXPECT_EQ(count("net/tls/tls.cc", "openssl/ssl.h"), 0u);
-  EXPECT_EQ(count("net/http/port.cc", "net/tls/material.h"), 1u);
-  EXPECT_EQ(count("net/http/port.cc", "net/tls/stream.h"), 0u);
+  EXPECT_EQ(count("net/http/port.cc", "net/tls/session/material.h"), 1u);
+  EXPECT_EQ(count("net/http/port.cc", "net/tls/session/stream.h"), 0u);
   EXPECT_EQ(count("server/server.cc", "prometheus/counter.h"), 1u);
   EXPECT_EQ(count("base/metrics/metrics.cc", "prometheus/counter.h"), 0u);
   EXPECT_EQ(
@@ -267,7 +267,8 @@ TEST(NoWallClockTimeouts, FindsTimedWaitsAndClockReads) {
         "#include <rocksdb/system_clock.h>", "line.time = clock.WallNow();"}) {
     EXPECT_TRUE(CheckNoWallClockTimeouts(File("server/a.cc", code)).empty()) << code;
   }
-  EXPECT_EQ(CheckNoWallClockTimeouts(File("net/tls/chain.cc", "cv.WaitWithTimeout(")).size(), 1u)
+  EXPECT_EQ(CheckNoWallClockTimeouts(File("net/tls/x509/chain.cc", "cv.WaitWithTimeout(")).size(),
+            1u)
       << "an exemption covers one kind of use only";
 }
 

@@ -13,7 +13,7 @@
 #include "cmd/kvorumctl/client/cancellation.h"
 #include "cmd/kvorumctl/client/options.h"
 #include "cmd/kvorumctl/client/stream.h"
-#include "net/tls/expiry.h"
+#include "net/tls/inspect/expiry.h"
 
 namespace google::protobuf {
 class MessageLite;

@@ -8,7 +8,7 @@
 
 #include "base/go/go_quote.h"
 #include "base/strings.h"
-#include "net/tls/flag_errors.h"
+#include "net/tls/inspect/flag_errors.h"
 
 namespace kvorum::ctl {
 namespace {

@@ -13,7 +13,7 @@
 #include "cmd/kvorumctl/client/cancellation.h"
 #include "cmd/kvorumctl/client/options.h"
 #include "net/http/client.h"
-#include "net/tls/context.h"
+#include "net/tls/session/context.h"
 
 namespace kvorum::ctl::console {
 

@@ -11,7 +11,7 @@
 #include "cmd/kvorumctl/console/limits.h"
 #include "cmd/kvorumctl/console/router.h"
 #include "net/http/acceptor.h"
-#include "net/tls/common_name.h"
+#include "net/tls/inspect/common_name.h"
 
 namespace kvorum::ctl::console {
 namespace {

@@ -12,7 +12,7 @@
 #include "base/status.h"
 #include "cmd/kvorumctl/console/routes.h"
 #include "net/http/message.h"
-#include "net/tls/expiry.h"
+#include "net/tls/inspect/expiry.h"
 
 namespace kvorum::ctl::console {
 

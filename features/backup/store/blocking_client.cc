@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "base/threads/start_thread.h"
 #include "net/http/proxy_selector.h"
-#include "net/tls/context.h"
+#include "net/tls/session/context.h"
 
 namespace kvorum::backup {
 namespace {

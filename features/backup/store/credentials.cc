@@ -10,7 +10,7 @@
 #include "base/strings.h"
 #include "net/protojson/json_reader.h"
 #include "net/protojson/json_scanner.h"
-#include "net/tls/files.h"
+#include "net/tls/files/files.h"
 
 namespace kvorum::backup {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "net/tls/context.h"
+#include "net/tls/session/context.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 

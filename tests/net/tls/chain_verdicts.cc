@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "net/tls/chain.h"
+#include "net/tls/x509/chain.h"
 
 namespace kvorum::tls {
 namespace {

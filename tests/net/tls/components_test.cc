@@ -5,11 +5,11 @@
 #include <cerrno>
 #include <string>
 
-#include "net/tls/ciphers.h"
-#include "net/tls/client_hello.h"
 #include "net/tls/go_errors.h"
-#include "net/tls/names.h"
-#include "net/tls/socket_bio.h"
+#include "net/tls/session/ciphers.h"
+#include "net/tls/session/client_hello.h"
+#include "net/tls/session/socket_bio.h"
+#include "net/tls/x509/names.h"
 
 namespace kvorum::tls {
 namespace {

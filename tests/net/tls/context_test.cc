@@ -1,6 +1,6 @@
 // Tests a Context with unusable files, and with files that change while it is in use.
 
-#include "net/tls/context.h"
+#include "net/tls/session/context.h"
 
 #include <gmock/gmock.h>
 #include <sys/stat.h>
@@ -11,8 +11,8 @@
 #include <thread>
 
 #include "base/files/env.h"
-#include "net/tls/material.h"
-#include "net/tls/reload_status.h"
+#include "net/tls/session/material.h"
+#include "net/tls/session/reload_status.h"
 #include "tests/net/tls/fixture.h"
 #include "tests/testing/expect_ok.h"
 

@@ -1,4 +1,4 @@
-#include "net/tls/expiry.h"
+#include "net/tls/inspect/expiry.h"
 
 #include <absl/strings/str_replace.h>
 #include <gmock/gmock.h>
@@ -9,7 +9,7 @@
 #include <string>
 #include <thread>
 
-#include "net/tls/expiry_monitor.h"
+#include "net/tls/inspect/expiry_monitor.h"
 #include "tests/net/tls/fixture.h"
 #include "tests/testing/captured_log.h"
 #include "tests/testing/expect_ok.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "net/tls/session.h"
+#include "net/tls/session/session.h"
 #include "tests/testing/certificates.h"
 #include "tests/testing/temp_dir.h"
 

@@ -1,10 +1,10 @@
-#include "net/tls/flag_errors.h"
+#include "net/tls/inspect/flag_errors.h"
 
 #include <gmock/gmock.h>
 
 #include <string>
 
-#include "net/tls/context.h"
+#include "net/tls/session/context.h"
 #include "tests/net/tls/fixture.h"
 
 namespace kvorum::tls {

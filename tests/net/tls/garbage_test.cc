@@ -8,7 +8,7 @@
 #include <random>
 #include <string>
 
-#include "net/tls/session.h"
+#include "net/tls/session/session.h"
 #include "tests/net/tls/fixture.h"
 
 namespace kvorum::tls {

@@ -1,6 +1,6 @@
 // Tests the variations of PEM files that occur in practice.
 
-#include "net/tls/pem.h"
+#include "net/tls/files/pem.h"
 
 #include <absl/strings/escaping.h>
 #include <gmock/gmock.h>
@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/files/env.h"
-#include "net/tls/pem_blocks.h"
+#include "net/tls/files/pem_blocks.h"
 #include "tests/testing/certificates.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"

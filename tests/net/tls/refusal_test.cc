@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "net/tls/session.h"
+#include "net/tls/session/session.h"
 #include "tests/net/tls/fixture.h"
 
 namespace kvorum::tls {

@@ -1,4 +1,4 @@
-#include "net/tls/reverse_lookup.h"
+#include "net/tls/verify/reverse_lookup.h"
 
 #include <arpa/inet.h>
 #include <gmock/gmock.h>

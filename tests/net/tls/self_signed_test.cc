@@ -1,4 +1,4 @@
-#include "net/tls/self_signed.h"
+#include "net/tls/session/self_signed.h"
 
 #include <gmock/gmock.h>
 #include <sys/stat.h>

@@ -1,6 +1,6 @@
 // Tests connected sessions: names, ALPN, data in both directions, and closing.
 
-#include "net/tls/session.h"
+#include "net/tls/session/session.h"
 
 #include <gmock/gmock.h>
 #include <openssl/crypto.h>

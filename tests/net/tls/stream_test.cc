@@ -1,6 +1,6 @@
 // Tests Stream with Asio and Beast, with and without TLS.
 
-#include "net/tls/stream.h"
+#include "net/tls/session/stream.h"
 
 #include <gmock/gmock.h>
 
@@ -14,7 +14,7 @@
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http.hpp>
 
-#include "net/tls/material.h"
+#include "net/tls/session/material.h"
 #include "tests/net/tls/fixture.h"
 
 namespace kvorum::tls {

@@ -19,8 +19,8 @@
 #include <map>
 #include <string>
 
-#include "net/tls/self_signed.h"
-#include "net/tls/session.h"
+#include "net/tls/session/self_signed.h"
+#include "net/tls/session/session.h"
 
 namespace kvorum::tls {
 namespace {

@@ -1,4 +1,4 @@
-#include "net/tls/verify.h"
+#include "net/tls/verify/verify.h"
 
 #include <gtest/gtest.h>
 

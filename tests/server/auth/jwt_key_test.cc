@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "net/tls/file_hints.h"
+#include "net/tls/files/file_hints.h"
 #include "tests/server/auth/test_keys.h"
 #include "tests/testing/certificates.h"
 #include "tests/testing/expect_ok.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "net/tls/context.h"
+#include "net/tls/session/context.h"
 #include "server/peer/peer_client.h"
 #include "tests/server/peer/cluster.h"
 #include "tests/testing/certificates.h"

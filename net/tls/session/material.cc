@@ -1,0 +1,138 @@
+#include "net/tls/session/material.h"
+
+#include <openssl/err.h>
+
+#include <utility>
+#include <vector>
+
+#include "net/tls/files/pem.h"
+#include "net/tls/files/system_cas.h"
+#include "net/tls/go_errors.h"
+#include "net/tls/session/ciphers.h"
+#include "net/tls/session/key_usage.h"
+#include "net/tls/session/session_impl.h"
+#include "net/tls/x509/chain.h"
+
+namespace kvorum::tls {
+namespace {
+
+// As in Go, a client sends key shares for the starred groups, and a server prefers the post-quantum
+// group even if that costs a round trip. That group and this syntax need OpenSSL 3.5.
+bool SetGroups(SSL_CTX* ctx) {
+  if (SSL_CTX_set1_groups_list(ctx, "*X25519MLKEM768/*X25519:P-256:P-384:P-521") == 1) return true;
+  ERR_clear_error();
+  return SSL_CTX_set1_groups_list(ctx, "X25519:P-256:P-384:P-521") == 1;
+}
+
+int OpenSslNumber(Version version) {
+  return version == Version::kTls12 ? TLS1_2_VERSION : TLS1_3_VERSION;
+}
+
+Status OpenSslFailure(std::string_view what) {
+  return absl::InternalError("tls: " + std::string(what) + ": " + TakeOpenSslError());
+}
+
+// Applies the security level, except to the signatures and CA keys of our own chain. Only the other
+// side can judge those, because it does not check its trust anchor or the certificates beyond it.
+void SetSecurityLevel(SSL_CTX* ctx) {
+  static const auto by_level = SSL_CTX_get_security_callback(ctx);
+  SSL_CTX_set_security_level(ctx, kSecurityLevel);
+  SSL_CTX_set_security_callback(ctx, [](const SSL* ssl, const SSL_CTX* context, int operation,
+                                        int bits, int nid, void* other, void* data) {
+    if (operation == SSL_SECOP_CA_MD || operation == SSL_SECOP_CA_KEY) return 1;
+    return by_level(ssl, context, operation, bits, nid, other, data);
+  });
+}
+
+void SetBehaviour(SSL_CTX* ctx) {
+  SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET |
+                               SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+  SSL_CTX_set_mode(ctx, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                            SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  // Read-ahead fetches a record's header and body, or several records, in one system call.
+  SSL_CTX_set_read_ahead(ctx, 1);
+  SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(ctx, 0);
+}
+
+// Sets the TLS versions, cipher suites and key exchange groups.
+Status SetAlgorithms(const Options& options, Material* material) {
+  SSL_CTX* const ctx = material->ctx.get();
+  SetSecurityLevel(ctx);
+  std::vector<std::string> unsupported;
+  ASSIGN_OR_RETURN(const std::string list, OpenSslCiphers(options.cipher_suites, &unsupported));
+  material->has_tls12_ciphers = !list.empty();
+  const bool good =
+      SSL_CTX_set_min_proto_version(ctx, OpenSslNumber(options.min_version)) == 1 &&
+      SSL_CTX_set_max_proto_version(ctx, OpenSslNumber(options.max_version)) == 1 &&
+      (list.empty() || SSL_CTX_set_cipher_list(ctx, list.c_str()) == 1) &&
+      SSL_CTX_set_ciphersuites(ctx, std::string(OpenSslTls13Ciphers()).c_str()) == 1 &&
+      SetGroups(ctx);
+  return good ? absl::OkStatus() : OpenSslFailure("algorithms");
+}
+
+Status UsePair(SSL_CTX* ctx, const KeyPair& pair) {
+  const X509Ptr leaf(X509_dup(pair.leaf.get()));
+  if (!leaf) return OpenSslFailure("certificate");
+  AssumeDigitalSignature(leaf.get());
+  if (SSL_CTX_use_certificate(ctx, leaf.get()) != 1 ||
+      SSL_CTX_use_PrivateKey(ctx, pair.key.get()) != 1) {
+    return absl::InvalidArgumentError("tls: certificate cannot be used: " + TakeOpenSslError());
+  }
+  for (const X509Ptr& certificate : pair.chain) {
+    if (SSL_CTX_add1_chain_cert(ctx, certificate.get()) != 1) return OpenSslFailure("chain");
+  }
+  return absl::OkStatus();
+}
+
+// Advertises the accepted CA names, so that a client with several certificates can choose one.
+Status RequestClientCas(SSL_CTX* ctx, const std::vector<X509Ptr>& cas) {
+  for (const X509Ptr& authority : cas) {
+    if (SSL_CTX_add_client_CA(ctx, authority.get()) != 1) return OpenSslFailure("authorities");
+  }
+  return absl::OkStatus();
+}
+
+Status UseCaBundle(const std::vector<X509Ptr>& cas, Material* material) {
+  SSL_CTX* const ctx = material->ctx.get();
+  if (material->options->trusted_ca_file.empty()) {
+    AddSystemCas(SSL_CTX_get_cert_store(ctx));
+    return absl::OkStatus();
+  }
+  for (const X509Ptr& authority : cas) {
+    if (X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), authority.get()) != 1) {
+      return OpenSslFailure("authorities");
+    }
+  }
+  return material->server ? RequestClientCas(ctx, cas) : absl::OkStatus();
+}
+
+}  // namespace
+
+bool Material::checks_peer() const { return ChecksPeer(*options, server); }
+
+bool ChecksPeer(const Options& options, bool server) {
+  if (server) return !options.trusted_ca_file.empty() || options.client_cert_auth;
+  return !options.skip_server_verification;
+}
+
+Status CheckUsable(const KeyPair& pair) {
+  const SslCtxPtr ctx(SSL_CTX_new(TLS_method()));
+  if (!ctx) return OpenSslFailure("context");
+  SetSecurityLevel(ctx.get());
+  return UsePair(ctx.get(), pair);
+}
+
+StatusOr<std::shared_ptr<const Material>> BuildMaterial(Material material, const KeyPair& pair,
+                                                        const std::vector<X509Ptr>& cas) {
+  material.ctx.reset(SSL_CTX_new(material.server ? TLS_server_method() : TLS_client_method()));
+  if (!material.ctx) return OpenSslFailure("context");
+  SetBehaviour(material.ctx.get());
+  RETURN_IF_ERROR(SetAlgorithms(*material.options, &material));
+  if (material.checks_peer()) RETURN_IF_ERROR(UseCaBundle(cas, &material));
+  if (pair.leaf) RETURN_IF_ERROR(UsePair(material.ctx.get(), pair));
+  SessionImpl::InstallHooks(&material);
+  return std::make_shared<const Material>(std::move(material));
+}
+
+}  // namespace kvorum::tls
