@@ -4,7 +4,7 @@
 
 namespace kvorum::server {
 
-inline constexpr char kServerVersion[] = "3.7.4";  // The etcd release that kvorum reports.
+inline constexpr char kServerVersion[] = "3.7.5";  // The etcd release that kvorum reports.
 // The cluster version until all members have reported their versions.
 inline constexpr char kMinClusterVersion[] = "3.0.0";
 // The oldest etcd release with which this server exchanges Raft messages.

@@ -29,7 +29,7 @@ func TestMixedClusterFromHealthyToQuorumLoss(t *testing.T) {
 			}
 		}
 	}
-	if table := runStatus(t, endpoints(m[0])).stdout; !strings.Contains(table, " etcd 3.7.4 │") {
+	if table := runStatus(t, endpoints(m[0])).stdout; !strings.Contains(table, " etcd 3.7.5 │") {
 		t.Errorf("the table lacks the etcd member:\n%s", table)
 	}
 
