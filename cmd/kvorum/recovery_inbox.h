@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -18,7 +19,14 @@ class RecoveryInbox {
   using Request = std::shared_ptr<server::LocalRequest>;
 
   explicit RecoveryInbox(const std::string& member_dir)
-      : listener_(member_dir, std::bind_front(&RecoveryInbox::Receive, this)) {}
+      : listener_(std::in_place, member_dir, std::bind_front(&RecoveryInbox::Receive, this)) {}
+  ~RecoveryInbox() {
+    listener_.reset();
+    if (const Request request = Take()) {
+      request->Finish(absl::FailedPreconditionError(
+          "no recovery was started, because this host no longer waits to join; check its log"));
+    }
+  }
 
   // Returns null if no request is pending.
   Request Take() {
@@ -26,7 +34,7 @@ class RecoveryInbox {
     return std::exchange(pending_, nullptr);
   }
 
- private:
+  // Keeps or refuses a request. The listener calls it, and calls must not overlap.
   void Receive(const Request& request) {
     if (request->command().name != "recover-from-backup") {
       return request->Finish(absl::FailedPreconditionError(
@@ -42,10 +50,11 @@ class RecoveryInbox {
     pending_ = request;
   }
 
+ private:
   absl::Mutex mutex_;
   Request pending_ ABSL_GUARDED_BY(mutex_);
   Request::weak_type current_;  // Used only by the listener's thread.
-  server::LocalRequestListener listener_;
+  std::optional<server::LocalRequestListener> listener_;
 };
 
 }  // namespace kvorum
