@@ -66,6 +66,24 @@ StatusOr<Index> EndOfTimeline(backup::ObjectStore& store, const std::string& tim
              "pass ", flags.revision, "=", chain.revision.value()));
 }
 
+// Fails if the names of the objects prove that the timeline lacks `revision`.
+Status CheckMayHaveRevision(backup::ObjectStore& store, const std::string& timeline,
+                            Revision revision) {
+  ASSIGN_OR_RETURN(auto bases, backup::ListBases(store, timeline));
+  std::erase_if(bases, [&](const backup::BaseName& base) { return base.revision > revision; });
+  if (!bases.empty()) {
+    const backup::BaseName& base = bases.back();
+    ASSIGN_OR_RETURN(const backup::Chain chain, backup::FollowChain(store, timeline, base));
+    // The chain's revision is a lower bound, but each entry creates at most one revision.
+    if (revision <= chain.revision ||
+        std::cmp_less_equal(revision - base.revision, chain.last - base.index)) {
+      return absl::OkStatus();
+    }
+  }
+  return absl::OutOfRangeError(StrCat("revision ", revision.value(), " of timeline ", timeline,
+                                      " is not restorable; see `kvorumutl backup list`"));
+}
+
 std::string ProgressText(const backup::RestoreProgress& progress) {
   using Phase = backup::RestoreProgress::Phase;
   const std::string amount =
@@ -117,6 +135,8 @@ StatusOr<std::string> BackupBootstrap::ChoosePoint() {
   ASSIGN_OR_RETURN(timeline_, ChooseTimeline(store, *timelines, options_.timeline, flags));
   if (options_.revision > 0) {
     point_ = {.revision = Revision(options_.revision)};
+    // The restore would notice it only after the operator has confirmed.
+    if (for_command_) RETURN_IF_ERROR(CheckMayHaveRevision(store, timeline_, *point_.revision));
     return StrCat("revision ", options_.revision, " of timeline ", timeline_);
   }
   ASSIGN_OR_RETURN(const Index end, EndOfTimeline(store, timeline_, flags));

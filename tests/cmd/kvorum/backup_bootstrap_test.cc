@@ -121,6 +121,25 @@ TEST_F(BackupBootstrapTest, ACommandIgnoresTheServersFlagsAndNeverGuesses) {
             std::string("revision 9 of timeline ") + kOlder);
 }
 
+TEST_F(BackupBootstrapTest, ACommandRefusesARevisionThatNoChainCanHave) {
+  const BackupBootstrap source({}, &target_, &PosixEnv(), &SystemClock());
+  const auto choose = [&source](int revision) {
+    return source.ForCommand({.flags = {{"to-revision", std::to_string(revision)}}})
+        ->ChoosePoint()
+        .status();
+  };
+  Add(backup::BaseName{.index = Index(4), .revision = Revision(4)}.Path(kOlder));
+  AddSegment(kOlder, 5, 9);
+  Add(backup::BaseName{.index = Index(15), .revision = Revision(15)}.Path(kOlder));
+  // The revision in a name is only a lower bound.
+  Add(backup::SegmentName{.first = Index(16), .last = Index(20), .revision = Revision(17)}.Path(
+      kOlder));
+  for (const int revision : {4, 9, 15, 20}) EXPECT_TRUE(choose(revision).ok()) << revision;
+  for (const int revision : {3, 10, 14, 21}) {
+    EXPECT_TRUE(absl::IsOutOfRange(choose(revision))) << revision;
+  }
+}
+
 TEST_F(BackupBootstrapTest, TheDescriptionChangesWhenAnyTimelineBeginsOrGrows) {
   BackupBootstrap source({}, &target_, &PosixEnv(), &SystemClock());
   AddSegment(kOlder, 5, 9);
