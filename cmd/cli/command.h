@@ -32,7 +32,8 @@ struct FlagSpec {
   // Hints for completing the value: it is a directory, or one of `choices`.
   bool directory = false;
   std::vector<std::string> choices = {};
-  // If set, `VALUE --name` means `--name VALUE`, as with etcdctl's `KEY --prefix`.
+  // If set, `VALUE --name[=true]` means `--name VALUE`, as with etcdctl's `KEY --prefix`, and a
+  // following flag is never taken as the value.
   bool may_follow_value = false;
   bool ignores_empty = false;  // For a flag that unit files set from a variable.
 };

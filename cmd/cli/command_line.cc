@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "base/go/go_quote.h"
+#include "base/go/go_value.h"
 #include "base/strings.h"
 #include "cmd/cli/usage.h"
 
@@ -29,6 +30,11 @@ bool TakesNextWord(const CommandPath& path, std::string_view word) {
   const FlagSpec* const flag =
       long_form ? FindFlag(path, word.substr(2)) : FindShorthand(path, word[1]);
   return !IsBoolFlag(flag) || flag->name == kHelpCommand;
+}
+
+bool LooksLikeFlag(const CommandPath& path, std::string_view word) {
+  return word.size() > 1 && word[0] == '-' &&
+         (word[1] == '-' || FindShorthand(path, word[1]) != nullptr);
 }
 
 // Returns the position of the first word that is neither a flag nor a flag's value.
@@ -145,14 +151,18 @@ void FlagParser::TakeLong(std::string_view word) {
   const std::string_view name = name_and_value.substr(0, equals);
   const FlagSpec* const flag = FindFlag(path_, name);
   if (flag == nullptr) return Fail(StrCat("unknown flag: --", name));
-  if (equals != std::string_view::npos) return Set(*flag, name_and_value.substr(equals + 1));
-  if (IsBoolFlag(flag)) return Set(*flag, "true");
-  if (flag->may_follow_value && !result_.args.empty()) {
+  const bool has_text = equals != std::string_view::npos;
+  const std::string_view text = has_text ? name_and_value.substr(equals + 1) : "true";
+  if (flag->may_follow_value && !result_.args.empty() && ParseGoBool(text).ok()) {
+    if (!*ParseGoBool(text)) return;
     Set(*flag, result_.args.back());
     return result_.args.pop_back();
   }
+  if (has_text || IsBoolFlag(flag)) return Set(*flag, text);
   const std::optional<std::string_view> value = NextWord();
-  if (!value) return Fail(StrCat("flag needs an argument: --", name));
+  if (!value || (flag->may_follow_value && LooksLikeFlag(path_, *value))) {
+    return Fail(StrCat("flag needs an argument: --", name));
+  }
   Set(*flag, *value);
 }
 

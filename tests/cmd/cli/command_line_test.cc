@@ -71,6 +71,29 @@ TEST_F(CommandLineTest, FlagsTakeTheirValuesInEveryForm) {
   EXPECT_EQ(Parse({"-w", "table"}).values.Text("write-out"), "table");
 }
 
+TEST_F(CommandLineTest, AFlagThatMayFollowItsValueActsAsABoolean) {
+  const cli::Command command{.name = "restore",
+                             .flags = {{.name = "prefix", .may_follow_value = true},
+                                       {.name = "write-out", .shorthand = "w"}}};
+  const std::vector<std::pair<std::vector<std::string>, std::string>> cases = {
+      {{"a", "--prefix"}, "a"},
+      {{"a", "--prefix=true"}, "a"},
+      {{"a", "--prefix=false"}, "<a>"},
+      {{"a", "--prefix=b"}, "b<a>"},
+      {{"--prefix=true"}, "true"},
+      {{"--prefix", "-a"}, "-a"},
+      {{"--prefix=--a"}, "--a"},
+      {{"--prefix", "--dry-run"}, "flag needs an argument: --prefix"},
+      {{"--prefix", "-wjson"}, "flag needs an argument: --prefix"},
+  };
+  for (const auto& [words, expected] : cases) {
+    const cli::ParsedFlags parsed = cli::ParseFlags({&command}, words);
+    std::string text = parsed.error + parsed.values.Text("prefix");
+    for (const std::string& arg : parsed.args) StrAppend(&text, "<", arg, ">");
+    EXPECT_EQ(text, expected);
+  }
+}
+
 TEST_F(CommandLineTest, ReportsTheFirstFlagError) {
   const std::vector<std::pair<std::vector<std::string>, std::string>> cases = {
       {{"--bad", "--worse"}, "unknown flag: --bad"},
