@@ -115,6 +115,7 @@ struct Command {
   std::function<Ending(const Invocation&, const CommandContext&)> run = {};
   // For the root: maps the commands that users may expect here to the programs that have them.
   std::map<std::string, std::string> other_programs = {};
+  bool summary_in_help = true;  // For the root: the help of a command begins with its summary.
 };
 
 // These return the flags that the command defines and those that it inherits, sorted by name.

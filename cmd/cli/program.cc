@@ -14,11 +14,17 @@
 namespace kvorum::cli {
 namespace {
 
+std::string CommandHelp(const CommandPath& path) {
+  const std::string& summary = path.back()->summary;
+  if (summary.empty() || !path.front()->summary_in_help) return UsageText(path);
+  return summary + "\n\n" + UsageText(path);
+}
+
 Ending PrintHelp(const Invocation& invocation, const CommandContext& context) {
   const Command& root = *invocation.path.front();
   const Found found = FindCommand(root, invocation.args);
   if (found.error.empty()) {
-    *context.out << UsageText(found.path);
+    *context.out << CommandHelp(found.path);
   } else {
     *context.err << "Unknown help topic [`" << absl::StrJoin(invocation.args, "` `") << "`]\n"
                  << UsageText({&root}, /*without_help=*/true);
@@ -71,7 +77,7 @@ int Execute(const Found& found, const CommandContext& context) {
   if (!parsed.error.empty()) return Misused(found.path, parsed.error, context);
   const Command& command = *found.path.back();
   if (parsed.values.Bool(kHelpCommand) || !command.run) {
-    *context.out << UsageText(found.path);
+    *context.out << CommandHelp(found.path);
     return 0;
   }
   const Invocation invocation{

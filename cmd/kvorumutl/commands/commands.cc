@@ -58,6 +58,7 @@ cli::Command SnapshotCommand(bool extended) {
 cli::Command EtcdutlCommands(const std::string& name) {
   const bool extended = name != kOriginalName;
   cli::Command root{.name = name, .use = name, .persistent_flags = GlobalFlags()};
+  root.summary_in_help = extended;  // etcdutl prints none.
   root.commands = {
       DefragCommand(),
       HashKvCommand(),

@@ -159,9 +159,17 @@ TEST_F(CommandLineTest, HelpPrintsTheUsage) {
   EXPECT_THAT(err(), StartsWith("Unknown help topic [`nosuch`]\nUsage:\n"));
 }
 
+TEST_F(CommandLineTest, KvorumutlBeginsTheHelpWithTheSummary) {
+  EXPECT_EQ(RunWords({"kvorumutl", "snapshot", "--help"}), 0);
+  const std::string help = out();
+  EXPECT_THAT(help, StartsWith("Manages etcd node snapshots\n\nUsage:\n"));
+  EXPECT_EQ(RunWords({"kvorumutl", "help", "snapshot"}), 0);
+  EXPECT_EQ(out(), help);
+}
+
 TEST_F(CommandLineTest, UsesTheInvokedProgramName) {
   EXPECT_EQ(RunWords({"./kvorumutl", "hashkv", "-h"}), 0);
-  EXPECT_THAT(out(), StartsWith("Usage:\n  kvorumutl hashkv <filename> [flags]\n"));
+  EXPECT_THAT(out(), HasSubstr("Usage:\n  kvorumutl hashkv <filename> [flags]\n"));
   EXPECT_EQ(RunWords({}), 0);
   EXPECT_THAT(out(), StartsWith("Usage:\n  kvorumutl [command]\n"));
   EXPECT_EQ(Run("version"), 0);
