@@ -83,6 +83,10 @@ cli::Command EtcdutlCommands(const std::string& name) {
     root.commands.push_back(RecoveryCommand(
         "recover-quorum", "Makes a running survivor the only member of its cluster"));
     root.commands.push_back(UsageCommand());
+    for (const char* const other :
+         {"console", "drain", "history", "restore-keys", "status", "top"}) {
+      root.other_programs[other] = "kvorumctl";
+    }
   }
   cli::AddStandardCommands(&root);
   return root;

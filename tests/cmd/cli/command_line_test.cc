@@ -52,6 +52,12 @@ TEST_F(CommandLineTest, UnknownCommandGetsSuggestions) {
             "unknown command \"snapshoot\" for \"etcdutl\"\n\nDid you mean this?\n\tsnapshot\n");
 }
 
+TEST_F(CommandLineTest, OnlyKvorumutlPointsToKvorumctl) {
+  EXPECT_EQ(RunWords({"kvorumutl", "drain"}), 1);
+  EXPECT_THAT(err(), HasSubstr("; use `kvorumctl drain`"));
+  EXPECT_EQ(Find({"drain"}), "unknown command \"drain\" for \"etcdutl\"");
+}
+
 TEST_F(CommandLineTest, FlagsTakeTheirValuesInEveryForm) {
   const cli::ParsedFlags parsed =
       Parse({"a", "--name=x", "--data-dir", "d", "-wjson", "--skip-hash-check", "b",
