@@ -33,8 +33,8 @@ Status CheckSourceFlags(const cli::FlagValues& flags) {
 StatusOr<Plan> ReadAndCompare(const cli::Invocation& invocation, Env& env, Session& session) {
   const auto& [path, flags, keys] = invocation;
   restore::RemoteCluster cluster(session);
-  restore::Selection selection = {.prefix = flags.Text("prefix"),
-                                  .keys = {keys.begin(), keys.end()}};
+  restore::Selection selection = {.prefix = flags.Text("prefix")};
+  if (!keys.empty()) selection.keys.emplace(keys.begin(), keys.end());
   int64_t revision = flags.Int("from-revision");
   if (flags.changed("deleted-at")) {
     history::RemoteKey selected(

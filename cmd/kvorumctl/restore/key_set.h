@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -23,13 +24,13 @@ struct KeySet {
   std::map<std::string, Entry> keys;
 };
 
-// Selects `keys`, or if that is empty, all keys that begin with `prefix`.
+// Selects `keys`, or if that is not set, all keys that begin with `prefix`.
 struct Selection {
   std::string prefix = {};
-  std::set<std::string> keys = {};
+  std::optional<std::set<std::string>> keys = {};
 
   bool Contains(const std::string& key) const {
-    return keys.empty() ? key.starts_with(prefix) : keys.contains(key);
+    return keys ? keys->contains(key) : key.starts_with(prefix);
   }
 };
 

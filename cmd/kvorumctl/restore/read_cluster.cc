@@ -24,13 +24,14 @@ StatusOr<KeySet> ReadPages(Cluster& cluster, const Selection& selection, int64_t
   KeySet set{.revision = revision};
   etcdserverpb::RangeRequest request;
   const auto& [prefix, keys] = selection;
+  if (keys && keys->empty()) return set;
   request.set_key(prefix.empty() ? std::string(1, '\0') : prefix);
-  request.set_range_end(keys.empty() ? mvcc::PrefixEnd(prefix) : *keys.rbegin() + '\0');
+  request.set_range_end(keys ? *keys->rbegin() + '\0' : mvcc::PrefixEnd(prefix));
   request.set_limit(kFirstPageKeys);
   while (true) {
     // The selected keys can be far apart.
-    if (const auto next = keys.lower_bound(request.key()); next != keys.end()) {
-      request.set_key(*next);
+    if (keys && request.key() <= *keys->rbegin()) {
+      request.set_key(*keys->lower_bound(request.key()));
     }
     request.set_revision(set.revision);
     StatusOr<etcdserverpb::RangeResponse> page = cluster.Range(request);

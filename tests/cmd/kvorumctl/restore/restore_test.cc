@@ -235,9 +235,19 @@ TEST(RestoreKeysTest, ReadSkipsTheKeysBetweenTheSelectedOnes) {
     ++calls;
     return Status();
   };
-  ASSERT_OK_AND_ASSIGN(const KeySet set, ReadCurrent(cluster, {.keys = {"k1", "k9"}}));
+  const std::set<std::string> keys = {"k1", "k9"};
+  ASSERT_OK_AND_ASSIGN(const KeySet set, ReadCurrent(cluster, {.keys = keys}));
   EXPECT_EQ(set.keys.size(), 2U);
   EXPECT_EQ(calls, 2);
+}
+
+TEST(RestoreKeysTest, AnEmptySetOfKeysSelectsNothing) {
+  FakeCluster cluster;
+  cluster.now = ManyKeys(3);
+  const Selection selection = {.keys = std::set<std::string>()};
+  EXPECT_FALSE(selection.Contains("k1"));
+  ASSERT_OK_AND_ASSIGN(const KeySet set, ReadCurrent(cluster, selection));
+  EXPECT_TRUE(set.keys.empty());
 }
 
 TEST(RestoreKeysTest, ListIsEscapedAndCutShort) {
