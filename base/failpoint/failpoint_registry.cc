@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/go/go_quote.h"
+#include "base/start_thread.h"
 #include "base/strings.h"
-#include "base/threads/start_thread.h"
 
 namespace kvorum::failpoint {
 namespace {

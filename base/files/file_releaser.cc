@@ -1,7 +1,6 @@
 #include "base/files/file_releaser.h"
 
 #include <linux/magic.h>
-#include <pthread.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
@@ -12,6 +11,7 @@
 #include <thread>
 
 #include "base/files/durable_dirs.h"
+#include "base/start_thread.h"
 
 namespace kvorum {
 namespace {
@@ -51,14 +51,9 @@ int FileReleaser::Unlink(const FileLocation& at, absl::FunctionRef<int()> unlink
   // One hung file system must not keep the space of the others.
   if (files_.size() >= options_.max_files || SystemClock().Now() >= stalled_at_) return result;
   if (options_.threaded && !running_) {
-    const auto run = [](void* self) -> void* {
-      pthread_setname_np(pthread_self(), "file-release");
-      static_cast<FileReleaser*>(self)->Run();
-      return nullptr;
-    };
-    pthread_t thread = {};
-    if (pthread_create(&thread, nullptr, run, this) != 0) return result;
-    pthread_detach(thread);
+    StatusOr<std::thread> thread = StartThread("file-release", [this] { Run(); });
+    if (!thread.ok()) return result;
+    thread->detach();
     running_ = true;
   }
   files_.push_back(file);

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "base/stack_trace.h"
+#include "base/start_thread.h"
 #include "base/strings.h"
 #include "base/threads/bounded_queue.h"
 #include "base/threads/notification.h"
-#include "base/threads/start_thread.h"
 
 namespace kvorum::log {
 

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "base/metrics/metrics.h"
+#include "base/start_thread.h"
 #include "base/threads/low_priority_thread.h"
 #include "base/threads/runtime.h"
-#include "base/threads/start_thread.h"
 
 namespace kvorum {
 namespace {

@@ -15,8 +15,8 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/start_thread.h"
 #include "base/threads/notification.h"
-#include "base/threads/start_thread.h"
 
 namespace kvorum::dial {
 

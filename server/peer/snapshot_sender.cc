@@ -6,8 +6,8 @@
 #include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
+#include "base/start_thread.h"
 #include "base/strings.h"
-#include "base/threads/start_thread.h"
 #include "server/peer/checkpoint_upload.h"
 #include "server/peer/codec.h"
 

@@ -34,6 +34,7 @@ kvorum_test(base_test
     random_test.cc
     release_test.cc
     sha256_test.cc
+    start_thread_test.cc
     status_test.cc
     text_test.cc
     threads/bounded_queue_test.cc
@@ -41,7 +42,6 @@ kvorum_test(base_test
     threads/cond_var_test.cc
     threads/cpu_budget_test.cc
     threads/low_priority_thread_test.cc
-    threads/start_thread_test.cc
     threads/wakeup_batch_test.cc
     threads/worker_pool_test.cc
     url_credentials_test.cc

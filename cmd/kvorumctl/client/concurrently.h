@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/threads/start_thread.h"
+#include "base/start_thread.h"
 
 namespace kvorum::ctl {
 

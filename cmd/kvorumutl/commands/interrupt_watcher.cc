@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "base/threads/start_thread.h"
+#include "base/start_thread.h"
 
 namespace kvorum::utl {
 namespace {

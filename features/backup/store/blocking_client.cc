@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/go/go_duration.h"
+#include "base/start_thread.h"
 #include "base/strings.h"
-#include "base/threads/start_thread.h"
 #include "net/http/proxy_selector.h"
 #include "net/tls/session/context.h"
 

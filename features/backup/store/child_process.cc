@@ -14,9 +14,9 @@
 #include <system_error>
 
 #include "base/go/go_duration.h"
+#include "base/start_thread.h"
 #include "base/strings.h"
 #include "base/threads/notification.h"
-#include "base/threads/start_thread.h"
 
 namespace kvorum::backup {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "base/threads/start_thread.h"
+#include "base/start_thread.h"
 
 namespace kvorum::backup {
 

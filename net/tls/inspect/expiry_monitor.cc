@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/log/log.h"
-#include "base/threads/start_thread.h"
+#include "base/start_thread.h"
 #include "net/tls/session/reload_status.h"
 
 namespace kvorum::tls {

@@ -1,4 +1,4 @@
-#include "base/threads/start_thread.h"
+#include "base/start_thread.h"
 
 #include <gtest/gtest.h>
 
