@@ -55,10 +55,11 @@ class WriteWindow {
   absl::Mutex mutex_;
   Round round_ ABSL_GUARDED_BY(mutex_);
   bool draining_ ABSL_GUARDED_BY(mutex_) = false;  // The window is closed to kMinBytes.
-  double window_ ABSL_GUARDED_BY(mutex_);          // In bytes. The rest is in seconds.
-  double target_ ABSL_GUARDED_BY(mutex_);
-  double last_tolerable_ ABSL_GUARDED_BY(mutex_);  // Of the last unloaded round.
-  double flooded_for_ ABSL_GUARDED_BY(mutex_);     // Since that round.
+  double window_ ABSL_GUARDED_BY(mutex_);          // In bytes.
+  double target_ ABSL_GUARDED_BY(mutex_);          // The target latency in seconds.
+  // The target that the last unloaded round justified. The next one cannot set a higher target.
+  double last_tolerable_ ABSL_GUARDED_BY(mutex_);
+  double flooded_for_ ABSL_GUARDED_BY(mutex_);  // Seconds of flood since the last unloaded round.
 };
 
 }  // namespace kvorum::api

@@ -19,8 +19,8 @@ constexpr Duration kDrainInterval = std::chrono::milliseconds(300);
 // A refusal is final after this time, in which a new leader learns of the voters and the spares.
 constexpr Duration kRefusalTime = std::chrono::seconds(10);
 
-// Replaces `*state` with the next response. If the endpoint is the drained member, it may exit
-// before it has responded, so the members of the previous response stand in for it.
+// Sends `request`, and replaces the previous response in `*state`. If the endpoint does not
+// respond, tries that response's client URLs, because the endpoint may be the drained member.
 Status RequestDrainStep(const Client& client, Session& session,
                         const kvorumpb::DrainRequest& request, kvorumpb::DrainResponse* state) {
   const std::vector<std::string> others(state->client_urls().begin(), state->client_urls().end());
