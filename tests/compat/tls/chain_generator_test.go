@@ -18,7 +18,7 @@ type chainCase struct {
 	host               string // If it is empty, the chain is a client's.
 	trusted, presented [][]byte
 	// differences names the traits of the certificates that only OpenSSL's rules may accept. Each is
-	// a row of the table in docs/certificates.md.
+	// an item of the list in docs/certificates.md.
 	differences []string
 }
 
