@@ -1,6 +1,6 @@
 // Package accidents inflicts infrastructure accidents on real clusters, and checks after each one
 // that no data was destroyed, that no acknowledged write was lost silently, and that the reported
-// health matched what the clients saw. docs/design/testing.md describes the suite.
+// health matched what the clients saw. README.md describes the suite.
 //
 // This file draws the trials. The files *_accidents_test.go hold the accidents and their repairs,
 // and the files check_*_test.go hold the checkers with their unit tests. The files

@@ -1,5 +1,5 @@
 // Package soak ages a real cluster under a steady workload, and fails if a resource of a member
-// keeps growing after the live data has stopped growing. docs/design/soak.md describes the method.
+// keeps growing after the live data has stopped growing. README.md describes the method.
 //
 // A run (run.go) starts the members (cluster.go), and drives them with ordinary clients
 // (workload.go), clients that disconnect (disconnects.go) and an operator (operator.go). The

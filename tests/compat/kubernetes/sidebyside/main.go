@@ -1,5 +1,5 @@
 // Command sidebyside runs Kubernetes' own tests on kvorum and on etcd, and compares the results.
-// `./dev compat kubernetes side-by-side` starts it; see docs/design/kubernetes-tests.md.
+// `./dev compat kubernetes side-by-side` starts it; see tests/compat/kubernetes/README.md.
 //
 // It saves each result as the test ends, and a later run continues with the tests that have no
 // verdict. Its exit status is 0 if etcd shares every failure, 1 if not or if no test has passed, and
