@@ -26,7 +26,7 @@ void IneffectiveSettings::CollectMetrics(metrics::Samples* samples) const {
   const auto count = std::ranges::count(
       conditions_.Active(), server::ConditionType::kSettingIneffective, &server::Condition::type);
   samples->AddGauge("kvorum_ineffective_settings",
-                    "The number of settings that leave a protection without effect.",
+                    "The number of settings that leave a protection without effect, up to 8.",
                     static_cast<double>(count));
 }
 

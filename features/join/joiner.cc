@@ -43,7 +43,7 @@ constexpr char kRemovalByOperator[] =
 
 metrics::Gauge& WaitingGauge() {
   return metrics::Default().AddGauge("kvorum_auto_join_waiting",
-                                     "1 while the member waits to found or join a cluster.");
+                                     "1 while the member waits to bootstrap or join a cluster.");
 }
 
 metrics::Gauge& SpareGauge() {

@@ -72,9 +72,9 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "kvorum only: format of the snapshots that this member sends; auto sends the backend's "
        "files to members that accept them, and bbolt always sends etcd's format."},
       {kMember, "heartbeat-interval", Milliseconds(&settings.heartbeat_interval_ms),
-       "Interval between heartbeats, in milliseconds."},
+       "Interval between heartbeats, in milliseconds; at most a fifth of --election-timeout."},
       {kMember, "election-timeout", Milliseconds(&settings.election_timeout_ms),
-       "Time without a heartbeat after which a follower starts an election, in milliseconds."},
+       "Milliseconds without a heartbeat before a follower starts an election; at most 50000."},
       {kMember, "initial-election-tick-advance", &config.initial_election_tick_advance,
        "Shorten the election timeout at startup, so that the first election starts sooner."},
       {kMember, "listen-peer-urls", Urls(&config.listen_peer_urls),
@@ -395,7 +395,7 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "kvorum only: comma-separated key prefixes whose reads and watches are recorded too.",
        {.protects = true}},
       {kAudit, "audit-log-max-bytes", Bytes(&audit.max_bytes),
-       "kvorum only: size, such as 100MiB, at which the audit log is rotated."},
+       "kvorum only: size, such as 100MiB, at which the audit log is rotated; at least 64KiB."},
       {kAudit, "audit-log-max-files", &audit.max_files,
        "kvorum only: number of rotated audit log files to keep; 0 keeps all."},
 
