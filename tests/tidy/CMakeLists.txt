@@ -10,6 +10,7 @@ kvorum_test(tidy_test
     comment_rules.cc
     coroutine_rules.cc
     links_test.cc
+    metric_reference_test.cc
     rules_test.cc
     rules.cc
     tree_test.cc

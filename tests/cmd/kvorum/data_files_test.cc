@@ -3,10 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-#include <fstream>
-#include <sstream>
-
 #include "base/files/durable_dirs.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
@@ -17,6 +13,7 @@
 #include "server/jobs/set_aside.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
+#include "tests/testing/generated.h"
 
 namespace kvorum::server {
 namespace {
@@ -44,17 +41,9 @@ std::string TableOfFiles() {
   return table;
 }
 
-TEST(DataFilesTest, TheManualEndsWithTheTable) {
-  constexpr char kPage[] = KVORUM_SOURCE_DIR "/docs/files.md";
-  std::ostringstream page;
-  page << std::ifstream(kPage).rdbuf();
-  const std::string expected = page.str().substr(0, page.str().find("| path |")) + TableOfFiles();
-  if (std::getenv("KVORUM_REWRITE_GENERATED") != nullptr) {
-    ASSERT_TRUE(std::ofstream(kPage) << expected);
-    return;
-  }
-  EXPECT_EQ(page.str(), expected)
-      << "Run: KVORUM_REWRITE_GENERATED=1 ./dev test -R guard_directories";
+TEST(DataFilesTest, TheGeneratedTableIsCurrent) {
+  ExpectGenerated(KVORUM_SOURCE_DIR "/docs/files.md", "generates the table. -->\n\n",
+                  TableOfFiles());
 }
 
 TEST(DataFilesTest, ARestoreRemovesExactlyTheFilesThatDeclareIt) {

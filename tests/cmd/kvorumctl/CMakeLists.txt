@@ -1,10 +1,12 @@
 kvorum_test_program(ctl_tests)
+target_compile_definitions(ctl_tests PRIVATE KVORUM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 # tests/compat/kvorumctl runs the program against real clusters.
 kvorum_test(ctl_test PROGRAM ctl_tests
   SOURCES
     client/connection_errors_test.cc
     client/options_test.cc
+    reference_test.cc
     restore/restore_test.cc
     status/report_test.cc
   DEPS kvorum_ctl kvorum_mvcc kvorum_testing)

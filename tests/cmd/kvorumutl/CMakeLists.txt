@@ -13,6 +13,8 @@ kvorum_test(utl_test
     database/history_hash_test.cc
     database/log_version_test.cc
     database/rewrite_test.cc
+    reference_test.cc
   DEPS kvorum_utl kvorum_testing
   SLOW_CASES
     PrebuiltBackendTest.SurvivesAPowerLossAtEachSync)
+target_compile_definitions(utl_test PRIVATE KVORUM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

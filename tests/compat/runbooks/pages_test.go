@@ -174,12 +174,12 @@ func TestSettings(t *testing.T) {
 	t.Parallel()
 	m := machines.New(t, 1)
 	m.Run(1, "systemctl enable --now kvorum; etcdctl put kept 1")
-	for _, commands := range peers.CodeBlocks(t, "configuration.md", "A dedicated WAL disk") {
+	for _, commands := range peers.CodeBlocks(t, "service.md", "A dedicated WAL disk") {
 		m.Run(1, commands)
 	}
 	m.Run(1, "ls /srv/wal/log/*.wal; etcdctl get kept | grep 1")
 
-	m.Run(1, peers.CodeBlocks(t, "configuration.md", "Logs")[0])
+	m.Run(1, peers.CodeBlocks(t, "service.md", "Logs")[0])
 	m.Run(1, "grep 'ready to serve' /var/lib/kvorum/log/etcd.log; sed -i /_LOG_/d /etc/default/kvorum")
 	m.Run(1, peers.CodeBlocks(t, "tracing.md", "Tracing")[0])
 	// Of what they print, `head` shows the first lines.

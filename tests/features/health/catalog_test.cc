@@ -9,40 +9,19 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <iomanip>
 #include <set>
 #include <sstream>
 
 #include "base/strings.h"
 #include "server/conditions.h"
+#include "tests/testing/generated.h"
 
 namespace kvorum::health {
 namespace {
 
 constexpr char kAlertsPath[] = KVORUM_SOURCE_DIR "/deploy/monitoring/alerts.yaml";
-
-std::string ReadSource(const std::string& path) {
-  std::ostringstream text;
-  text << std::ifstream(path).rdbuf();
-  return text.str();
-}
-
-void ExpectSource(const std::string& path, const std::string& want) {
-  if (std::getenv("KVORUM_REWRITE_GENERATED") != nullptr) std::ofstream(path) << want;
-  EXPECT_TRUE(ReadSource(path) == want) << "Update " << path << " with KVORUM_REWRITE_GENERATED=1";
-}
-
-// Checks the text between `marker` and the next empty line or the end of the file.
-void ExpectGenerated(const std::string& path, const std::string& marker, const std::string& want) {
-  std::string text = ReadSource(path);
-  ASSERT_NE(text.find(marker), std::string::npos) << path << " lacks " << marker;
-  const size_t begin = text.find(marker) + marker.size();
-  const size_t size = std::min(text.find("\n\n", begin), text.size() - 1) + 1 - begin;
-  ExpectSource(path, text.replace(begin, size, want));
-}
 
 std::string QuotedDescriptionOf(const Fault& fault) {
   std::ostringstream text;

@@ -1,4 +1,5 @@
-// Tests the properties of the flag table that the compiler cannot check.
+// Tests the properties of the flag table that the compiler cannot check, and generates
+// docs/flags.md from it.
 
 #include "cmd/kvorum/flags/flag_table.h"
 
@@ -6,17 +7,17 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <fstream>
 #include <set>
-#include <sstream>
 #include <string>
 #include <type_traits>
 
 #include "base/strings.h"
+#include "cmd/kvorum/flags/feature_gates.h"
 #include "cmd/kvorum/flags/flag_values.h"
 #include "cmd/kvorum/flags/help.h"
 #include "cmd/kvorum/flags/make_config.h"
 #include "tests/testing/expect_ok.h"
+#include "tests/testing/generated.h"
 
 namespace kvorum::flags {
 namespace {
@@ -48,17 +49,6 @@ TEST(FlagTableTest, RowsShareNoNameKeyOrField) {
   }
 }
 
-TEST(FlagTableTest, HelpShowsTheInitializersOfTheFields) {
-  const std::string help = FlagListText();
-  for (const char* line :
-       {"--audit-log-max-files '10'", "--backup-retention '168h'", "--compact-hash-check-time '1m'",
-        "--grpc-keepalive-timeout '20s'", "--warning-apply-duration '100ms'",
-        "--auth-token-ttl '300'", "--cors '*'", "--pre-vote 'true'",
-        "--max-concurrent-streams '4294967295'", "--watch-progress-notify-interval '0s'"}) {
-    EXPECT_THAT(help, ::testing::HasSubstr(StrCat("\n  ", line, "\n")));
-  }
-}
-
 TEST(FlagTableTest, AnEtcdDefaultHasTheEffectOfTheInitializer) {
   FlagValues values;
   const Strings expected = ResolvedTexts(values);
@@ -69,16 +59,55 @@ TEST(FlagTableTest, AnEtcdDefaultHasTheEffectOfTheInitializer) {
   }
 }
 
-TEST(FlagTableTest, TheManualListsEveryFlagThatEtcdLacks) {
-  std::ostringstream page;
-  page << std::ifstream(DOCS_DIR "/configuration.md").rdbuf();
-  const std::string text = page.str();
+// Returns the default as --help prints it.
+std::string PrintedDefault(const std::string& help, const Flag& flag) {
+  const std::string start = StrCat("\n  --", flag.name, " '");
+  const std::string rest = help.substr(help.find(start)).substr(start.size());
+  return rest.substr(0, rest.find("'\n"));
+}
+
+// Returns a sentence about the key in the configuration file, unless it is the flag's name.
+std::string KeyNote(const Flag& flag) {
+  const std::optional<ConfigKey>& key = flag.traits.key;
+  if (!key) return " The configuration file cannot set it.";
+  if (key->section.empty() && key->name.empty()) return "";
+  return StrCat(" YAML: `", key->section, key->section.empty() ? "" : ".",
+                key->name.empty() ? flag.name : key->name, "`.");
+}
+
+std::string FlagSections() {
+  const std::string help = FlagListText();
   const FlagValues values;
+  std::string text;
+  std::string_view section;
   for (const Flag& flag : values.flags) {
-    if (!flag.IsOwn()) continue;
-    EXPECT_NE(text.find(StrCat("`--", flag.name, "`")), std::string::npos)
-        << "docs/configuration.md lacks --" << flag.name;
+    if (flag.section.empty()) continue;
+    if (flag.section != section) StrAppend(&text, "\n## ", flag.section, "\n\n");
+    section = flag.section;
+    StrAppend(&text, "- `--", flag.name, "`");
+    const std::string initial = PrintedDefault(help, flag);
+    if (!initial.empty() && initial != "false") StrAppend(&text, " (default `", initial, "`)");
+    StrAppend(&text, flag.IsOwn() ? ", " : ": ", HelpAsMarkdown(flag.help),
+              flag.traits.warn_if_changed ? " It has no effect in kvorum." : "", KeyNote(flag),
+              "\n");
   }
+  return text;
+}
+
+std::string FeatureGateSection() {
+  std::string text = "\n## Feature gates\n\n";
+  for (const FeatureGate& gate : AllFeatureGates()) {
+    const bool ignored = gate.field == nullptr && gate.stage != FeatureGate::Stage::kAll;
+    StrAppend(&text, "- `", gate.name, "`",
+              FeatureEnabled("", gate.name) ? " (default `true`)" : "",
+              ignored ? ": It has no effect in kvorum.\n" : "\n");
+  }
+  return text;
+}
+
+TEST(FlagTableTest, TheGeneratedPageIsCurrent) {
+  ExpectGeneratedToEnd(DOCS_DIR "/flags.md", "cmd/kvorum/flags/flag_table.cc. -->\n",
+                       FlagSections() + FeatureGateSection());
 }
 
 }  // namespace
