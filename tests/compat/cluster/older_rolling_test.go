@@ -186,7 +186,7 @@ func addUser(t testing.TB, m *peers.Server, name string, access authpb.Permissio
 	check(client.UserGrantRole(ctx, name, name))
 }
 
-// The procedures of docs/older-etcd.md, under load. On the way back, one member is replaced, one is
+// The procedures of docs/migrate.md, under load. On the way back, one member is replaced, one is
 // stopped and one is killed.
 func TestRollingFromOlderEtcdAndBack(t *testing.T) {
 	if peers.OriginalUnderTest(t) {

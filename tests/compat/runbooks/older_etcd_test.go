@@ -14,7 +14,7 @@ func TestMigrateFromEtcd34AndBack(t *testing.T) {
 	m := startMigrationFrom(t, peers.Former(t, "3.4"))
 	m.inPlace()
 	members := m.Run(0, endpoints+"etcdctl member list")
-	m.Each(peers.CodeBlocks(t, "preflight.md", "Check a member")[0])
+	m.Each(peers.CodeBlocks(t, "migrate.md", "Check a member")[0])
 	m.refused(script(t), "Route: in place, with all members stopped", `Follow "From etcd 3.4"`, "Nothing was changed.")
 
 	steps := peers.CodeBlocks(t, "migrate.md", "From etcd 3.4")

@@ -208,7 +208,7 @@ func TestDowngradeByHand(t *testing.T) {
 	t.Parallel()
 	m := startThree(t, 3)
 	m.Install("etcd", peers.Former(t, "3.6"))
-	steps := peers.CodeBlocks(t, "downgrade.md", "Downgrade to etcd 3.6")
+	steps := peers.CodeBlocks(t, "migrate.md", "Downgrade to etcd 3.6")
 	m.Run(1, steps[0])
 	storage := strings.TrimSpace(steps[1]) + ` | awk -F '│' '$5 ~ / 3[.]6[.]0 /' | wc -l`
 	m.Run(1, "until [ \"$("+storage+")\" = 3 ]; do sleep 0.2; done")
