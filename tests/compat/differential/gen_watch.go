@@ -40,6 +40,10 @@ func (g *generator) watchCreate() step {
 	if g.chance(4) {
 		r.WatchId = []int64{1, 2, 3, 5, 8, -1, -5, math.MinInt64, 1 << 39}[g.IntN(9)]
 	}
+	// etcd takes the ID -1 for a broadcast, so it may send past events before it confirms the watch.
+	if r.WatchId == -1 && r.StartRevision > 0 {
+		r.WatchId = -5
+	}
 	return watchCreate{slot, r}
 }
 
