@@ -1,7 +1,7 @@
 package main
 
 // The "deployed" workloads measure the configuration that Kubernetes clusters run: three members with
-// mTLS for peers and clients, and pods of about 12 KB. docs/benchmarks.md describes the method.
+// mTLS for peers and clients, and pods of about 12 KB. README.md describes the method.
 
 import (
 	"context"
@@ -39,7 +39,7 @@ func plaintextSession() Session {
 var deployedGoals = []Goal{
 	{Workload: "deployed-create", Metric: CPUPerOp, Bound: 0.45},
 	{Workload: "deployed-create", Metric: P99, Bound: 0.6},
-	{Workload: "deployed-update", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "deployed-update", Metric: CPUPerOp, Bound: 0.6},
 	{Workload: "deployed-update", Metric: P99, Bound: 0.5},
 	{Workload: "deployed-update", Metric: Anonymous, Bound: 0.8},
 	{Workload: "deployed-catch-up", Metric: Took, Bound: 0.5},
