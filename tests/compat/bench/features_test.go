@@ -1,6 +1,6 @@
 package main
 
-// These benchmarks measure the cost of optional features. See docs/benchmarks.md.
+// These benchmarks measure the cost of optional features. See README.md.
 
 import (
 	"cmp"

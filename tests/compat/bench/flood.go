@@ -1,7 +1,7 @@
 package main
 
 // The "flood" workloads measure what one connection with many writes in flight costs other clients,
-// and what fairness costs that connection. docs/benchmarks.md describes the method.
+// and what fairness costs that connection. README.md describes the method.
 
 import (
 	"context"

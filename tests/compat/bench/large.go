@@ -1,7 +1,7 @@
 package main
 
 // The "large" workloads operate three members with mTLS, limited memory and tens of gigabytes of pods,
-// under the traffic of a Kubernetes cluster. docs/benchmarks.md describes the method.
+// under the traffic of a Kubernetes cluster. README.md describes the method.
 
 import (
 	"context"

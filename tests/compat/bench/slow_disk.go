@@ -1,7 +1,7 @@
 package main
 
 // The "slow-disk" workloads measure what a slow disk costs the clients of its member.
-// docs/benchmarks.md describes the method.
+// README.md describes the method.
 
 import (
 	"context"

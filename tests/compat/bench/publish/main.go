@@ -1,0 +1,128 @@
+// Publish writes the benchmark's raw results into the tables and the plot of docs/benchmarks.md.
+//
+// Usage: publish RESULTS-DIR DOCS-DIR
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// runs and report are the parts of the benchmark's JSON that the page needs.
+type runs struct {
+	Samples []map[string]float64
+	Median  map[string]float64
+}
+
+type report struct {
+	Workloads []struct {
+		Name         string
+		Etcd, Kvorum runs
+	}
+}
+
+// A figure has the medians of a row, and the range of the ratios of its rounds.
+type figure struct {
+	row
+	etcd, kvorum, lowest, highest float64
+}
+
+func (f figure) ratio() float64 { return f.kvorum / f.etcd }
+
+func main() {
+	if len(os.Args) != 3 {
+		fmt.Fprintln(os.Stderr, "usage: publish RESULTS-DIR DOCS-DIR")
+		os.Exit(2)
+	}
+	if err := publish(tables, os.Args[1], os.Args[2]); err != nil {
+		fmt.Fprintln(os.Stderr, "publish:", err)
+		os.Exit(1)
+	}
+}
+
+// publish writes nothing unless every row has a result.
+func publish(tables []table, results, docs string) error {
+	path := filepath.Join(docs, "benchmarks.md")
+	page, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	var headlines []figure
+	for _, table := range tables {
+		text := []byte("| measurement | etcd | kvorum | ratio (range) |\n|---|--:|--:|---|\n")
+		for _, row := range table.rows {
+			f, err := readFigure(results, row)
+			if err != nil {
+				return fmt.Errorf("%s: %w", row.label, err)
+			}
+			text = fmt.Appendf(text, "| %s | %s | %s | **%.2f** (%.2f to %.2f) |\n",
+				f.label, formatNumber(f.etcd), formatNumber(f.kvorum), f.ratio(), f.lowest, f.highest)
+			if row.headline != "" {
+				headlines = append(headlines, f)
+			}
+		}
+		if page, err = replaceTable(page, table.heading, text); err != nil {
+			return err
+		}
+	}
+	if err := os.WriteFile(filepath.Join(docs, "images", "benchmarks.svg"), plot(headlines), 0o644); err != nil {
+		return err
+	}
+	return os.WriteFile(path, page, 0o644)
+}
+
+func readFigure(results string, r row) (figure, error) {
+	encoded, err := os.ReadFile(filepath.Join(results, r.run+".json"))
+	if err != nil {
+		return figure{}, err
+	}
+	var decoded report
+	if err := json.Unmarshal(encoded, &decoded); err != nil {
+		return figure{}, err
+	}
+	for _, workload := range decoded.Workloads {
+		if workload.Name == r.workload {
+			return compare(r, workload.Etcd, workload.Kvorum)
+		}
+	}
+	return figure{}, fmt.Errorf("the workload %s did not run", r.workload)
+}
+
+func compare(r row, etcd, kvorum runs) (figure, error) {
+	var ratios []float64
+	for i := range min(len(etcd.Samples), len(kvorum.Samples)) {
+		if e, k := etcd.Samples[i][r.metric], kvorum.Samples[i][r.metric]; e > 0 && k > 0 {
+			ratios = append(ratios, k/e)
+		}
+	}
+	if len(ratios) < max(1, len(etcd.Samples), len(kvorum.Samples)) {
+		return figure{}, fmt.Errorf("a round of %s lacks %s", r.workload, r.metric)
+	}
+	return figure{r, etcd.Median[r.metric], kvorum.Median[r.metric], slices.Min(ratios), slices.Max(ratios)}, nil
+}
+
+func replaceTable(page []byte, heading string, text []byte) ([]byte, error) {
+	const prose, rows = `(?:\n|[^#|\n].*\n)*`, `((?:\|.*\n)+)`
+	match := regexp.MustCompile(`\n## ` + regexp.QuoteMeta(heading) + `\n` + prose + rows).FindSubmatchIndex(page)
+	if match == nil {
+		return nil, fmt.Errorf("the page has no table under %q", heading)
+	}
+	return slices.Concat(page[:match[2]], text, page[match[3]:]), nil
+}
+
+// formatNumber prints two digits of a number below 10, and otherwise a whole number with commas.
+func formatNumber(value float64) string {
+	if value < 10 {
+		return strings.TrimSuffix(fmt.Sprintf("%#.2g", value), ".")
+	}
+	text := fmt.Sprintf("%.0f", value)
+	for i := len(text) - 3; i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+const (
+	oldPage = "# B\n\n## Empty\n\n## Puts\n\nBefore.\n\n| old |\n| rows |\n\nAfter.\n"
+	results = `{"workloads": [{"name": "put",
+		"etcd":   {"samples": [{"cpu": 1000, "p99": 1}, {"cpu": 3000, "p99": 1}], "median": {"cpu": 2000}},
+		"kvorum": {"samples": [{"cpu": 400, "p99": 1}, {"cpu": 600}], "median": {"cpu": 500}}}]}`
+)
+
+func publishRow(t *testing.T, heading, workload, metric string) (page, svg string, err error) {
+	dir := t.TempDir()
+	files := fstest.MapFS{"benchmarks.md": {Data: []byte(oldPage)}, "r.json": {Data: []byte(results)},
+		"images/benchmarks.svg": {}}
+	if err := os.CopyFS(dir, files); err != nil {
+		t.Fatal(err)
+	}
+	read := func(name string) string {
+		text, err := os.ReadFile(dir + "/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	err = publish([]table{{heading, []row{{"CPU", "r", workload, metric, "a < b"}}}}, dir, dir)
+	return read("benchmarks.md"), read("images/benchmarks.svg"), err
+}
+
+func TestReplacesOnlyTheTable(t *testing.T) {
+	page, svg, err := publishRow(t, "Puts", "put", "cpu")
+	want := strings.Replace(oldPage, "| old |\n| rows |\n", "| measurement | etcd | kvorum | ratio (range) |\n"+
+		"|---|--:|--:|---|\n| CPU | 2,000 | 500 | **0.25** (0.20 to 0.40) |\n", 1)
+	if err != nil || page != want || !strings.Contains(svg, ">a &lt; b<") || !strings.Contains(svg, ">0.25<") {
+		t.Errorf("error %v, page:\n%s\nplot:\n%s", err, page, svg)
+	}
+}
+
+func TestWritesNothingIfAResultOrATableIsMissing(t *testing.T) {
+	for _, c := range [][3]string{{"Empty", "put", "cpu"}, {"Puts", "get", "cpu"}, {"Puts", "put", "p99"}} {
+		if page, svg, err := publishRow(t, c[0], c[1], c[2]); err == nil || page != oldPage || svg != "" {
+			t.Errorf("%v: error %v, page:\n%s", c, err, page)
+		}
+	}
+}
