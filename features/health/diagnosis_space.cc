@@ -29,6 +29,16 @@ Finding AlarmFinding(const ClusterView& view, const std::string& type,
                      const std::vector<MemberId>& ids) {
   const std::string active =
       StrCat("The ", type, " alarm is active for ", MembersText(view, ids), ".");
+  // The hash check raises the alarm with the ID 0 if it cannot tell which members are wrong.
+  if (type == "CORRUPT" && std::ranges::count(ids, MemberId(0)) > 0) {
+    Finding finding = NewFinding("alarm-corrupt", ids,
+                                 "The CORRUPT alarm is active, and no majority of the members "
+                                 "agrees on the data. The cluster rejects requests for keys.");
+    finding.remedy =
+        "Save a snapshot of every member, and decide whose data to keep before you replace any. "
+        "Disarm the alarm only afterwards.";
+    return finding;
+  }
   if (type == "CORRUPT") {
     return NewFinding(
         "alarm-corrupt", ids,

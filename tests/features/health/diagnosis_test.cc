@@ -276,6 +276,13 @@ TEST_F(DiagnosisTest, AlarmsAreGroupedByType) {
   EXPECT_THAT(findings_[2].remedy, Not(HasSubstr("disarm")));
 }
 
+TEST_F(DiagnosisTest, ACorruptAlarmWithoutAMajorityBlamesNoMember) {
+  view_.alarms = {{MemberId(0), "CORRUPT"}};
+  ASSERT_EQ(Codes(), "alarm-corrupt!!");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("no majority"));
+  EXPECT_THAT(findings_[0].remedy, HasSubstr("snapshot of every member"));
+}
+
 TEST_F(DiagnosisTest, TheRemedyForALowQuotaDependsOnWhatFillsIt) {
   state(0).db_size_bytes = state(0).db_in_use_bytes = 1'800'000'000;
   EXPECT_EQ(Codes(), "");
