@@ -60,6 +60,7 @@ func measuredStream(ctx context.Context, b *Bed, stream *putStream, atLeast time
 type putStream struct {
 	client *clientv3.Client
 	sizes  Sizes
+	values randomValues
 	lasted time.Duration // of the last run, to its last answer
 
 	running   sync.WaitGroup
@@ -73,6 +74,7 @@ type putStream struct {
 func (p *putStream) run(ctx context.Context, atLeast time.Duration,
 	meanwhile func() error) ([]time.Duration, error) {
 	p.latencies, p.failures = nil, nil
+	p.values = newRandomValues(p.sizes.ValueBytes)
 	finished := make(chan error, 1)
 	if meanwhile == nil {
 		finished <- nil
@@ -104,7 +106,8 @@ func (p *putStream) run(ctx context.Context, atLeast time.Duration,
 // put tries again when the server gives up on it, as it does when it pauses for longer than its own
 // patience: whoever needs the key written has to wait for the end of the pause all the same.
 func (p *putStream) put(ctx context.Context, due time.Time) {
-	key, value := storeKey(rand.IntN(p.sizes.Keys)), string(make([]byte, p.sizes.ValueBytes))
+	i := rand.IntN(p.sizes.Keys)
+	key, value := storeKey(i), p.values.at(i)
 	_, err := p.client.Put(ctx, key, value)
 	for err != nil && ctx.Err() == nil && time.Since(due) < putPatience {
 		_, err = p.client.Put(ctx, key, value)

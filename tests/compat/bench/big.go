@@ -87,7 +87,7 @@ func bigFill(ctx context.Context, b *Bed) (Sample, error) {
 	}
 	return withUsage(b.Cluster, b.Sizes.Keys, func() (Sample, error) {
 		begin := time.Now()
-		err := fillRandom(ctx, b)
+		err := fill(ctx, b)
 		took := time.Since(begin)
 		return Sample{Took: milliseconds(took), OpsPerSecond: float64(b.Sizes.Keys) / took.Seconds()}, err
 	})

@@ -15,7 +15,7 @@ import (
 func snapshot(ctx context.Context, b *Bed) (Sample, error) {
 	bed := *b
 	bed.Sizes.Keys, bed.Sizes.ValueBytes = b.Sizes.SnapshotKeys, b.Sizes.LargeValues
-	if err := fillRandom(ctx, &bed); err != nil {
+	if err := fill(ctx, &bed); err != nil {
 		return nil, err
 	}
 	return besidePuts(ctx, &bed, func(*clientv3.Client) error { return drainSnapshot(ctx, &bed) })
@@ -31,14 +31,6 @@ func drainSnapshot(ctx context.Context, b *Bed) error {
 		return fmt.Errorf("the snapshot has %d bytes, but the values alone have %d", bytes, least)
 	}
 	return err
-}
-
-// fillRandom puts values that no compression makes smaller.
-func fillRandom(ctx context.Context, b *Bed) error {
-	values := newRandomValues(b.Sizes.ValueBytes)
-	return putBatches(ctx, b, b.Sizes.Keys, func(i int) clientv3.Op {
-		return clientv3.OpPut(storeKey(i), values.at(i))
-	})
 }
 
 // randomValues are pieces of one random text: neighbours have nothing in common that a compressor of

@@ -83,10 +83,11 @@ func restart(ctx context.Context, b *Bed) (Sample, error) {
 	return Sample{Took: milliseconds(took), CPUPerOp: cpu.Seconds() * 1e6, PeakMemory: peakMiB}, err
 }
 
+// fill stores incompressible values, because only kvorum compresses its files.
 func fill(ctx context.Context, b *Bed) error {
-	value := string(make([]byte, b.Sizes.ValueBytes))
+	values := newRandomValues(b.Sizes.ValueBytes)
 	return putBatches(ctx, b, b.Sizes.Keys, func(i int) clientv3.Op {
-		return clientv3.OpPut(storeKey(i), value)
+		return clientv3.OpPut(storeKey(i), values.at(i))
 	})
 }
 
@@ -105,10 +106,10 @@ func putBatches(ctx context.Context, b *Bed, count int, put func(int) clientv3.O
 
 // supersede overwrites keys spread over the whole store, one revision each.
 func supersede(ctx context.Context, b *Bed) error {
-	value := string(make([]byte, b.Sizes.ValueBytes))
+	values := newRandomValues(b.Sizes.ValueBytes)
 	step := max(1, b.Sizes.Keys/b.Sizes.Superseded)
 	return forEach(ctx, b, b.Sizes.Superseded, putWorkers, func(client *clientv3.Client, i int) error {
-		_, err := client.Put(ctx, storeKey(i*step%b.Sizes.Keys), value)
+		_, err := client.Put(ctx, storeKey(i*step%b.Sizes.Keys), values.at(i))
 		return err
 	})
 }
