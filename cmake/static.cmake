@@ -38,6 +38,8 @@ function(kvorum_own_archives variable target)
 endfunction()
 
 add_custom_target(static)
+# Otherwise CMake 3.27 and later pass their own --dependency-file, which overrides the one below.
+set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)
 
 # kvorum_static_program(<program> [<library to link first>...]) adds the target <program>_static.
 function(kvorum_static_program program)

@@ -123,15 +123,6 @@ install_packages() { # <package>...
   echo "dev: $apt_obstacle. Assuming that these tools are present: $*" >&2
 }
 
-# Prints the names of the packages that apt has installed for a group.
-installed_packages() { # <group>
-  local alternatives oldest
-  while read -r alternatives oldest _; do
-    # shellcheck disable=SC2086  # Each alternative is an argument.
-    first_sufficient "$(installed_versions ${alternatives//,/ })" "$alternatives" "$oldest"
-  done < <(package_rows "$1")
-}
-
 # ---- conda-forge ----
 
 # Installs packages in the private toolchain, whose file "installed" lists those of earlier calls.

@@ -8,8 +8,16 @@ die() {
   exit 1
 }
 
+# Prints the code name of the Debian release whose libraries are in the programs and the images.
+release_suite() { echo trixie; }
+
 as_root() {
-  if ((EUID == 0)); then "$@"; else sudo env DEBIAN_MIRROR="${DEBIAN_MIRROR:-}" "$@"; fi
+  if ((EUID == 0)); then
+    "$@"
+  else
+    sudo env DEBIAN_MIRROR="${DEBIAN_MIRROR:-}" \
+      CMAKE_BUILD_PARALLEL_LEVEL="${CMAKE_BUILD_PARALLEL_LEVEL:-}" "$@"
+  fi
 }
 
 # Sets $work to a temporary directory, which is removed on exit.
