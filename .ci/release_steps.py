@@ -173,5 +173,10 @@ def long_suites(root: Path) -> list[Step]:
             f"./dev compat kubernetes side-by-side -dir {side_by_side}",
             requests, "tests/compat/kubernetes/sidebyside tests/compat/kubernetes/upstream",
         ),
-        suite("soak", "./dev soak", "api base features mvcc net raft server wal tests/compat/soak"),
+        # The write rate is that of the default, 100 GB in two hours. /tmp may be a tmpfs.
+        suite(
+            "soak",
+            "./dev soak -duration 45m -gigabytes 37.5 -dir $PWD/build/soak-data",
+            "api base features mvcc net raft server wal tests/compat/soak",
+        ),
     ]
