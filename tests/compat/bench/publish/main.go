@@ -60,8 +60,9 @@ func publish(tables []table, results, docs string) error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", row.label, err)
 			}
-			text = fmt.Appendf(text, "| %s | %s | %s | **%.2f** (%.2f to %.2f) |\n",
-				f.label, formatNumber(f.etcd), formatNumber(f.kvorum), f.ratio(), f.lowest, f.highest)
+			text = fmt.Appendf(text, "| %s | %s | %s | **%s** (%s to %s) |\n",
+				f.label, formatNumber(f.etcd), formatNumber(f.kvorum),
+				formatRatio(f.ratio()), formatRatio(f.lowest), formatRatio(f.highest))
 			if row.headline != "" {
 				headlines = append(headlines, f)
 			}
@@ -113,6 +114,14 @@ func replaceTable(page []byte, heading string, text []byte) ([]byte, error) {
 		return nil, fmt.Errorf("the page has no table under %q", heading)
 	}
 	return slices.Concat(page[:match[2]], text, page[match[3]:]), nil
+}
+
+// formatRatio prints two decimals, or the first significant digit of a smaller ratio.
+func formatRatio(ratio float64) string {
+	if ratio < 0.01 {
+		return fmt.Sprintf("%.1g", ratio)
+	}
+	return fmt.Sprintf("%.2f", ratio)
 }
 
 // formatNumber prints two digits of a number below 10, and otherwise a whole number with commas.

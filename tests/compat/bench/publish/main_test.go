@@ -48,3 +48,9 @@ func TestWritesNothingIfAResultOrATableIsMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestASmallRatioIsNotRoundedToZero(t *testing.T) {
+	if text := formatRatio(0.0036); text != "0.004" {
+		t.Errorf("got %s, want 0.004", text)
+	}
+}

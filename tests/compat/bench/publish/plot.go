@@ -37,7 +37,7 @@ func plot(figures []figure) []byte {
 		draw(`<text x="%d" y="%d" text-anchor="end">%s</text>`, labelWidth-8, y+4, html.EscapeString(f.headline))
 		draw(`<path d="M%d %dH%.1f" stroke="%s" stroke-width="16"/>`, labelWidth, y, x(f.ratio()), color)
 		draw(`<path d="M%.1f %dH%.1f" stroke="black"/>`, x(f.lowest), y, x(f.highest))
-		draw(`<text x="%d" y="%d" text-anchor="end">%.2f</text>`, plotWidth-12, y+4, f.ratio())
+		draw(`<text x="%d" y="%d" text-anchor="end">%s</text>`, plotWidth-12, y+4, formatRatio(f.ratio()))
 	}
 	draw(`<path d="M%.1f %dV%d" stroke="#555" stroke-dasharray="4 3"/>`, x(1), titleHeight-2, bottom)
 	draw(`<text x="%.1f" y="%d" text-anchor="middle">etcd</text>`, x(1), titleHeight-8)
