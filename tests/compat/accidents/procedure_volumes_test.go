@@ -39,18 +39,33 @@ func (pt *procedureTrial) newClient() *clientv3.Client {
 	return client
 }
 
-// freezeFollower takes a slow snapshot of one volume under load. The frozen member must end reads that
-// have no deadline, with the code on which clients retry elsewhere.
+// freezeFollower takes a slow snapshot of one volume under load. The frozen member may serve current
+// data from memory, which kvorum does for 16 MiB of writes. After that it must end reads that have no
+// deadline, with the code on which clients retry elsewhere.
 func freezeFollower(pt *procedureTrial) {
+	const maxWrites = 20
+	request := &pb.PutRequest{Key: []byte("/large"), Value: make([]byte, 1<<20)}
 	m := pt.follower()
 	defer m.data.volume.Freeze()()
-	pt.write(pt.others(m), 5)
 	ctx, cancel := context.WithCancel(pt.Context())
 	defer cancel()
 	defer time.AfterFunc(*settleTimeout, cancel).Stop() // Unlike a deadline, this is not sent to the server.
-	if _, err := m.kv().Range(ctx, &pb.RangeRequest{Key: []byte(keyPrefix)}); status.Code(err) != codes.Unavailable {
-		pt.Fatalf("a linearizable read from the frozen %s returned %v", m, err)
+	for range maxWrites {
+		var put *pb.PutResponse
+		pt.await("a large write", func() (err error) {
+			put, err = call(pt.others(m)[0].kv().Put, request)
+			return err
+		})
+		read, err := m.kv().Range(ctx, &pb.RangeRequest{Key: request.Key, KeysOnly: true})
+		if status.Code(err) == codes.Unavailable {
+			return
+		}
+		if err != nil || len(read.Kvs) != 1 || read.Kvs[0].ModRevision < put.Header.Revision {
+			pt.Fatalf("after revision %d, a linearizable read from the frozen %s returned %v, %v",
+				put.Header.Revision, m, read, err)
+		}
 	}
+	pt.Fatalf("the frozen %s still serves after %d MiB of writes", m, maxWrites)
 }
 
 // freezeQuietCluster takes a slow snapshot of all volumes while no client writes.
