@@ -165,8 +165,6 @@ func attemptScenario(at *place, bin string, c *testCase, reportDir string) (*tra
 		t.add(e.Output)
 		t.passed = t.passed || (e.Test == topLevel(c.name) && e.Action == "pass")
 		switch {
-		case t.bypassed:
-			abandon()
 		case strings.Contains(e.Output, searchBegins):
 			search.Reset(searchTimeout)
 		case !t.searching:

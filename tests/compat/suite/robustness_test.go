@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,6 +16,7 @@ const (
 		logPrefix + "INFO\tSerializable validation success\t{}\n"
 	progress = "    testing.go:25: Changing working directory to: /tmp/x\n" +
 		"    network.go:75: Blackholing traffic from and to member \"m\"\n" +
+		"    network.go:139: clusterRevision: 9, blackholedMemberRevision: 9, minEntriesToGuarantee: 20\n" +
 		logPrefix + "INFO\tserver exited\t{\"name\": \"m\", \"code\": 137}\n"
 	lowRate = "    traffic.go:178: Requiring minimal 100.000000 qps before failpoint injection " +
 		"for test results to be reliable, got 61.500000 qps\n"
@@ -30,15 +30,6 @@ func transcriptOf(output string, passed bool) *transcript {
 		t.add(line)
 	}
 	return t
-}
-
-// lagLines returns samples of a member behind a blackhole whose revision grows by `step` each time.
-func lagLines(samples, step int) string {
-	var lines strings.Builder
-	for i := range samples {
-		fmt.Fprintf(&lines, "    network.go:135: clusterRevision: 9, blackholedMemberRevision: %d, min\n", i*step)
-	}
-	return lines.String()
 }
 
 func TestOutcomeOfARobustnessRun(t *testing.T) {
@@ -67,10 +58,6 @@ func TestOutcomeOfARobustnessRun(t *testing.T) {
 		{"abandoned search after an error", hashMismatch + searching, false, outcomeFail},
 		{"illegal history", searching + logPrefix + "ERROR\tLinearization illegal\t{}\n", false, outcomeFail},
 		{"leak check", "    testing.go:25: " + leakCheckMessage + "\n", true, outcomeInconclusive},
-		{"bypassed blackhole", lagLines(2*lagSamples, 1), false, outcomeInconclusive},
-		{"error before a bypass", hashMismatch + lagLines(2*lagSamples, 1), false, outcomeFail},
-		{"stalled cluster", lagLines(2*lagSamples, 0), false, outcomeFail},
-		{"error after a short blackhole", lagLines(lagSamples, 1) + hashMismatch, false, outcomeFail},
 	} {
 		if got, reason := transcriptOf(c.output, c.passed).judge(); got != c.want {
 			t.Errorf("%s: got outcome %d (%s), want %d", c.name, got, reason, c.want)

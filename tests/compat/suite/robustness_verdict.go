@@ -44,14 +44,6 @@ var (
 	faultMessage      = regexp.MustCompile(`\tTriggering failpoint\t\{"failpoint": "([^"]+)"`)
 )
 
-// The suite's blackhole drops only the connections that other members open to its target. If a follower
-// has not fallen far enough behind before those time out, after 5 s, it answers by HTTP requests and
-// keeps up from then on. Meanwhile the suite logs its revision every 100 ms or more.
-var lagMessage = regexp.MustCompile(`network\.go:\d+: clusterRevision: \d+, blackholedMemberRevision: (\d+)`)
-
-// A member whose revision still advances after this many samples has bypassed the blackhole.
-const lagSamples = 100
-
 const searchBegins = "Validating linearizable operations"
 
 // searchEnds matches a decision of the linearizability check. A timeout is not one.
@@ -61,28 +53,16 @@ var searchEnds = regexp.MustCompile(`\tLinearization (success|illegal)`)
 type transcript struct {
 	output    bytes.Buffer
 	passed    bool // The suite's own verdict.
-	bypassed  bool // The member behind the blackhole keeps up, so the suite waits in vain.
 	searching bool // The linearizability check has begun, and has not reached a decision.
-
-	samples      int
-	lastRevision string
 }
 
-// add appends a line of output. The record ends at a bypass, whose later errors say nothing new.
+// add appends a line of output.
 func (t *transcript) add(line string) {
-	if t.bypassed {
-		return
-	}
 	t.output.WriteString(line)
 	if strings.Contains(line, searchBegins) {
 		t.searching = true
 	} else if searchEnds.MatchString(line) {
 		t.searching = false
-	}
-	if lag := lagMessage.FindStringSubmatch(line); lag != nil {
-		t.samples++
-		t.bypassed = t.bypassed || (t.samples > lagSamples && lag[1] != t.lastRevision)
-		t.lastRevision = lag[1]
 	}
 }
 
@@ -101,21 +81,18 @@ func (t *transcript) judge() (outcome, string) {
 			problems = append(problems, strings.TrimSpace(line))
 		}
 	}
-	if t.bypassed {
-		excuses = append(excuses, "the follower bypassed the blackhole before it needed a snapshot")
-	}
 	if t.searching {
 		excuses = append(excuses, "the search for a linearization timed out after "+t.fault())
 	}
 	for _, message := range validations {
-		if !t.bypassed && !t.searching && !strings.Contains(output, message) {
+		if !t.searching && !strings.Contains(output, message) {
 			problems = append(problems, "The suite did not log \""+message+"\".")
 		}
 	}
 	switch {
 	case len(problems) > 0:
 		return outcomeFail, strings.Join(problems, "\n")
-	case t.passed && !t.bypassed:
+	case t.passed:
 		return outcomePass, ""
 	case len(excuses) > 0:
 		return outcomeInconclusive, strings.Join(excuses, "; ")
