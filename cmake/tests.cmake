@@ -40,7 +40,7 @@ function(kvorum_test_entry name)
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 600)
   endif()
-  if(KVORUM_SANITIZE STREQUAL "thread")
+  if(KVORUM_SANITIZE)
     math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 3")  # The crash sweeps take minutes each.
   endif()
   if(NOT ARG_LABELS)
