@@ -63,7 +63,8 @@ TEST(LowPriorityPacerTest, DiskStallDoesNotCauseALongSleep) {
 TEST(ReadPoolTest, LowPriorityWorkSleepsWhileAClientReads) {
   constexpr int kChunks = 20;
   const std::string work(1 << 20, 'x');
-  Duration shortest = LowPriorityPacer::kMaxSleep;
+  // A chunk that takes longer than this, as under a sanitizer, does not cause a longer sleep.
+  Duration shortest = LowPriorityPacer::kMaxSleep / LowPriorityPacer::kPauseFactor;
   ReadPool pool;
   pool.Start();
   const TimePoint begin = SystemClock().Now();
