@@ -72,6 +72,8 @@ std::string_view TextOf(Error error) {
       return "etcdserver: this member is building its database from a snapshot";
     case Error::kDiskStalled:
       return "etcdserver: this member's disk has stalled";
+    case Error::kDiskExhausted:
+      return "etcdserver: this member's disk is full";
     case Error::kNotRecorded:
       return "etcdserver: the audit log cannot be written";
     default:

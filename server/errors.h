@@ -85,6 +85,8 @@ enum class Error {
   kRebuilding,  // The store is unreadable while a snapshot from the leader replaces it.
   // The request would wait for a stalled disk. A write has not been proposed.
   kDiskStalled,
+  // The request would wait for a full disk of this member. A write has not been proposed.
+  kDiskExhausted,
   // A WriteCheck has refused the write, and supplies its own status. It has not been proposed.
   kRefused,
   // The ProposalGate could not record the request in time. It has not been proposed.

@@ -223,8 +223,8 @@ class Server {
   // and on a single voter that has applied all its committed entries. May return false spuriously.
   virtual bool ReadIndexNow() = 0;
   // Completes `waiter` once everything committed before this call is applied here. The server's
-  // request timeout also applies, and fails it with kTimeout. It fails with kDiskStalled while a
-  // stalled disk keeps this member from applying entries.
+  // request timeout also applies, and fails it with kTimeout. It fails with kDiskStalled or
+  // kDiskExhausted while its disk keeps this member from applying entries.
   virtual void ReadIndex(TimePoint deadline, Waiter* waiter) = 0;
   virtual bool Abandon(Waiter* read_waiter) = 0;
   // Reads the local store on the calling thread. The read is linearizable only after ReadIndex. The
@@ -285,9 +285,9 @@ class Server {
 
   // -- watch, lease, cluster ---------------------------------------------------------------------
   virtual mvcc::WatchableStore& watchable_store() = 0;
-  // Returns true if a stalled disk keeps this member from applying entries, while a quorum serves
-  // without it. Watch streams should then end with kDiskStalled, so that they resume elsewhere.
-  virtual bool RefusesWatches() const = 0;
+  // Returns the reason why this member cannot apply entries while a quorum serves without it, or
+  // kOk. The front end then sheds its clients, so that they continue on another member.
+  virtual Error SheddingReason() const = 0;
   // Returns a new ID for a LeaseGrant request whose ID is 0.
   virtual LeaseId NewLeaseId() = 0;
   // The leader serves these two requests; other members forward them. They fail with kNoLeader,

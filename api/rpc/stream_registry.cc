@@ -16,7 +16,8 @@ StreamRegistry::Entry::Entry(StreamRegistry* registry, StreamCall* call) : call_
 
 void StreamRegistry::StopIfRequired(StreamCall& call) const {
   if (stopped_ != Error::kOk && (!call.is_finite || finite_ == Finite::kStop)) call.Stop(stopped_);
-  if (call.is_watch && server_->RefusesWatches()) call.Stop(Error::kDiskStalled);
+  if (!call.is_watch) return;
+  if (const Error reason = server_->SheddingReason(); reason != Error::kOk) call.Stop(reason);
 }
 
 Detached StreamRegistry::StopAll(Error error, Finite finite) {
@@ -38,7 +39,7 @@ Detached StreamRegistry::StartMonitor(Duration election_timeout) {
     const bool ticked = co_await TimerAwaiter(&monitor_timer_, loop_, SystemClock().Now() + tick);
     if (!ticked) break;
     const TimePoint now = SystemClock().Now();
-    if (server_->RefusesWatches()) {
+    if (server_->SheddingReason() != Error::kOk) {
       for (Entry& entry : streams_) StopIfRequired(entry.call());
     }
     if (server_->has_leader()) led = now;

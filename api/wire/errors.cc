@@ -178,6 +178,8 @@ ErrorEntry DescribeError(server::Error error) {
     case Error::kDiskStalled:
       // clientv3 retries reads and resumes watches after this code, unless the text is kNoLeader's.
       return {StatusCode::UNAVAILABLE, "etcdserver: this member's disk has stalled"};
+    case Error::kDiskExhausted:
+      return {StatusCode::UNAVAILABLE, "etcdserver: this member's disk is full"};
     case Error::kRefused:
       return {StatusCode::RESOURCE_EXHAUSTED, "etcdserver: the write was refused"};
     case Error::kNotRecorded:

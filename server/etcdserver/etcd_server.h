@@ -151,7 +151,7 @@ class EtcdServer final : public Server {
   bool AbandonMoveLeader(Waiter* waiter) override { return transfers_.Abandon(waiter); }
 
   mvcc::WatchableStore& watchable_store() override { return state_->watches(); }
-  bool RefusesWatches() const override;
+  Error SheddingReason() const override;
   LeaseId NewLeaseId() override { return request_ids_.NextLeaseId(); }
   void LeaseRenew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter) override;
   void LeaseTimeToLive(LeaseId id, bool with_keys, TimePoint deadline,

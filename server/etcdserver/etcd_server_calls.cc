@@ -58,8 +58,8 @@ bool EtcdServer::RefusesDiskReads() const {
          conditions_.Has(ConditionType::kDiskStalled, "data");
 }
 
-bool EtcdServer::RefusesWatches() const {
-  return raft_.blocked() == RaftLoop::Blocked::kQuorumServes;
+Error EtcdServer::SheddingReason() const {
+  return raft_.blocked() == RaftLoop::Blocked::kQuorumServes ? Error::kDiskStalled : Error::kOk;
 }
 
 Error EtcdServer::OnReadFault(const Status& status) {

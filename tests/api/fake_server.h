@@ -147,7 +147,9 @@ class FakeServer final : public server::Server {
   Term term() const override { return Term(3); }
   Revision revision() const override { return Revision(revision_.load()); }
   bool RefusesDiskReads() const override { return stalled; }
-  bool RefusesWatches() const override { return stalled; }
+  server::Error SheddingReason() const override {
+    return stalled ? server::Error::kDiskStalled : server::Error::kOk;
+  }
   bool has_leader() const override { return leader; }
   bool is_learner() const override { return learner; }
   std::string cluster_version() const override { return version_known ? "3.7.0" : ""; }

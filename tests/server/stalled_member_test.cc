@@ -59,7 +59,7 @@ TEST_F(StalledMemberTest, ServesUntilItsGapIsFull) {
   ReportStall("data");
   EXPECT_EQ(cluster_->Put(stalled_, "a", "2"), Error::kOk);
   EXPECT_EQ(cluster_->Get(stalled_, "a"), "2");
-  EXPECT_FALSE(member().RefusesWatches());
+  EXPECT_EQ(member().SheddingReason(), Error::kOk);
   EXPECT_FALSE(member().RefusesDiskReads());
 }
 
@@ -77,7 +77,7 @@ TEST_F(StalledMemberTest, RefusesWhatWouldWaitUntilItsDiskRecovers) {
   EXPECT_EQ(read_.error, Error::kDiskStalled);
   EXPECT_EQ(renewal.ttl_seconds, 600);
   EXPECT_EQ(cluster_->clock.Now(), begin);
-  EXPECT_TRUE(member().RefusesWatches());
+  EXPECT_EQ(member().SheddingReason(), Error::kDiskStalled);
   EXPECT_FALSE(member().RefusesDiskReads()) << "the backend is on another disk";
   ReportStall("data");
   EXPECT_TRUE(member().RefusesDiskReads());
@@ -85,7 +85,7 @@ TEST_F(StalledMemberTest, RefusesWhatWouldWaitUntilItsDiskRecovers) {
   cluster_->RepairDisk(stalled_);
   for (const char* part : {"wal", "data"}) conditions().Clear(ConditionType::kDiskStalled, part);
   cluster_->StepFor(std::chrono::seconds(1));
-  EXPECT_FALSE(member().RefusesWatches());
+  EXPECT_EQ(member().SheddingReason(), Error::kOk);
   EXPECT_EQ(cluster_->Put(stalled_, "a", "1"), Error::kOk);
   EXPECT_EQ(cluster_->Get(stalled_, "refused"), std::nullopt);
 }
@@ -120,7 +120,7 @@ TEST_F(StalledMemberTest, AcceptsWatchesIfNoQuorumServes) {
   cluster_->Crash(leader_);
   cluster_->StepFor(std::chrono::seconds(3));
   EXPECT_EQ(cluster_->Put(stalled_, "a", "1"), Error::kDiskStalled);
-  EXPECT_FALSE(member().RefusesWatches());
+  EXPECT_EQ(member().SheddingReason(), Error::kOk);
 }
 
 TEST_F(StalledMemberTest, StalledBackendRefusesWatchesUnderAStarvedLeader) {
@@ -140,7 +140,7 @@ TEST_F(StalledMemberTest, StalledBackendRefusesWatchesUnderAStarvedLeader) {
     }
     cluster_->clock.Advance(std::chrono::milliseconds(10));
   }
-  EXPECT_TRUE(member().RefusesWatches());
+  EXPECT_EQ(member().SheddingReason(), Error::kDiskStalled);
 }
 
 TEST_F(StalledMemberTest, SingleVoterRefusesNothing) {
@@ -150,7 +150,7 @@ TEST_F(StalledMemberTest, SingleVoterRefusesNothing) {
   ReportStall("data");
   EXPECT_EQ(cluster_->Get(0, "a"), std::nullopt);
   EXPECT_EQ(cluster_->Put(0, "a", "2"), Error::kTimeout);
-  EXPECT_FALSE(member().RefusesWatches());
+  EXPECT_EQ(member().SheddingReason(), Error::kOk);
   EXPECT_FALSE(member().RefusesDiskReads());
 }
 
