@@ -149,12 +149,21 @@ Task<Error> Admission::ReserveProposal(const etcdserverpb::InternalRaftRequest& 
       co_return Error::kTooManyRequests;
     }
     writes_delayed_total.Add();
-    for (TimePoint since = SystemClock().Now();;) {
-      const Error error = co_await WaitForGrant(since + server_.config().request_timeout());
+    const WriteWindow& window = budgets_.write_window;
+    const TimePoint arrived = SystemClock().Now();
+    for (bool urgent = false;;) {
+      const TimePoint now = SystemClock().Now();
+      const TimePoint urgent_at = urgent ? TimePoint::max() : window.UrgentAt(arrived, deadline_);
+      if (now >= urgent_at) {
+        reservation_.MakeUrgent();
+        urgent = true;
+        continue;
+      }
+      const Error error = co_await WaitForGrant(std::min(urgent_at, now + kCancelCheckInterval));
       if (error == Error::kOk) break;
       if (error != Error::kTooManyRequests) co_return error;
-      if (budgets_.write_window.last_applied() <= since) co_return Error::kTimeout;
-      since = budgets_.write_window.last_applied();
+      const Duration stalled = SystemClock().Now() - std::max(arrived, window.last_applied());
+      if (stalled >= server_.config().request_timeout()) co_return Error::kTimeout;
     }
     co_await loop_.Pace();  // A window that opens can release thousands of writes.
   }
@@ -178,7 +187,7 @@ Task<Error> Admission::WaitForGrant(TimePoint reject_at) {
     const TimePoint now = SystemClock().Now();
     if (now >= deadline_) co_return Error::kDeadlineExceeded;
     if (now >= reject_at) co_return Error::kTooManyRequests;
-    const TimePoint until = std::min(deadline_, now + kCancelCheckInterval);
+    const TimePoint until = std::min({deadline_, reject_at, now + kCancelCheckInterval});
     const bool granted = co_await reservation_.Wait(&loop_, until);
     if (cancelled_()) co_return Error::kContextCanceled;
     if (granted) co_return Error::kOk;

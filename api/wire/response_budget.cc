@@ -71,7 +71,11 @@ class ResponseBudget::Ledger {
     if (TryWithoutWaiters(reservation->client_, refund)) return;
 
     ShardedWriterLock lock(&mutex_);
-    Withdraw(AccountOf(reservation->client_), reservation);
+    Account& account = AccountOf(reservation->client_);
+    if (reservation->granted_ && !account.waiting.empty()) {
+      account.waiting.front()->was_next_ = false;  // The client is not stuck.
+    }
+    Withdraw(account, reservation);
     GrantWaiting();
     EraseIfIdle(reservation->client_);
   }
@@ -104,6 +108,15 @@ class ResponseBudget::Ledger {
     if (!std::exchange(reservation->was_next_, true)) return;
     account.written_off = account.held;
     ++account.write_offs;
+    GrantWaiting();
+  }
+
+  void MakeUrgent(Reservation* reservation) {
+    ShardedWriterLock lock(&mutex_);
+    if (!reservation->place_) return;
+    reservation->urgent_ = true;
+    std::list<Reservation*>& waiting = AccountOf(reservation->client_).waiting;
+    waiting.splice(waiting.begin(), waiting, *reservation->place_);
     GrantWaiting();
   }
 
@@ -215,9 +228,9 @@ class ResponseBudget::Ledger {
   static bool IsGuaranteed(const Account& account, int64_t bytes) {
     return account.counted() < kSmallResponseBytes && bytes <= kSmallResponseBytes;
   }
-  bool HoldsItsShare(const Account& account, int64_t bytes) const {
-    if (window_ > 0 && account.counted() >= window_) return true;
-    if (window_ > 0 && bytes <= kSmallResponseBytes) return false;
+  bool HoldsItsShare(const Account& account, const Reservation& next) const {
+    if (window_ > 0 && account.counted() >= window_ && !next.urgent_) return true;
+    if (window_ > 0 && next.bytes_ <= kSmallResponseBytes) return false;
     return account.held > 0 && account.held >= share_;
   }
   int64_t CapacityFor(int64_t bytes) const { return capacity_ - (bytes > share_ ? share_ : 0); }
@@ -227,7 +240,7 @@ class ResponseBudget::Ledger {
   bool TryGrantConcurrently(Account& account, Reservation* reservation) {
     const int64_t bytes = reservation->bytes_;
     const bool guaranteed = IsGuaranteed(account, bytes);
-    if (!guaranteed && HoldsItsShare(account, bytes)) return false;
+    if (!guaranteed && HoldsItsShare(account, *reservation)) return false;
     reservation->bytes_ahead_ = account.counted();
     reservation->write_offs_ = account.write_offs;
     Book(account, /*overdraft=*/false, bytes);
@@ -239,7 +252,7 @@ class ResponseBudget::Ledger {
   bool TryGrant(Account& account, Reservation* reservation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const int64_t bytes = reservation->bytes_;
     const bool guaranteed = IsGuaranteed(account, bytes);
-    if (!guaranteed && HoldsItsShare(account, bytes)) return false;
+    if (!guaranteed && HoldsItsShare(account, *reservation)) return false;
     reservation->bytes_ahead_ = account.counted();
     reservation->write_offs_ = account.write_offs;
     const bool fits = guaranteed || !pooled_.Exceeds(CapacityFor(bytes) - bytes);
@@ -383,6 +396,8 @@ void ResponseBudget::Reservation::Release() {
 }
 
 void ResponseBudget::Reservation::WriteOffIfStuck() { ledger_->WriteOffIfStuck(this); }
+
+void ResponseBudget::Reservation::MakeUrgent() { ledger_->MakeUrgent(this); }
 
 bool ResponseBudget::Reservation::granted() const {
   return ledger_ != nullptr && ledger_->IsGranted(*this);

@@ -17,7 +17,7 @@
 // The reservations of one client are granted in order, and waiting clients take turns.
 //
 // The budget of writes also has a window. A client that holds that much waits, and rule 1 then
-// applies only to reservations above kSmallResponseBytes.
+// applies only to reservations above kSmallResponseBytes. An urgent reservation ignores the window.
 //
 // Thread-safe. While no reservation waits and the budget is far from exhausted, the requests of
 // different clients share no lock. Slices may outlive the budget.
@@ -95,8 +95,11 @@ class ResponseBudget::Reservation {
   void Release();
 
   // Call this periodically while the reservation waits. If it has been its client's next one since
-  // the previous call, the client's granted reservations no longer count against the window.
+  // the previous call, and the client has released nothing, the client's granted reservations no
+  // longer count against the window.
   void WriteOffIfStuck();
+  // If this reservation is queued, makes it urgent and its client's next one.
+  void MakeUrgent();
 
   bool granted() const;
   // These two require granted(). They return the size, and the client's use of the window before.
@@ -145,6 +148,7 @@ class ResponseBudget::Reservation {
   int64_t bytes_ahead_ = 0;
   uint32_t write_offs_ = 0;  // The account's count at the time of the grant.
   bool was_next_ = false;
+  bool urgent_ = false;
   bool granted_ = false;
   bool overdraft_ = false;
   std::optional<std::list<Reservation*>::iterator> place_;  // in the client's queue

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <deque>
 #include <map>
 #include <string>
@@ -133,6 +134,22 @@ TEST_F(WriteAdmissionTest, LostProposalsDoNotBlockTheirConnection) {
   EXPECT_EQ(Finish(kPuts / 2)[""], kPuts / 2);
   server_.Release();
   Finish(kPuts / 2);
+}
+
+TEST_F(WriteAdmissionTest, AWriteOvertakesItsOwnFloodBeforeItsDeadline) {
+  // Write-offs need at least 2.5 s to admit the flood.
+  server_.settings.log_bounds.uncommitted_bytes = 64 << 20;
+  StartFlood();
+  AwaitQueue();
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(2));
+  etcdserverpb::PutResponse response;
+  put_.set_key("urgent");
+  EXPECT_FALSE(kv_->Put(&context, put_, &response).ok());
+  const auto is_urgent = [](const auto& request) { return request.put().key() == "urgent"; };
+  EXPECT_EQ(std::ranges::count_if(server_.proposals(), is_urgent), 1);
+  server_.Release();
+  EXPECT_EQ(Finish()[""], kPuts);
 }
 
 TEST_F(WriteAdmissionTest, CancelledWritesAreNotProposed) {

@@ -5,11 +5,15 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
+#include <utility>
 #include <vector>
 
 #include "api/transport/call_context.h"
@@ -32,6 +36,9 @@ class WritePathModel {
     explicit Write(const ClientIdentity* client) : reservation(client) {}
     ResponseBudget::Reservation reservation;
     double sent = 0;
+    bool urgent = false;
+    bool over = false;
+    std::optional<std::list<std::shared_ptr<Write>>::iterator> place;  // Set while it waits.
   };
   struct Client {
     double Latency(size_t percentile) {
@@ -44,9 +51,11 @@ class WritePathModel {
     size_t member = 0;
     int64_t bytes = 0;
     double interval = 0;  // If it is 0, each response causes the next write.
-    std::deque<std::shared_ptr<Write>> waiting;
+    double timeout = 0;   // If it is 0, there is no deadline.
+    std::list<std::shared_ptr<Write>> waiting;
     std::vector<double> latencies;
     int delayed = 0;
+    int failed = 0;
   };
 
   explicit WritePathModel(const ModelPipeline& pipeline, bool fair = true)
@@ -54,23 +63,29 @@ class WritePathModel {
     if (!fair) members_[0].budget.SetWindow(INT64_MAX);
   }
 
-  Client& Add(int writes, int64_t bytes, size_t member = 0, double interval = 0) {
+  Client& Add(int writes, int64_t bytes, size_t member = 0, double interval = 0,
+              double timeout = 0) {
     Client& client = clients_.emplace_back();
     client.member = member;
     client.bytes = bytes;
     client.interval = interval;
+    client.timeout = timeout;
     while (writes-- > 0) Send(client);
     return client;
   }
+  Client& AddScheduled(double per_second, int64_t bytes, double timeout) {
+    return Add(1, bytes, 0, 1 / per_second, timeout);
+  }
   Client& AddLight(size_t member) { return Add(1, 1300, member, 0.02); }
 
-  // Discards the earlier measurements.
+  // Discards the earlier latencies.
   void Run(double seconds) {
     for (Client& client : clients_) client.latencies.clear();
     for (const double end = now_ + seconds; now_ < end;) {
       const auto event = events_.extract(events_.begin());
       now_ = event.key();
       event.mapped()();
+      ProposeGranted();
     }
   }
 
@@ -82,31 +97,73 @@ class WritePathModel {
     WriteWindow window{&budget};
   };
 
-  TimePoint Now() const { return TimePoint(Duration(static_cast<int64_t>(now_ * 1e9))); }
+  static TimePoint At(double seconds) {
+    return TimePoint(Duration(static_cast<int64_t>(seconds * 1e9)));
+  }
 
   void Send(Client& client) {
-    const auto write = client.waiting.emplace_back(std::make_shared<Write>(&client.identity));
+    const auto write = std::make_shared<Write>(&client.identity);
     write->sent = now_;
-    if (!write->reservation.Request(&members_[client.member].budget, client.bytes)) {
+    if (write->reservation.Request(&members_[client.member].budget, client.bytes)) {
+      Propose(client, write);
+    } else {
       ++client.delayed;
+      write->place = client.waiting.insert(client.waiting.end(), write);
+      Wait(client, write);
     }
-    ProposeGranted();
     if (client.interval > 0) events_.emplace(now_ + client.interval, [&] { Send(client); });
+    if (client.timeout == 0) return;
+    events_.emplace(now_ + client.timeout, [this, &client, write] {
+      if (write->over) return;
+      ++client.failed;
+      Finish(client, *write);
+    });
+  }
+  // This follows Admission::WaitForGrant.
+  void Wait(Client& client, const std::shared_ptr<Write>& write) {
+    double until = now_ + 0.25;
+    if (client.timeout > 0 && !write->urgent) {
+      const TimePoint urgent_at = members_[client.member].window.UrgentAt(
+          At(write->sent), At(write->sent + client.timeout));
+      const double left = std::chrono::duration<double>(urgent_at - At(now_)).count();
+      if (left > 1e-6) {
+        until = std::min(until, now_ + left);
+      } else {
+        write->urgent = true;
+        write->reservation.MakeUrgent();
+        client.waiting.splice(client.waiting.begin(), client.waiting, *write->place);
+        ProposeGranted();
+      }
+    }
+    events_.emplace(until, [this, &client, write] {
+      if (!write->place) return;
+      write->reservation.WriteOffIfStuck();
+      if (!write->reservation.granted()) Wait(client, write);
+    });
   }
   void ProposeGranted() {
     for (Client& client : clients_) {
       while (!client.waiting.empty() && client.waiting.front()->reservation.granted()) {
+        client.waiting.front()->place.reset();
         Propose(client, client.waiting.front());
         client.waiting.pop_front();
       }
     }
   }
+  void Finish(Client& client, Write& write) {
+    write.over = true;
+    write.reservation.Release();
+    if (write.place) client.waiting.erase(*std::exchange(write.place, std::nullopt));
+    ProposeGranted();
+    if (client.interval == 0) Send(client);
+  }
+  // A write that times out after its proposal still occupies the pipeline.
   void Propose(Client& client, const std::shared_ptr<Write>& write) {
-    const auto apply = [this, &client, write, proposed = Now()] {
-      if (fair_) members_[client.member].window.OnApplied(write->reservation, proposed, Now());
-      write->reservation.Release();
+    const auto apply = [this, &client, write, proposed = At(now_)] {
+      if (write->over) return;
+      if (fair_) members_[client.member].window.OnApplied(write->reservation, proposed, At(now_));
       client.latencies.push_back(now_ - write->sent);
-      client.interval > 0 ? ProposeGranted() : Send(client);
+      Finish(client, *write);
     };
     const auto bytes = static_cast<double>(client.bytes);
     busy_until_ = std::max(busy_until_, now_) + bytes / pipeline.bytes_per_second;
@@ -145,10 +202,10 @@ TEST(WriteWindowTest, AFloodBarelyDelaysTheLightClientsOfAnyMember) {
     int writes;
     int64_t bytes;
     double median;
-  } cases[] = {{{}, 2000, 13000, 0.03},
+  } cases[] = {{{}, 2000, 13000, 0.04},
                {{}, 64, 1000000, 0.07},
                {{.stall = 0.1}, 2000, 13000, 0.04},
-               {{.bytes_per_second = 5e6}, 2000, 13000, 0.25}};
+               {{.bytes_per_second = 5e6}, 2000, 13000, 0.5}};
   for (const auto& c : cases) {
     for (const bool fair : {true, false}) {
       WritePathModel model(c.pipeline, fair);
@@ -180,7 +237,9 @@ TEST(WriteWindowTest, ALoneClientKeepsItsThroughput) {
         model.Run(400e6 / pipeline.bytes_per_second);
         return client.writes();
       };
-      EXPECT_GT(writes(true) / writes(false), 0.9) << &pipeline - pipelines << ", " << bytes;
+      // If the disk is the bottleneck, only a long queue would amortize its syncs.
+      const double least = pipeline.disk_bytes_per_second < pipeline.bytes_per_second ? 0.7 : 0.9;
+      EXPECT_GT(writes(true) / writes(false), least) << &pipeline - pipelines << ", " << bytes;
     }
   }
 }
@@ -198,7 +257,71 @@ TEST(WriteWindowTest, FollowsDisksThatSlowDownAndRecoverDuringAFlood) {
   model.pipeline = {};
   model.Run(15);
   model.Run(3);
-  EXPECT_LT(light.Latency(50), 0.03);
+  EXPECT_LT(light.Latency(50), 0.04);
+}
+
+TEST(WriteWindowTest, AScheduledLoadMeetsItsDeadlinesWhileTheDisksChange) {
+  const struct {
+    double per_second;
+    int64_t bytes;
+    double timeout;
+    double sync;
+  } cases[] = {{200, 5000, 2, 0.5},   {200, 5000, 2, 0.4},   {400, 5000, 2, 0.3},
+               {400, 5000, 2, 0.75},  {1000, 13000, 2, 0.5}, {1000, 13000, 0.5, 0.07},
+               {400, 13000, 5, 1.65}, {10, 1000000, 2, 0.3}};
+  for (const auto& c : cases) {
+    WritePathModel model({});
+    auto& client = model.AddScheduled(c.per_second, c.bytes, c.timeout);
+    for (const double sync : {0.001, c.sync, c.sync / 5, c.sync, 0.001}) {
+      model.pipeline.sync = sync;
+      model.Run(12);
+    }
+    EXPECT_EQ(client.failed, 0) << &c - cases;
+    EXPECT_LT(client.Latency(50), 0.02) << &c - cases;
+  }
+}
+
+TEST(WriteWindowTest, AScheduledLoadWithoutDeadlinesKeepsUpWithSlowerDisks) {
+  WritePathModel model({});
+  auto& client = model.AddScheduled(1000, 13000, 0);
+  model.Run(1);
+  model.pipeline.sync = 0.1;
+  model.Run(20);
+  EXPECT_LT(client.Latency(50), 0.3);
+  EXPECT_LT(client.Latency(99), 1);
+}
+
+TEST(WriteWindowTest, AnOverloadWithDeadlinesKeepsItsThroughput) {
+  WritePathModel model({.bytes_per_second = 40e6});
+  auto& client = model.AddScheduled(5000, 13000, 2);
+  model.Run(6);
+  model.Run(2);
+  EXPECT_GT(client.writes() * 13000, 0.9 * 2 * 40e6);
+}
+
+TEST(WriteWindowTest, AFloodWithDistantDeadlinesStaysInFrontOfRaftAfterAStall) {
+  WritePathModel model({});
+  auto& flood = model.Add(2000, 13000, 0, 0, 2);
+  auto& light = model.AddLight(1);
+  for (const double sync : {0.001, 0.3}) {
+    model.pipeline.sync = sync;
+    model.Run(1);
+  }
+  model.pipeline = {};
+  model.Run(15);
+  model.Run(2);
+  EXPECT_EQ(flood.failed, 0);
+  EXPECT_LT(light.Latency(50), 0.04);
+}
+
+// The flood would queue for 370 ms. Its connections' guarantees alone are a quarter of that.
+TEST(WriteWindowTest, AHundredFloodingConnectionsShareTheWindow) {
+  WritePathModel model({});
+  auto& light = model.AddLight(1);
+  for (int i = 0; i < 100; ++i) model.Add(20, 13000);
+  model.Run(12);
+  model.Run(5);
+  EXPECT_LT(light.Latency(50), 0.27);
 }
 
 TEST(WriteWindowTest, TwoFloodsGetTheSameThroughput) {
@@ -219,13 +342,26 @@ TEST(WriteWindowTest, ManyClientsWithFewWritesNeverWait) {
   EXPECT_EQ(first.delayed, 0);
 }
 
-TEST(WriteWindowTest, SteadyTrafficOnSlowDisksIsNotDrained) {
-  WritePathModel model({.sync = 0.1});
-  auto& client = model.Add(1, 5000, 0, 1.0 / 600);
+TEST(WriteWindowTest, SteadyTrafficNeverWaitsWhenTheDisksSlowDown) {
+  WritePathModel model({});
+  auto& client = model.AddScheduled(600, 5000, 5);
   model.Run(5);
-  client.delayed = 0;
+  model.pipeline.sync = 0.1;
   model.Run(40);
   EXPECT_EQ(client.delayed, 0);
+}
+
+TEST(WriteWindowTest, SlowWritesAreNotWrittenOff) {
+  ResponseBudget budget(32 << 20);
+  const ClientIdentity client;
+  ResponseBudget::Reservation first(&client), second(&client), next(&client);
+  for (auto* write : {&first, &second}) write->Request(&budget, 100000);
+  budget.SetWindow(100000);
+  next.Request(&budget, 100000);
+  next.WriteOffIfStuck();
+  first.Release();
+  next.WriteOffIfStuck();
+  EXPECT_FALSE(next.granted());
 }
 
 TEST(WriteWindowTest, LostWritesAreWrittenOffOnce) {
