@@ -39,6 +39,10 @@ class JoinPort {
   // empty, it selects one of the IP addresses of the URL's host name.
   virtual void SendJoinRequest(const std::string& url, const std::string& address,
                                std::string request, Duration timeout, Done done) = 0;
+  // Returns a member's `urls`, starting with the URL that is known to work.
+  virtual std::vector<std::string> InDialOrder(const std::vector<std::string>& urls) const {
+    return urls;
+  }
 };
 
 }  // namespace kvorum::join

@@ -15,11 +15,15 @@ void Service::Drain(const DrainRequest& drain, const DrainDone& done) {
   if (deps_.raft->is_leader()) return LeadDrain(drain, done);
   const std::optional<server::MemberInfo> leader = deps_.membership->Find(deps_.raft->leader());
   if (!leader || leader->peer_urls.empty()) return done({.detail = "waiting for a leader"});
-  Survey(*deps_.port, {leader->peer_urls[failed_forwards_ % leader->peer_urls.size()]},
+  const std::vector<std::string> urls = deps_.port->InDialOrder(leader->peer_urls);
+  Survey(*deps_.port, {urls[failed_forwards_ % urls.size()]},
          {.sender = OwnState(), .token_digest = token_digest_, .drain = drain},
          config_.request_timeout(), [this, done](const Responses& responses) {
            const StatusOr<Response>& response = responses.begin()->second;
-           if (response.ok() && response->drain) return done(*response->drain);
+           if (response.ok() && response->drain) {
+             failed_forwards_ = 0;
+             return done(*response->drain);
+           }
            ++failed_forwards_;
            if (!response.ok() && !absl::IsUnimplemented(response.status())) {
              return done(

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "features/join/join_port.h"
 #include "features/join/join_route.h"
@@ -18,6 +19,9 @@ class TransportPort final : public JoinPort {
   void ServeJoins(Handlers handlers) override;
   void SendJoinRequest(const std::string& url, const std::string& address, std::string request,
                        Duration timeout, Done done) override;
+  std::vector<std::string> InDialOrder(const std::vector<std::string>& urls) const override {
+    return transport_.InDialOrder(urls);
+  }
 
  private:
   server::peer::Transport& transport_;

@@ -97,17 +97,9 @@ MemberEnvironment::MemberEnvironment(const Options& options)
 
 std::optional<std::vector<std::string>> MemberEnvironment::PeerUrls(MemberId id) {
   std::vector<server::MemberInfo> members = options_.server->Members();
-  const auto find = [&members](MemberId wanted) {
-    return std::ranges::find(members, wanted, &server::MemberInfo::id);
-  };
-  std::erase_if(preferred_urls_,
-                [&](const auto& entry) { return find(entry.first) == members.end(); });
-  const auto member = find(id);
+  const auto member = std::ranges::find(members, id, &server::MemberInfo::id);
   if (member == members.end()) return std::nullopt;
-  std::vector<std::string> urls = std::move(member->peer_urls);
-  const auto preferred = std::ranges::find(urls, preferred_urls_[id]);
-  if (preferred != urls.end()) std::iter_swap(urls.begin(), preferred);
-  return urls;
+  return options_.url_order->InDialOrder(std::move(member->peer_urls));
 }
 
 bool MemberEnvironment::auth_enabled() const { return options_.server->auth().enabled(); }

@@ -4,7 +4,6 @@
 //
 // Threads: the thread of `Options::io`, but any thread may construct it.
 
-#include <map>
 #include <memory>
 #include <string>
 
@@ -13,6 +12,7 @@
 #include "features/relay/environment.h"
 #include "net/http/client.h"
 #include "net/http/io_loop.h"
+#include "server/peer/url_picker.h"
 #include "server/server.h"
 
 namespace kvorum::relay {
@@ -25,6 +25,7 @@ class MemberEnvironment final : public Environment {
     std::shared_ptr<http::IoLoop> io;
     http::DialOptions dial;
     Duration dial_timeout{};
+    server::peer::UrlOrder* url_order = nullptr;
     api::EventLoop* loop = nullptr;  // The event loop of `services`.
     api::LocalCaller* services = nullptr;
   };
@@ -34,7 +35,7 @@ class MemberEnvironment final : public Environment {
   ClusterId cluster() const override { return options_.server->cluster_id(); }
   MemberId self() const override { return options_.server->member_id(); }
   std::optional<std::vector<std::string>> PeerUrls(MemberId id) override;
-  void Prefer(MemberId id, const std::string& url) override { preferred_urls_[id] = url; }
+  void Prefer(MemberId /*id*/, const std::string& url) override { options_.url_order->Prefer(url); }
   bool auth_enabled() const override;
   bool IsVerified(const http::Request& announcement, const std::string& url) const override;
   Duration fetch_timeout() const override;
@@ -50,7 +51,6 @@ class MemberEnvironment final : public Environment {
   // announcements cannot use up another member's connections.
   http::Client announcements_;
   http::Client fetches_;
-  std::map<MemberId, std::string> preferred_urls_;
 };
 
 // Implements Environment::IsVerified for a member with these peer TLS settings.

@@ -29,6 +29,7 @@ void Relay::Register(api::Registry& registry) {
                                                     .io = io_.shared_loop(),
                                                     .dial = transport_.dial_options(),
                                                     .dial_timeout = transport_.dial_timeout(),
+                                                    .url_order = &transport_,
                                                     .loop = &context.shared_loop->loop,
                                                     .services = registry.local_caller});
     sender_.emplace(&*environment_);

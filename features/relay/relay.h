@@ -42,7 +42,7 @@ class Relay {
  private:
   void Dispatch(const std::shared_ptr<http::Exchange>& exchange);
 
-  const server::peer::Transport& transport_;
+  server::peer::Transport& transport_;
   http::IoThread io_{"relay"};
   std::atomic<uint64_t> next_id_ = 0;
   // These are used only on the thread of `io_`, and are empty while they must not be used.

@@ -145,6 +145,7 @@ class Client::PendingCall final : public Closable,
   }
 
   void Write() {
+    if (call_.sent != nullptr) *call_.sent = true;
     connection_->Send(call_.request, state_->options.io_timeout,
                       [self = shared_from_this()](const Status& status) {
                         status.ok() ? self->ReadHead() : self->FailBeforeResponse(status);

@@ -50,6 +50,8 @@ class Client {
     bool may_repeat = true;  // If false, the request is sent only once, on a new connection.
     // See DialOptions::remote_address. Such a request has a connection of its own.
     std::string remote_address;
+    // If not null, it is set before the first write. Until then, nothing has left this process.
+    std::shared_ptr<bool> sent;
   };
   using Done = std::function<void(StatusOr<Reply>)>;
 

@@ -39,10 +39,12 @@ class UploadRequest : public std::enable_shared_from_this<UploadRequest> {
     connection_->Connect(url, context_->timing.dial_timeout,
                          [self = shared_from_this()](const Status& status) {
                            if (!status.ok()) return self->End(status);
+                           self->connected_ = true;
                            self->ReadResponse();
                            self->Send(std::move(self->head_), /*last=*/self->body_ == nullptr);
                          });
   }
+  bool connected() const { return connected_; }
   StatusOr<http::Reply> TakeResult() {
     RETURN_IF_ERROR(result_);
     return std::move(reply_);
@@ -115,6 +117,7 @@ class UploadRequest : public std::enable_shared_from_this<UploadRequest> {
   std::string head_;
   uint64_t body_bytes_ = 0;    // Sent so far.
   bool has_response_ = false;  // Also true if reading it has failed.
+  bool connected_ = false;
   bool ended_ = false;
   Status write_error_;
   http::Reply reply_;
@@ -170,19 +173,22 @@ StatusOr<std::shared_ptr<http::IoLoop>> HttpUpload::NewLoop() {
   return loop;
 }
 
-StatusOr<http::Reply> HttpUpload::Request(std::string_view path, Body body) {
-  url_ = picker_->Pick();
-  ASSIGN_OR_RETURN(const std::shared_ptr<http::IoLoop> loop, NewLoop());
+StatusOr<http::Reply> HttpUpload::Request(std::string_view path, const Body& body) {
   const bool posts = body != nullptr;
   http::Headers headers = context_->identity.request_headers();
   if (posts) headers.emplace_back("Content-Type", "application/octet-stream");
-  const std::string head = http::RequestHead(posts ? "POST" : "GET", path, http::HostHeader(url_),
-                                             headers, {.chunked = posts});
-  const auto request =
-      std::make_shared<UploadRequest>(context_, loop.get(), std::move(body), rate_->chunk_bytes());
-  loop->Post([&] { request->Start(url_, head); });
-  loop->Run();
-  return request->TakeResult();
+  for (size_t attempts = picker_->urls().size();; --attempts) {
+    url_ = picker_->Pick();
+    ASSIGN_OR_RETURN(const std::shared_ptr<http::IoLoop> loop, NewLoop());
+    const std::string head = http::RequestHead(posts ? "POST" : "GET", path, http::HostHeader(url_),
+                                               headers, {.chunked = posts});
+    const auto request =
+        std::make_shared<UploadRequest>(context_, loop.get(), body, rate_->chunk_bytes());
+    loop->Post([&] { request->Start(url_, head); });
+    loop->Run();
+    if (request->connected() || attempts == 1) return request->TakeResult();
+    picker_->Unreachable(url_);
+  }
 }
 
 }  // namespace kvorum::server::peer

@@ -1,6 +1,7 @@
 #pragma once
 // HttpUpload is the UploadChannel of the peer transport. Each request has its own connection, and
-// its body is subject to the member's SendRate.
+// its body is subject to the member's SendRate. If that connection cannot be established, the
+// request goes to the recipient's next URL.
 //
 // Threads: Cancel may be called on any thread, and the rest only on the transfer's thread.
 
@@ -43,7 +44,7 @@ class HttpUpload final : public UploadChannel {
 
  private:
   // Sends a GET if `body` is empty.
-  StatusOr<http::Reply> Request(std::string_view path, Body body);
+  StatusOr<http::Reply> Request(std::string_view path, const Body& body);
   StatusOr<std::shared_ptr<http::IoLoop>> NewLoop();
 
   const PeerContext* const context_;

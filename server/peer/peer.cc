@@ -29,7 +29,7 @@ Peer::Peer(const PeerContext* context, MemberId id, std::vector<Url> urls)
       message_reader_(
           std::make_shared<StreamReader>(context, id, StreamKind::kMessage, picker_, status_)),
       pipeline_(std::make_shared<Pipeline>(context, id, picker_, status_)),
-      prober_(std::make_shared<Prober>(context, id, status_)),
+      prober_(std::make_shared<Prober>(context, id, picker_, status_)),
       guard_(std::make_shared<DuplicateGuard>(
           context, id,
           DuplicateGuard::Channels{.picker = picker_,
@@ -42,7 +42,7 @@ void Peer::Start() {
     msgapp_reader_->Start();
     message_reader_->Start();
   });
-  context_->dial_loop->Post([this] { prober_->Start(picker_->urls()); });
+  context_->dial_loop->Post([this] { prober_->Start(); });
 }
 
 void Peer::Stop() {
@@ -60,11 +60,6 @@ void Peer::Stop() {
   });
   status_->Deactivate("keep", "peer", "stopped");
   LOG_INFO("stopped remote peer", {"remote-peer-id", HexId(id_)});
-}
-
-void Peer::Update(std::vector<Url> urls) {
-  picker_->Update(urls);
-  context_->dial_loop->PostAndWait([this, &urls] { prober_->Start(urls); });
 }
 
 void Peer::Send(raft::Message message) {

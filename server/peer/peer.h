@@ -1,8 +1,8 @@
 #pragma once
 // Peer owns all channels to one other member (streams and pipeline) and picks one for each message.
 //
-// Threads: any, except for Admit and Attach. Update and Stop wait for the I/O threads. Stop must be
-// called before destruction. Follows etcd rafthttp/peer.go, remote.go.
+// Threads: any, except for Admit and Attach. Stop waits for the I/O threads, and must be called
+// before destruction. Follows etcd rafthttp/peer.go, remote.go.
 
 #include <functional>
 #include <memory>
@@ -31,7 +31,6 @@ class Peer {
   void Start();
   // Closes all channels. The handler receives nothing from this peer afterwards.
   void Stop();
-  void Update(std::vector<Url> urls);
 
   // Sends `message` without blocking. If the queue is full, drops it and reports the loss.
   void Send(raft::Message message);

@@ -2,6 +2,7 @@
 
 #include <absl/synchronization/notification.h>
 
+#include <algorithm>
 #include <utility>
 
 #include <nlohmann/json.hpp>
@@ -130,19 +131,10 @@ Error PromoteError(const http::Reply& reply) {
   return reply.status == kInternalServerError ? PromoteFailureOf(reply) : Error::kNoLeader;
 }
 
-// Returns true if trying another URL would give the same result.
+// Returns true if the error is the member's own response, which another URL would only repeat.
 bool IsFinal(Error error) {
-  switch (error) {
-    case Error::kOk:
-    case Error::kLeaseNotFound:
-    case Error::kMemberNotFound:
-    case Error::kMemberNotLearner:
-    case Error::kLearnerNotReady:
-    case Error::kStopped:
-      return true;
-    default:
-      return false;
-  }
+  return error != Error::kNoLeader && error != Error::kTimeout &&
+         error != Error::kClusterIdMismatch;
 }
 
 http::Client::Options HttpOptions(const PeerClient::Options& options, size_t max_connections) {
@@ -155,11 +147,20 @@ http::Client::Options HttpOptions(const PeerClient::Options& options, size_t max
 }  // namespace
 
 PeerClient::PeerClient(const Options& options)
-    : client_(io_.shared_loop(), HttpOptions(options, kMaxOtherConnections)),
+    : options_(options),
+      client_(io_.shared_loop(), HttpOptions(options, kMaxOtherConnections)),
       renewal_client_(io_.shared_loop(), HttpOptions(options, kMaxRenewalConnections)),
       renewals_(&io_.loop(), &SystemClock(),
                 {.batch = std::bind_front(&PeerClient::SendRenewalBatch, this),
                  .single = std::bind_front(&PeerClient::SendRenewal, this)}) {}
+
+PeerClient::Urls PeerClient::InDialOrder(const Urls& urls) const {
+  return options_.order == nullptr ? urls : options_.order->InDialOrder(urls);
+}
+
+void PeerClient::NoteSuccess(const Urls& urls, size_t index) const {
+  if (index > 0 && options_.order != nullptr) options_.order->Prefer(urls[index]);
+}
 
 void PeerClient::Query(const std::string& url, const Request& request, Duration timeout,
                        http::Client::Done done) {
@@ -178,10 +179,11 @@ void PeerClient::Query(const std::string& url, const Request& request, Duration 
   const std::weak_ptr<http::Closable> call =
       client.Send(*target,
                   {.request = std::make_shared<const std::string>(std::move(bytes)),
-                   .response_timeout = timeout,
+                   .response_timeout = std::min(timeout, request.response_timeout),
                    .max_body_bytes = request.max_reply_bytes,
                    .may_repeat = request.may_repeat,
-                   .remote_address = request.remote_address},
+                   .remote_address = request.remote_address,
+                   .sent = request.sent},
                   [limit, done = std::move(done)](StatusOr<http::Reply> reply) {
                     limit->timer.Cancel();
                     if (!reply.ok() && limit->reached) {
@@ -213,9 +215,12 @@ Status PeerClient::QueryEach(const Urls& urls, const Request& request, Duration 
                              const std::function<Status(const http::Reply&)>& take,
                              std::string_view error_text) {
   Status last = Unusable("no peer URL to query");
-  for (const std::string& url : urls) {
+  const Urls ordered = InDialOrder(urls);
+  for (size_t i = 0; i < ordered.size(); ++i) {
+    const std::string& url = ordered[i];
     const StatusOr<http::Reply> reply = QueryAndWait(url, request, timeout);
     last = reply.ok() ? take(*reply) : reply.status();
+    if (last.ok()) NoteSuccess(ordered, i);
     if (last.ok() || absl::IsCancelled(last)) return last;
     last = WithContext(last, url + request.path);
     if (error_text.empty()) continue;
@@ -234,7 +239,7 @@ struct PeerClient::Round {
   Error last = Error::kNoLeader;
 
   std::pair<std::string, bool> key() const {
-    return {urls.empty() ? "" : urls[0], request.is_renewal};
+    return {urls.empty() ? "" : *std::ranges::min_element(urls), request.is_renewal};
   }
 };
 
@@ -243,7 +248,7 @@ void PeerClient::QueryUntil(const Urls& urls, Request request, Duration timeout,
                             std::function<Error(const http::Reply&, T*)> take, Completion<T> done) {
   auto value = std::make_shared<T>();
   auto round = std::make_shared<Round>();
-  round->urls = urls;
+  round->urls = InDialOrder(urls);
   round->request = std::move(request);
   round->deadline = SystemClock().Now() + timeout;
   round->take = [value, take = std::move(take)](const http::Reply& reply) {
@@ -266,12 +271,20 @@ void PeerClient::QueryNext(const std::shared_ptr<Round>& round) {
   if (round->next == round->urls.size()) return End(*round, round->last);
   const Duration left = round->deadline - SystemClock().Now();
   if (left <= Duration::zero()) return End(*round, Error::kTimeout);
-  Query(round->urls[round->next++], round->request, left,
+  Request& request = round->request;
+  // A pooled connection does not reveal that its URL now drops packets, and a lease cannot wait.
+  const bool hurries = request.is_renewal && round->next + 1 < round->urls.size();
+  request.response_timeout = hurries ? options_.dial_timeout : Duration::max();
+  Query(round->urls[round->next++], request, left,
         [this, round](const StatusOr<http::Reply>& reply) {
           if (absl::IsCancelled(reply.status())) return End(*round, Error::kStopped);
           round->last = reply.ok() ? round->take(*reply) : Error::kNoLeader;
           if (absl::IsDeadlineExceeded(reply.status())) round->last = Error::kTimeout;
-          if (IsFinal(round->last)) return End(*round, round->last);
+          if (round->last == Error::kOk && reply->status == http::kOk) {
+            NoteSuccess(round->urls, round->next - 1);
+          }
+          const bool is_spent = !round->request.may_repeat && *round->request.sent;
+          if (is_spent || IsFinal(round->last)) return End(*round, round->last);
           QueryNext(round);
         });
 }
@@ -353,7 +366,8 @@ void PeerClient::PromoteMember(const Urls& urls, MemberId id, const std::string&
                                Duration timeout, Completion<std::vector<MemberInfo>> done) {
   Request request = {.method = "POST",
                      .path = StrCat("/members/promote/", id.value()),
-                     .may_repeat = false};  // A retry would find no learner.
+                     .may_repeat = false,  // A retry would find no learner.
+                     .sent = std::make_shared<bool>(false)};
   if (!token.empty()) request.headers.emplace_back("Authorization", token);
   QueryUntil<std::vector<MemberInfo>>(
       urls, std::move(request), timeout,
@@ -381,6 +395,11 @@ void PeerClient::PostJson(const std::string& url, JsonRequest json, Duration tim
 void PeerClient::Fetch(const Urls& urls, Topic topic, ClusterId cluster, Duration timeout,
                        JsonDone done) {
   if (urls.empty()) return done(Unusable("no peer URL to query"));
+  FetchFrom(InDialOrder(urls), 0, topic, cluster, timeout, std::move(done));
+}
+
+void PeerClient::FetchFrom(const Urls& urls, size_t index, Topic topic, ClusterId cluster,
+                           Duration timeout, JsonDone done) {
   const TopicRoute route = RouteOf(topic);
   const Request request = {
       .method = route.method, .path = std::string(route.path), .max_reply_bytes = kMaxTopicBytes};
@@ -388,13 +407,17 @@ void PeerClient::Fetch(const Urls& urls, Topic topic, ClusterId cluster, Duratio
     if (reply.ok() && route.has_cluster_id && OwnRouteError(*reply, cluster) != Error::kOk) {
       reply = Unusable(kClusterIdMismatch);
     }
-    if (reply.ok()) return done(std::move(reply->body));
-    if (urls.size() == 1 || absl::IsCancelled(reply.status())) {
-      return done(WithContext(reply.status(), urls.front()));
+    if (reply.ok()) {
+      NoteSuccess(urls, index);
+      return done(std::move(reply->body));
     }
-    Fetch(Urls(urls.begin() + 1, urls.end()), topic, cluster, timeout, done);
+    if (index + 1 == urls.size() || absl::IsCancelled(reply.status()) ||
+        absl::IsUnimplemented(reply.status())) {
+      return done(WithContext(reply.status(), urls[index]));
+    }
+    FetchFrom(urls, index + 1, topic, cluster, timeout, done);
   };
-  QueryJson(urls.front(), request, timeout, take);
+  QueryJson(urls[index], request, timeout, take);
 }
 
 void PeerClient::QueryJson(const std::string& url, const Request& request, Duration timeout,

@@ -1,11 +1,13 @@
 #pragma once
 // PeerClient sends non-Raft requests to other members' peer URLs. Handler is the server side.
 //
-// Each method tries the URLs in order until one returns a usable response. Methods that return a
-// StatusOr block for up to `timeout` per URL, as in etcd. Call them on a thread that may block
-// (bootstrap, read pool, monitors), never on a stage or an I/O thread. The other methods are
-// asynchronous and call `done` once, within `timeout` in total. `done` usually runs on the client's
-// own thread and must not block. Connections are reused. Redirects are not followed.
+// Each method tries the URLs in the order of Options::order until the member responds. If a later
+// URL succeeds, it comes first from then on. Connections are reused. Redirects are not followed.
+//
+// Methods that return a StatusOr block for up to `timeout` per URL, as in etcd. Call them on a
+// thread that may block (bootstrap, read pool, monitors), never on a stage or an I/O thread. The
+// other methods are asynchronous and call `done` once, within `timeout` in total. `done` usually
+// runs on the client's own thread and must not block.
 //
 // Errors: Unavailable if no URL returned a usable response, and DeadlineExceeded if the last URL
 // timed out. The message gives the URL and the cause. An error named in a response is returned as
@@ -35,6 +37,7 @@
 #include "server/peer/handler.h"
 #include "server/peer/peers.h"
 #include "server/peer/renewal_batcher.h"
+#include "server/peer/url_picker.h"
 
 namespace kvorum::server::peer {
 
@@ -50,6 +53,7 @@ class PeerClient {
   struct Options {
     Duration dial_timeout = std::chrono::seconds(2);
     http::DialOptions dial;
+    UrlOrder* order = nullptr;  // If null, the URLs are tried as given. It must outlive Stop.
   };
   using Urls = std::vector<std::string>;
   // Renewals have their own connections and queue, so that they never wait behind other requests.
@@ -85,7 +89,8 @@ class PeerClient {
                  Completion<DigestReport> done);
   // POST /members/promote/<id> with the caller's token, which may be empty. kMemberNotFound,
   // kMemberNotLearner and kLearnerNotReady are final. kTimeout (local or remote) and kNoLeader (no
-  // usable response) are retryable. Other errors come from PromoteFailureOf.
+  // usable response) are retryable. Other errors come from PromoteFailureOf. The request is sent at
+  // most once.
   void PromoteMember(const Urls& urls, MemberId id, const std::string& token, Duration timeout,
                      Completion<std::vector<MemberInfo>> done);
   // Renews in a batch (renewal_batcher.h), or with POST /leases. kLeaseNotFound is final. kTimeout,
@@ -116,6 +121,8 @@ class PeerClient {
     bool may_repeat = true;
     bool is_renewal = false;
     std::string remote_address;
+    Duration response_timeout = Duration::max();  // It applies once the request has been sent.
+    std::shared_ptr<bool> sent;                   // Required unless `may_repeat`.
   };
   struct Round;
   static Request LeaseRequest(std::string path, std::string body);
@@ -123,6 +130,13 @@ class PeerClient {
   void SendRenewalBatch(const Urls& urls, std::vector<LeaseId> ids, Duration timeout,
                         Completion<RenewalBatcher::Results> done);
   void SendRenewal(const Urls& urls, LeaseId id, Duration timeout, Completion<int64_t> done);
+
+  Urls InDialOrder(const Urls& urls) const;
+  // Records that `urls[index]` has worked, after the URLs before it have failed.
+  void NoteSuccess(const Urls& urls, size_t index) const;
+  // Continues a Fetch at `urls[index]`.
+  void FetchFrom(const Urls& urls, size_t index, Topic topic, ClusterId cluster, Duration timeout,
+                 JsonDone done);
 
   // Sends `request` to one URL. Must run on the event loop's thread.
   void Query(const std::string& url, const Request& request, Duration timeout,
@@ -148,11 +162,12 @@ class PeerClient {
   void QueryNext(const std::shared_ptr<Round>& round);
   void End(const Round& round, Error error);
 
+  const Options options_;
   http::IoThread io_{"peer-ask"};
   http::Client client_;
   http::Client renewal_client_;
   RenewalBatcher renewals_;
-  // Counts the pending rounds by first URL and Request::is_renewal. Used on the loop's thread.
+  // Counts the pending rounds by lowest URL and Request::is_renewal. Used on the loop's thread.
   std::map<std::pair<std::string, bool>, size_t> in_progress_;
 };
 

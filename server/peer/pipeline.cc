@@ -19,8 +19,10 @@ constexpr Duration kPostTimeout = std::chrono::seconds(30);
 struct Pipeline::Sending {
   uint64_t id;
   Url url;
-  bool is_snapshot;
+  std::shared_ptr<const raft::Message> message;
   size_t bytes;
+  size_t attempts;
+  std::shared_ptr<bool> sent = std::make_shared<bool>(false);
 };
 
 Pipeline::Pipeline(const PeerContext* context, MemberId to, std::shared_ptr<UrlPicker> picker,
@@ -59,28 +61,30 @@ void Pipeline::Pump() {
   while (!stopped_ && workers_ < kPipelineWorkers) {
     std::vector<raft::Message> one = queue_.Take(1, 0);
     if (one.empty()) return;
-    ++workers_;
-    Post(one.front());
+    Post(std::make_shared<const raft::Message>(std::move(one.front())), picker_->urls().size());
   }
 }
 
-void Pipeline::Post(const raft::Message& message) {
+void Pipeline::Post(const std::shared_ptr<const raft::Message>& message, size_t attempts) {
+  ++workers_;
   Sending sending = {.id = next_request_++,
                      .url = picker_->Pick(),
-                     .is_snapshot = message.type == raft::MessageType::kSnap,
-                     .bytes = MessageSize(message)};
+                     .message = message,
+                     .bytes = MessageSize(*message),
+                     .attempts = attempts};
   http::Headers headers = context_->identity.request_headers();
   headers.emplace_back("Content-Type", "application/protobuf");
   std::string request = http::RequestHead("POST", "/raft", http::HostHeader(sending.url), headers,
                                           {.bytes = sending.bytes});
   request.reserve(request.size() + sending.bytes);
-  AppendMessage(&request, message);
+  AppendMessage(&request, *message);
   http::Client::Call call = {
       .request = std::make_shared<const std::string>(std::move(request)),
       .response_timeout = kPostTimeout,
       .max_body_bytes = kMaxReplyBytes,
       // Raft tolerates duplicates of other messages, but would append a proposal twice.
-      .may_repeat = message.type != raft::MessageType::kProp};
+      .may_repeat = message->type != raft::MessageType::kProp,
+      .sent = sending.sent};
   requests_[sending.id] =
       context_->client->Send(sending.url, std::move(call),
                              [self = shared_from_this(), sending](StatusOr<http::Reply> reply) {
@@ -99,11 +103,14 @@ void Pipeline::OnReply(const Sending& sending, StatusOr<http::Reply> reply) {
     status_->metrics().sent_bytes().Add(sending.bytes);
   } else {
     picker_->Unreachable(sending.url);
+    if (!*sending.sent && sending.attempts > 1) return Post(sending.message, sending.attempts - 1);
     status_->Deactivate("write", "pipeline", ToStd(status.message()));
     status_->metrics().SendFailed();
     context_->handler->OnUnreachable(to_);
   }
-  if (sending.is_snapshot) context_->handler->OnSnapshotSent(to_, status.ok());
+  if (sending.message->type == raft::MessageType::kSnap) {
+    context_->handler->OnSnapshotSent(to_, status.ok());
+  }
   Pump();
 }
 

@@ -1,10 +1,12 @@
 #pragma once
 // Pipeline sends messages to one member as individual POST requests, several at a time and in no
-// particular order. It is the fallback when no stream is connected.
+// particular order. It is the fallback when no stream is connected. A message for which no
+// connection could be established is posted to the member's next URL.
 //
 // Threads: Push on any thread, the rest on the event loop for outgoing connections
 // (PeerContext::dial_loop). Follows etcd rafthttp/pipeline.go.
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -31,7 +33,8 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
  private:
   struct Sending;
   void Pump();
-  void Post(const raft::Message& message);
+  // `attempts` is the number of URLs that may still be tried.
+  void Post(const std::shared_ptr<const raft::Message>& message, size_t attempts);
   void OnReply(const Sending& sending, StatusOr<http::Reply> reply);
 
   const PeerContext* const context_;

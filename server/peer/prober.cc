@@ -37,16 +37,17 @@ StatusOr<absl::Time> ParseResponse(const http::Reply& reply) {
 
 }  // namespace
 
-Prober::Prober(const PeerContext* context, MemberId peer, std::shared_ptr<PeerStatus> status)
+Prober::Prober(const PeerContext* context, MemberId peer, std::shared_ptr<UrlPicker> picker,
+               std::shared_ptr<PeerStatus> status)
     : context_(context),
       peer_(peer),
+      picker_(std::move(picker)),
       status_(std::move(status)),
       probe_timer_(context->dial_loop.get()),
       report_timer_(context->dial_loop.get()) {}
 
-void Prober::Start(std::vector<Url> urls) {
+void Prober::Start() {
   if (stopped_) return;
-  picker_ = std::make_unique<UrlPicker>(std::move(urls));
   Schedule();
   report_timer_.After(kProbeFailureReportInterval, [self = shared_from_this()] { self->Report(); });
 }
@@ -92,7 +93,8 @@ void Prober::OnReply(TimePoint begin, const StatusOr<http::Reply>& reply) {
         absl::ToChronoNanoseconds(here - *there - absl::FromChrono(smooth_round_trip_) / 2);
     error_.clear();
   } else {
-    picker_->Unreachable(url_);
+    // A proxy may reject only the probes, so an error response does not count against the URL.
+    if (!reply.ok()) picker_->Unreachable(url_);
     error_ = ToStd(there.status().message());
     if (error_.empty()) error_ = "probe failed";
   }

@@ -6,7 +6,6 @@
 
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "base/clock.h"
 #include "net/http/io_loop.h"
@@ -24,10 +23,10 @@ inline constexpr Duration kClockDriftToReport = std::chrono::seconds(1);
 
 class Prober : public std::enable_shared_from_this<Prober> {
  public:
-  Prober(const PeerContext* context, MemberId peer, std::shared_ptr<PeerStatus> status);
+  Prober(const PeerContext* context, MemberId peer, std::shared_ptr<UrlPicker> picker,
+         std::shared_ptr<PeerStatus> status);
 
-  // Starts probing, or restarts with new URLs.
-  void Start(std::vector<Url> urls);
+  void Start();
   void Stop();
 
  private:
@@ -38,8 +37,8 @@ class Prober : public std::enable_shared_from_this<Prober> {
 
   const PeerContext* const context_;
   const MemberId peer_;
+  const std::shared_ptr<UrlPicker> picker_;
   const std::shared_ptr<PeerStatus> status_;
-  std::unique_ptr<UrlPicker> picker_;
   Url url_;  // The URL being probed.
   std::weak_ptr<http::Closable> request_;
   http::Timer probe_timer_;

@@ -233,6 +233,7 @@ void StreamReader::Lost(const Status& status) {
            {"stream-reader-type", StreamName(kind_)}, {"local-member-id", HexId(context_->self())},
            {"remote-peer-id", HexId(from_)},
            {"error", status.ok() ? "EOF" : std::string(status.message())});
+  if (absl::IsDeadlineExceeded(status)) picker_->Unreachable(url_);
   if (!status.ok()) status_->Deactivate("read", StreamName(kind_), ToStd(status.message()));
   Redial();
 }

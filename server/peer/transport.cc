@@ -99,7 +99,8 @@ Transport::Transport(const Options& options, std::unique_ptr<http::Port> port)
                                 .tls = options.tls,
                                 .handshake_timeout = options.timing.handshake_timeout,
                                 .proxies = options.proxies}),
-      client_({.dial_timeout = options.timing.dial_timeout, .dial = context_.dial}) {}
+      client_({.dial_timeout = options.timing.dial_timeout, .dial = context_.dial, .order = this}) {
+}
 
 Transport::~Transport() { Stop(); }
 
@@ -225,7 +226,7 @@ void Transport::UpdatePeer(MemberId id, const Urls& urls) {
   std::vector<Url> dialable = Dialable(id, urls);
   const std::shared_ptr<Peer> peer = Find(id);
   if (dialable.empty() || peer == nullptr) return;
-  peer->Update(std::move(dialable));
+  peer->picker()->Update(std::move(dialable));
   LOG_INFO("updated remote peer", {"local-member-id", HexId(context_.self())},
            {"updated-remote-peer-id", HexId(id)}, {"updated-remote-peer-urls", urls});
 }
@@ -307,6 +308,28 @@ std::shared_ptr<Remote> Transport::FindRemote(MemberId id) const {
   absl::MutexLock lock(&mutex_);
   const auto it = remotes_.find(id);
   return it == remotes_.end() ? nullptr : it->second;
+}
+
+std::vector<std::shared_ptr<UrlPicker>> Transport::Pickers() const {
+  std::vector<std::shared_ptr<UrlPicker>> pickers;
+  absl::MutexLock lock(&mutex_);
+  pickers.reserve(peers_.size());
+  for (const auto& [id, peer] : peers_) pickers.push_back(peer->picker());
+  return pickers;
+}
+
+// No two members have the same URL.
+Peers::Urls Transport::InDialOrder(Urls urls) const {
+  if (urls.size() < 2) return urls;
+  for (const std::shared_ptr<UrlPicker>& picker : Pickers()) {
+    const auto picked = std::ranges::find(urls, picker->Pick().text);
+    if (picked != urls.end()) std::rotate(urls.begin(), picked, urls.end());
+  }
+  return urls;
+}
+
+void Transport::Prefer(const std::string& url) {
+  for (const std::shared_ptr<UrlPicker>& picker : Pickers()) picker->Prefer(url);
 }
 
 // ---- Messages -----------------------------------------------------------------------------------

@@ -65,6 +65,7 @@
 #include "server/peer/peers.h"
 #include "server/peer/routes.h"
 #include "server/peer/snapshot_sender.h"
+#include "server/peer/url_picker.h"
 
 namespace kvorum::http {
 class Acceptor;
@@ -72,7 +73,7 @@ class Acceptor;
 
 namespace kvorum::server::peer {
 
-class Transport final : public Peers, private PeerRegistry {
+class Transport final : public Peers, public UrlOrder, private PeerRegistry {
  public:
   struct Options {
     // This member's advertised peer URLs, sent to members that do not know it yet.
@@ -114,6 +115,8 @@ class Transport final : public Peers, private PeerRegistry {
   // These return the settings for further connections to peers.
   const http::DialOptions& dial_options() const { return context_.dial; }
   Duration dial_timeout() const { return context_.timing.dial_timeout; }
+  Urls InDialOrder(Urls urls) const override;
+  void Prefer(const std::string& url) override;
 
   StatusOr<Cluster> QueryMembers(const Urls& urls, Duration timeout, Silence silence) override;
   StatusOr<Versions> QueryVersions(const Urls& urls, Duration timeout) override;
@@ -167,6 +170,7 @@ class Transport final : public Peers, private PeerRegistry {
   bool running() const;
   std::shared_ptr<Peer> Find(MemberId id) const;
   std::shared_ptr<Remote> FindRemote(MemberId id) const;
+  std::vector<std::shared_ptr<UrlPicker>> Pickers() const;
 
   const Options options_;
   const std::unique_ptr<http::Port> port_;

@@ -20,6 +20,7 @@ kvorum_test(peer_test PROGRAM network_tests
     tls_reload_test.cc
     transport_test.cc
     transport_tls_test.cc
+    url_choice_test.cc
   DEPS kvorum_server_peer kvorum_testing
   LABELS unit asan)
 # The other end of tests/compat/peer_test.go.
