@@ -320,7 +320,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A disk of {{ $labels.instance }} rejects writes"
-          description: "Run `kvorumctl status` for details. Check the kernel log, and whether the file system has become read-only. Repair the volume or replace the member. See docs/health.md#stalled-disks."
+          description: "Run `kvorumctl status` for details. If the member has lost access to a directory, restore its owner, mode and attributes at once, and do not restart or replace the member. Otherwise check the kernel log, and whether the file system has become read-only. Then repair the volume or replace the member. See docs/health.md#stalled-disks."
       - alert: kvorumStateDiverged
         expr: max by (job) (kvorum_health_condition{condition="state_diverged"}) == 1
         for: 0m

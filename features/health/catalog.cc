@@ -147,8 +147,10 @@ constexpr Fault kFaults[] = {
              "A disk of {{ $labels.instance }} has stalled"}},
   {.code = "disk-failing", .severity = kCritical, .page = "docs/health.md#stalled-disks",
    .meaning = "A disk of {} rejects writes.",
-   .remedy = "Check the kernel log, and whether the file system has become read-only. Repair the "
-             "volume or replace the member.",
+   .remedy = "If the member has lost access to a directory, restore its owner, mode and attributes "
+             "at once, and do not restart or replace the member. Otherwise check the kernel log, "
+             "and whether the file system has become read-only. Then repair the volume or replace "
+             "the member.",
    .condition = "disk_failing",
    .alert = {"kvorumDiskFailing", kPerMember, "== 1", "1m",
              "A disk of {{ $labels.instance }} rejects writes"}},

@@ -1,6 +1,12 @@
 #include "server/health/disk_probe.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
+
+#include "base/files/env_posix.h"
 
 namespace kvorum::server {
 namespace {
@@ -9,7 +15,31 @@ namespace {
 // with this suffix in a WAL directory.
 constexpr char kProbeFileName[] = "kvorum-probe.tmp";
 
+// A full disk and a missing directory have their own reports.
+bool IsProbeFailure(const Status& status) {
+  return !status.ok() && !absl::IsResourceExhausted(status) && !absl::IsNotFound(status);
+}
+
+Status TryDirectory(Env& env, const std::string& directory) {
+  RETURN_IF_ERROR(env.List(directory).status());
+  const std::string path = JoinPath(directory, kProbeFileName);
+  RETURN_IF_ERROR(env.Open(path, OpenMode::kTruncate).status());
+  return env.RemoveFile(path);
+}
+
 }  // namespace
+
+Status CheckDirectoryAccess(Env& env, const std::string& directory) {
+  const FileLocation at = LocateIn(env, directory, PosixEnvironment::Target::kContent);
+  int error = at.error;
+  if (error == 0 && faccessat(at.fd(), at.name.c_str(), R_OK | W_OK | X_OK, AT_EACCESS) != 0) {
+    error = errno;
+  }
+  if (error != EACCES && error != EPERM) return absl::OkStatus();
+  // Only an attempt proves it, because old seccomp profiles reject faccessat2 with EPERM.
+  const Status tried = TryDirectory(env, directory);
+  return IsProbeFailure(tried) ? tried : absl::OkStatus();
+}
 
 void DiskProbe::ObserveWriter() {
   const uint64_t writes = writer_.Read().writes;
@@ -45,11 +75,11 @@ void DiskProbe::Step() {
   if (!IsDue()) return;
   const TimePoint began = clock_.Now();
   const Status written = Write();
+  const bool failed =
+      IsProbeFailure(written) && (file_ != nullptr || CheckDirectoryAccess(env_, directory_).ok());
   if (!written.ok()) file_.reset();  // A failed sync cannot be retried on the same file.
   if (written.ok()) activity_.OnWritten(clock_.Now() - began);
   activity_.End();
-  const bool failed =
-      !written.ok() && !absl::IsResourceExhausted(written) && !absl::IsNotFound(written);
   errors_ = failed ? std::min(errors_ + 1, kErrorsToFail) : 0;
   absl::MutexLock lock(&mutex_);
   failure_ = errors_ == kErrorsToFail ? written : absl::OkStatus();

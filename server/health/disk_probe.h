@@ -23,6 +23,14 @@
 
 namespace kvorum::server {
 
+// The subject of kDiskFailing while the process has lost access to a directory. Its open files
+// still work, and all members may be affected at once, so this must not count as a failed disk.
+inline constexpr char kNoAccessSubject[] = "access";
+
+// Returns an error if the owner, mode or attributes of `directory` keep this process from listing
+// it or creating files in it. It writes nothing while the kernel grants access. May block.
+Status CheckDirectoryAccess(Env& env, const std::string& directory);
+
 class DiskProbe {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(1);
@@ -61,7 +69,7 @@ class DiskProbe {
     return place_ == Writer::kOnThisDisk ? writer_.Read() : IoActivity::State();
   }
   // Returns the last error if the disk is failing, and otherwise OK. A full disk and a missing
-  // directory do not count, because other components report them.
+  // or inaccessible directory do not count, because other components report them.
   Status failure() const;
 
  private:

@@ -4,10 +4,42 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "mvcc/backend/store_dir.h"
 #include "server/bootstrap/data_paths.h"
+#include "server/health/disk_probe.h"
 #include "server/health/watched_disk.h"
 
 namespace kvorum::server {
+namespace {
+
+Status CheckAccessToAll(Env& env, const DataPaths& paths) {
+  for (const std::string& directory : {paths.data, paths.member, paths.wal, paths.snap}) {
+    RETURN_IF_ERROR(CheckDirectoryAccess(env, directory));
+  }
+  const StatusOr<std::string> backend = mvcc::CurrentStoreDir(env, paths.member);
+  return backend.ok() ? CheckDirectoryAccess(env, *backend) : absl::OkStatus();
+}
+
+// Open files outlast a chown or chmod, so no write reveals it until the member needs a new file.
+void ReportAccess(const HealthMonitor::Deps& deps, const DataPaths& paths) {
+  const Status access = CheckAccessToAll(*deps.env, paths);
+  const bool was_denied = deps.conditions->Has(ConditionType::kDiskFailing, kNoAccessSubject);
+  if (access.ok()) {
+    if (was_denied) LOG_INFO("the member has access to its directories again");
+    return deps.conditions->Clear(ConditionType::kDiskFailing, kNoAccessSubject);
+  }
+  if (!was_denied) {
+    LOG_WARN("the member has lost access to a directory, and exits when it needs a new file there",
+             {"error", access});
+  }
+  deps.conditions->Raise(
+      {.type = ConditionType::kDiskFailing,
+       .subject = kNoAccessSubject,
+       .members = {deps.self},
+       .detail = StrCat("The member has lost access to a directory: ", access.message(), ".")});
+}
+
+}  // namespace
 
 struct HealthMonitor::Disk : WatchedDisk {
   using WatchedDisk::WatchedDisk;
@@ -48,7 +80,10 @@ void HealthMonitor::AddDataDisks() {
   if (!OnSameFileSystem(*deps_.env, paths.snap, paths.member)) {
     disks_.push_back(NewDisk({"snap"}, paths.snap));
   }
-  disks_.front()->Repeat(deps_.measure_space);
+  disks_.front()->Repeat([this, paths] {
+    ReportAccess(deps_, paths);
+    deps_.measure_space();
+  });
 }
 
 void HealthMonitor::Start(JobStage& timers) {

@@ -1,6 +1,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/fsuid.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include <atomic>
+#include <functional>
+#include <string>
 #include <thread>
 
 #include "server/health/disk_probe.h"
@@ -10,6 +16,7 @@
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 #include "tests/testing/manual_clock.h"
+#include "tests/testing/temp_dir.h"
 
 namespace kvorum::server {
 namespace {
@@ -167,6 +174,72 @@ TEST(HealthMonitorTest, StopsOnASlowDisk) {
   monitor.Start(timers);
   while (runs == 0) std::this_thread::yield();
   monitor.Stop();
+}
+
+// Root ignores permissions, so its thread and those that it starts access files as another user.
+class DirectoryAccessTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    constexpr uid_t kNobody = 65534;
+    if (geteuid() == 0) {
+      if (chown(root_.path().c_str(), kNobody, kNobody) != 0) GTEST_SKIP() << "no other user";
+      setfsuid(kNobody);
+    }
+    if (!env_.List(root_.path()).ok()) GTEST_SKIP() << "TMPDIR is private";
+    config_.data_dir = root_ / "data";
+    config_.wal_dir = root_ / "wal";
+    for (const char* name : kDirectories) ASSERT_OK(env_.CreateDirs(root_ / name));
+    ASSERT_OK(env_.WriteFile(root_ / "data/member/STORE", "store-7\n"));
+  }
+  void TearDown() override { setfsuid(geteuid()); }
+
+  void SetMode(const char* name, mode_t mode) { ASSERT_EQ(chmod((root_ / name).c_str(), mode), 0); }
+  // Runs a monitor until it has checked the directories once, and returns the active details.
+  std::string Check() {
+    std::atomic<bool> checked = false;
+    HealthMonitor monitor({.config = &config_,
+                           .env = &env_,
+                           .clock = &SystemClock(),
+                           .conditions = &conditions_,
+                           .wal = &wal_,
+                           .measure_space = [&] { checked = true; }});
+    JobStage timers(SystemClock());
+    monitor.Start(timers);
+    while (!checked) std::this_thread::yield();
+    monitor.Stop();
+    std::string details;
+    for (const Condition& condition : conditions_.Active()) details += condition.detail;
+    return details;
+  }
+
+  static constexpr const char* kDirectories[] = {"data", "data/member", "data/member/snap",
+                                                 "data/member/store-7", "wal"};
+  Env& env_ = PosixEnv();
+  const TempDir root_;
+  Config config_;
+  Conditions conditions_;
+  IoActivity wal_;
+};
+
+TEST_F(DirectoryAccessTest, EachDirectoryIsReportedWhileItDeniesAccess) {
+  for (const char* name : kDirectories) {
+    for (const mode_t mode : {0500U, 0300U, 0600U}) {
+      SetMode(name, mode);
+      EXPECT_THAT(Check(), ::testing::AllOf(::testing::HasSubstr(root_ / name),
+                                            ::testing::HasSubstr("Permission denied")));
+      EXPECT_TRUE(conditions_.Has(ConditionType::kDiskFailing, kNoAccessSubject));
+      SetMode(name, 0700);
+      EXPECT_EQ(Check(), "");
+    }
+  }
+}
+
+TEST_F(DirectoryAccessTest, AProbeThatCannotOpenItsFileDoesNotBlameTheDisk) {
+  DiskProbe probe(env_, SystemClock(), root_ / "wal", wal_, DiskProbe::Writer::kOnThisDisk);
+  SetMode("wal", 0500);
+  for (int i = 0; i < DiskProbe::kErrorsToFail; ++i) probe.Step();
+  EXPECT_OK(probe.failure());
+  EXPECT_EQ(probe.Request(std::chrono::minutes(1)), DiskProbe::Result::kRecent);
 }
 
 class LinkCheckTest : public ::testing::Test {
