@@ -65,9 +65,7 @@ void Service::StepDrain(const DrainRequest& drain, const DrainDone& done, raft::
       }
       break;
     case DrainStep::Action::kMoveLeader: {
-      const MemberId target = server::ChooseSuccessor(
-          facts.voters, facts.election_timeout,
-          [&](MemberId voter) { return deps_.extensions->RankSuccessor(facts.voters.at(voter)); });
+      const MemberId target = deps_.peers->Successor(node);
       if (target == raft::kNone || node.transferee() != raft::kNone) break;
       LOG_INFO("auto-join is transferring the leadership of a drained member",
                {"transferee-member-id", HexId(target)});

@@ -47,7 +47,7 @@ class TransferPolicy {
   // Called on a follower whose leader knows no priorities. `is_healthy` says that it has no fault
   // and has caught up. Returns true if it must request the leadership for itself.
   bool Claims(TimePoint now, bool is_healthy, const Voters& voters);
-  // Returns how suitable the voter is to follow this leader when it stops.
+  // Returns how suitable the voter is to follow this leader when it stops, fails or is removed.
   static int64_t RankSuccessor(const Voter& voter);
 
  private:

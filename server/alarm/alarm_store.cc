@@ -36,20 +36,22 @@ void Show(MemberId member, AlarmType type, bool raised) {
 
 }  // namespace
 
+// The disk is read without the lock, which the raft loop takes too.
 Status AlarmStore::Load(mvcc::Backend& backend) {
-  absl::MutexLock lock(&mutex_);
-  for (const auto& [type, member] : std::exchange(alarms_, {})) {
-    Show(member, static_cast<AlarmType>(type), false);
-  }
+  std::set<Key> loaded;
   const auto rows = backend.NewIterator(mvcc::Bucket::kAlarm);
   for (; rows->Valid(); rows->Next()) {
     AlarmMember alarm;
     if (!ParseMessage(rows->key(), &alarm)) {
       return absl::DataLossError("cannot parse an alarm record");
     }
-    alarms_.emplace(alarm.alarm(), MemberId(alarm.memberid()));
-    Show(MemberId(alarm.memberid()), alarm.alarm(), true);
+    loaded.emplace(alarm.alarm(), MemberId(alarm.memberid()));
   }
+  absl::MutexLock lock(&mutex_);
+  for (const auto& [type, member] : std::exchange(alarms_, std::move(loaded))) {
+    Show(member, static_cast<AlarmType>(type), false);
+  }
+  for (const auto& [type, member] : alarms_) Show(member, static_cast<AlarmType>(type), true);
   return rows->status();
 }
 

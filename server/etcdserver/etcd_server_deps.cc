@@ -1,5 +1,6 @@
 // The dependencies that the EtcdServer constructor passes to each component.
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <optional>
@@ -54,7 +55,9 @@ PeerView::Deps EtcdServer::PeerViewDeps() {
               [this] {
                 return PeerView::RaftState{raft_.term(), raft_.leader(), raft_.committed()};
               },
-          .on_step = [this] { extensions_.OnPeerViewStep(); }};
+          .on_step = [this] { extensions_.OnPeerViewStep(); },
+          .is_corrupt = [this](MemberId id) { return std::ranges::any_of(state_->alarms().Get(etcdserverpb::CORRUPT), [id](const auto& alarm) { return alarm.memberid() == id.value(); }); },
+          .rank = [this](const PeerFacts& voter) { return extensions_.RankSuccessor(voter); }};
 }
 
 HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {

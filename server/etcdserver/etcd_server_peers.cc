@@ -59,22 +59,19 @@ peer::Report EtcdServer::OwnReport() {
 // it.
 std::optional<MemberId> EtcdServer::FindSuccessor() {
   struct Result {
-    PeerMap voters;
+    MemberId successor;
     Notification done;
   };
   const auto result = std::make_shared<Result>();
   const Duration timeout = std::chrono::milliseconds(config_.election_timeout_ms);
   peer_view_.Refresh(peer::Topic::kReport, timeout, [this, result](const PeerMap&) {
     raft_.Run([this, result](const raft::RawNode& node) {
-      result->voters = VotersAmong(peer_view_.WithProgress(node));
+      result->successor = peer_view_.Successor(node);
       result->done.Notify();
     });
   });
   if (!result->done.WaitFor(config_.request_timeout())) return std::nullopt;
-  const MemberId successor = ChooseSuccessor(result->voters, timeout, [&](MemberId id) {
-    return extensions_.RankSuccessor(result->voters.at(id));
-  });
-  return successor == raft::kNone ? std::nullopt : std::optional(successor);
+  return result->successor == raft::kNone ? std::nullopt : std::optional(result->successor);
 }
 
 }  // namespace kvorum::server

@@ -23,7 +23,7 @@ bool ReportsFailure(const peer::Report& report) {
 Unfit UnfitForAnyRole(const PeerFacts& peer, Duration timeout) {
   if (!peer.responds() || peer.timed_out) return Unfit::kSilent;
   const peer::Report* const report = peer.FreshReport(timeout);
-  if (report && ReportsFailure(*report)) return Unfit::kFaulty;
+  if (peer.corrupt || (report && ReportsFailure(*report))) return Unfit::kFaulty;
   if (!peer.KeepsUp(timeout) || (report && peer.apply_lag >= 2 * timeout)) return Unfit::kLagging;
   return report ? Unfit::kNo : Unfit::kUnknown;
 }
@@ -62,7 +62,7 @@ std::string Explain(Unfit reason, const PeerFacts& peer) {
       }
       [[fallthrough]];
     case Unfit::kFaulty:
-      return "reports the fault " + peer.report->fault;
+      return peer.corrupt ? "has a CORRUPT alarm" : "reports the fault " + peer.report->fault;
     case Unfit::kSilent:
       return "does not respond to the leader";
   }
@@ -91,23 +91,25 @@ Unfit UnfitToVote(const PeerFacts& learner, Duration timeout) {
   return unfit == Unfit::kNo && learner.report->nearly_full ? Unfit::kNearlyFull : unfit;
 }
 
-MemberId ChooseSuccessor(const PeerMap& voters, Duration timeout,
-                         const std::function<int64_t(MemberId)>& rank) {
-  std::tuple<Unfit, int64_t, bool, TimePoint> best;
-  MemberId found;
+std::vector<MemberId> BestSuccessors(const PeerMap& voters, Duration timeout,
+                                     const std::function<int64_t(const PeerFacts&)>& rank,
+                                     std::span<const MemberId> except) {
+  std::tuple<bool, bool, Unfit, int64_t, bool> best;
+  std::vector<MemberId> found;
   for (const auto& [id, voter] : voters) {
-    if (!voter.connected()) continue;
-    // A proxy may hide the report of a healthy voter, so a missing one is left to the rank, as is a
-    // past starvation.
+    if (!voter.responded || std::ranges::find(except, id) != except.end()) continue;
+    // A proxy may hide the report of a healthy voter, and a failing leader cannot wait for a fresh
+    // one. A missing report is therefore left to the rank, as is a past starvation.
     Unfit unfit = UnfitToLead(voter, voters, timeout);
     if (unfit == Unfit::kStarved) unfit = UnfitToLead(voter, voters, timeout, Reach::kQuorum);
     const bool has_slow_disk = voter.report && voter.report->disk_delay >= kSlowTransferSync;
-    const std::tuple order(std::max(unfit, Unfit::kUnknown), -rank(id), has_slow_disk,
-                           *voter.link.active_since);
-    if (found == MemberId(0) || order < best) {
+    const std::tuple order(!voter.connected(), voter.corrupt, std::max(unfit, Unfit::kUnknown),
+                           -rank(voter), has_slow_disk);
+    if (found.empty() || order < best) {
       best = order;
-      found = id;
+      found.clear();
     }
+    if (order == best) found.push_back(id);
   }
   return found;
 }

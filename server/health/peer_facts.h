@@ -6,7 +6,9 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
+#include <vector>
 
 #include "server/peer/handler.h"
 #include "server/peer/link_state.h"
@@ -34,6 +36,7 @@ struct PeerFacts {
   bool responded = false;  // To Raft, within one or two election timeouts.
   Index match;
   Duration log_lag{0};
+  bool corrupt = false;  // It has a CORRUPT alarm, which is replicated and so needs no report.
 
   // These must be fresh for every use, so only the result of PeerView::Refresh has them.
   std::optional<std::string> version;
@@ -65,9 +68,11 @@ Unfit UnfitToLead(const PeerFacts& voter, const PeerMap& voters, Duration timeou
                   Reach reach = Reach::kSameVoters);
 Unfit UnfitToVote(const PeerFacts& learner, Duration timeout);
 
-// Returns the least unfit connected voter, or 0. Ties go to the highest rank, then to a fast disk,
-// and then to the voter that has been connected longest.
-MemberId ChooseSuccessor(const PeerMap& voters, Duration timeout,
-                         const std::function<int64_t(MemberId)>& rank);
+// Returns the voters that are best suited to follow this leader, and equally so. In order of
+// importance, they respond, have no CORRUPT alarm, are the least unfit, have the highest `rank`,
+// and have a fast disk.
+std::vector<MemberId> BestSuccessors(const PeerMap& voters, Duration timeout,
+                                     const std::function<int64_t(const PeerFacts&)>& rank,
+                                     std::span<const MemberId> except = {});
 
 }  // namespace kvorum::server

@@ -23,8 +23,14 @@ TimePoint PeerView::Step(TimePoint now) {
   const PeerMap peers = Current();
   for (const auto& [id, facts] : peers) {
     const bool is_needed = raft.leader == deps_.self ? !facts.is_learner : id == raft.leader;
+    // A fault that has ended, such as "not_ready" after a start, must not count against a
+    // successor.
+    const bool has_fault =
+        raft.leader == deps_.self && is_needed && facts.report && !facts.report->fault.empty();
     // Any failed request is repeated, so that its condition can end.
-    if (is_needed || facts.has_been_polled) Poll(id, Duration::max());
+    if (is_needed || facts.has_been_polled) {
+      Poll(id, has_fault ? deps_.election_timeout : Duration::max());
+    }
   }
   deps_.on_step();
   if (peers.empty()) return now + deps_.election_timeout;
@@ -65,6 +71,7 @@ PeerMap PeerView::Current() {
 
 PeerMap PeerView::WithProgress(const raft::RawNode& node) {
   PeerMap peers = Current();
+  for (auto& [id, facts] : peers) facts.corrupt = deps_.is_corrupt(id);
   const TimePoint now = deps_.clock->Now();
   absl::MutexLock lock(&mutex_);
   for (const auto& [id, progress] : node.GetStatus().progress) {
@@ -76,6 +83,20 @@ PeerMap PeerView::WithProgress(const raft::RawNode& node) {
     facts.log_lag = LagOf(facts.match, now);
   }
   return peers;
+}
+
+MemberId PeerView::Successor(const raft::RawNode& node, const SuccessorNeeds& needs) {
+  PeerMap voters = VotersAmong(WithProgress(node));
+  for (auto& [id, voter] : voters) {
+    if (needs.at_once && voter.match < node.last_index()) voter.log_lag = Duration::max();
+  }
+  const std::vector<MemberId> best =
+      BestSuccessors(voters, deps_.election_timeout, deps_.rank, needs.except);
+  std::vector<MemberId> others;
+  for (const MemberId id : node.config().voters.incoming) {
+    if (std::ranges::find(best, id) == best.end()) others.push_back(id);
+  }
+  return node.BestTransferee(others);
 }
 
 Duration PeerView::LagOf(Index index, TimePoint at) const {

@@ -3,8 +3,9 @@
 // their reports, versions and sizes. It is a job of the `timers` stage.
 //
 // By itself, it requests a report once in each term and connection: a leader from each voter, and a
-// follower from its leader. A component that needs newer facts calls Poll or Refresh, so a healthy
-// cluster exchanges no further reports.
+// follower from its leader. A leader repeats the request while the report has a fault, which may
+// end. A component that needs newer facts calls Poll or Refresh, so a healthy cluster exchanges no
+// further reports.
 //
 // If Raft reaches a peer but those requests keep failing, as behind a proxy that forwards only
 // etcd's paths, it raises ConditionType::kPeerRequestsFailing.
@@ -28,6 +29,7 @@
 #include "server/member.h"
 #include "server/peer/peers.h"
 #include "server/stages/job_stage.h"
+#include "server/stages/successor.h"
 
 namespace kvorum::server {
 
@@ -51,6 +53,8 @@ class PeerView final : public Job {
     std::function<std::vector<MemberInfo>()> members;
     std::function<RaftState()> raft;
     std::function<void()> on_step;  // Called at the end of each Step.
+    std::function<bool(MemberId)> is_corrupt;
+    std::function<int64_t(const PeerFacts&)> rank;  // See Extension::RankSuccessor.
   };
   explicit PeerView(Deps deps) : deps_(std::move(deps)) {}
 
@@ -60,6 +64,10 @@ class PeerView final : public Job {
   PeerMap Current();
   // Like Current, and adds their progress if `node` leads. It must run on the Raft loop.
   PeerMap WithProgress(const raft::RawNode& node);
+  // Returns the voter that should follow `node`, or 0 if it does not lead or no voter responds.
+  // Among the BestSuccessors, Raft's progress decides. It uses the reports at hand, so a caller
+  // that has time calls Refresh first. It must run on the Raft loop.
+  MemberId Successor(const raft::RawNode& node, const SuccessorNeeds& needs = {});
   // Requests the report of a connected peer, unless it is younger than `max_age` or on its way.
   void Poll(MemberId id, Duration max_age);
   // Requests `topic` from all other members, or reports from the connected voters, and waits up to

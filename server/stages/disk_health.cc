@@ -64,13 +64,13 @@ bool DiskStall::HoldsUpCluster(const raft::RawNode& node) const {
   return others > node.config().voters.incoming.size() / 2;
 }
 
-void DiskStall::Tick(raft::RawNode& node, bool confirmed) {
+void DiskStall::Tick(raft::RawNode& node, bool confirmed, const SuccessorChoice& choose) {
   confirmed_ = confirmed;
   const Advice advice = Advance(HoldsUpCluster(node));
   Report();
   node.SetMayCampaign(!stalled() || node.config().IsSingleton());
   if (advice == Advice::kHandOver) {
-    const MemberId target = node.BestTransferee();
+    const MemberId target = choose({});
     LOG_WARN("transferring leadership because WAL writes have stalled",
              {"local-member-id", HexId(node.id())}, {"transferee-member-id", HexId(target)});
     if (target != raft::kNone) node.TransferLeader(target);
@@ -83,35 +83,36 @@ void DiskStall::Tick(raft::RawNode& node, bool confirmed) {
   }
 }
 
-void DiskFullStepDown::Tick(raft::RawNode& node, bool full) {
-  if (!full || node.role() != raft::Role::kLeader) return tried_.clear();
-  // The transferee has an election timeout to take over.
-  if (node.transferee() != raft::kNone) return;
-  const MemberId target = node.BestTransferee(tried_);
-  if (target == raft::kNone) return tried_.clear();
-  if (tried_.empty()) {
-    LOG_WARN("transferring leadership because there is not enough disk space to apply entries",
-             {"local-member-id", HexId(node.id())}, {"transferee-member-id", HexId(target)});
-  }
-  tried_.push_back(target);
-  node.TransferLeader(target);
+LeadershipOffers LeadershipOffers::ForFullDisk() {
+  return LeadershipOffers(Options{
+      .log_message =
+          "transferring leadership because there is not enough disk space to apply entries"});
 }
 
-void BackendStallStepDown::Tick(raft::RawNode& node, bool stalled) {
-  if (!stalled) applied_before_stall_ = node.applied();
-  if (!stalled || node.committed() == applied_before_stall_ || node.role() != raft::Role::kLeader) {
+LeadershipOffers LeadershipOffers::ForStalledBackend(int election_timeout_ticks) {
+  return LeadershipOffers(Options{
+      .log_message = "transferring leadership because the disk of the data directory has stalled",
+      .awaits_entry = true,
+      .pause_ticks = kStallPauseTimeouts * election_timeout_ticks});
+}
+
+void LeadershipOffers::Tick(raft::RawNode& node, bool faulty, const SuccessorChoice& choose) {
+  if (!faulty) applied_before_fault_ = node.applied();
+  const bool idle = options_.awaits_entry && node.committed() == applied_before_fault_;
+  if (!faulty || idle || node.role() != raft::Role::kLeader) {
     ticks_to_wait_ = 0;
     return tried_.clear();
   }
   if (ticks_to_wait_ > 0) --ticks_to_wait_;
+  // The transferee has an election timeout to take over.
   if (ticks_to_wait_ > 0 || node.transferee() != raft::kNone) return;
-  const MemberId target = node.BestTransferee(tried_);
+  const MemberId target = choose({.except = tried_});
   if (target == raft::kNone) {
-    if (!tried_.empty()) ticks_to_wait_ = pause_ticks_;
+    if (!tried_.empty()) ticks_to_wait_ = options_.pause_ticks;
     return tried_.clear();
   }
-  LOG_WARN("transferring leadership because the disk of the data directory has stalled",
-           {"local-member-id", HexId(node.id())}, {"transferee-member-id", HexId(target)});
+  LOG_WARN(options_.log_message, {"local-member-id", HexId(node.id())},
+           {"transferee-member-id", HexId(target)});
   tried_.push_back(target);
   node.TransferLeader(target);
 }

@@ -5,10 +5,12 @@
 // These classes are used only by the raft loop.
 
 #include <cstddef>
+#include <string_view>
 #include <vector>
 
 #include "base/clock.h"
 #include "raft/raft.h"
+#include "server/stages/successor.h"
 
 namespace kvorum::server {
 
@@ -55,7 +57,7 @@ class DiskStall {
   // Handles one tick: transfers leadership or steps down if necessary, and reports the start and
   // end of a stall in the server log. `confirmed` is true while the health monitor reports a stall
   // of the WAL's disk, which it detects even without outstanding writes.
-  void Tick(raft::RawNode& node, bool confirmed);
+  void Tick(raft::RawNode& node, bool confirmed, const SuccessorChoice& choose);
   // Returns true if the stall is confirmed, and Raft waits for an overdue write.
   bool BlocksRaft() const { return confirmed_ && overdue() && (awaited_ > 0 || syncing_commit_); }
 
@@ -83,47 +85,41 @@ class DiskStall {
   int reported_ticks_ = 0;      // Length of the stall that has been logged; 0 if there is none.
 };
 
-// DiskFullStepDown transfers leadership away from a leader whose backend disk is full.
+// LeadershipOffers transfers leadership away from a leader that cannot apply entries, because its
+// disk is full, or its backend disk has stalled while its WAL disk works.
 //
-// Such a member applies nothing: it rejects writes, and its linearizable reads wait. Its WAL keeps
-// working, so the followers would not notice, and all writes in the cluster would stop once the
-// leader reached its limit of unapplied entries. It therefore offers the leadership to each other
-// voter in turn, until one accepts or space is available again. A voter whose disk is also full
-// declines (RaftLoop). No member steps down or is barred from elections, because a cluster in which
-// every disk is full would then have no leader.
+// The heartbeats of such a member continue, so the followers would not notice, and all writes in
+// the cluster would stop once it reached its limit of unapplied entries. It therefore offers the
+// leadership to each other voter in turn, until one accepts or the fault ends. A voter with either
+// fault declines (RaftLoop). No member steps down or is barred from elections, because a cluster in
+// which every disk has the fault would then have no leader.
 //
 // In etcd a full disk exits the process, and another member takes over.
-class DiskFullStepDown {
+class LeadershipOffers {
  public:
-  // Handles one tick. `full` is true if the store cannot accept writes for lack of disk space.
-  void Tick(raft::RawNode& node, bool full);
+  static constexpr int kStallPauseTimeouts = 30;
+
+  static LeadershipOffers ForFullDisk();
+  // A stalled backend still applies entries until its memtables are full, and each offer delays
+  // writes by up to an election timeout. The leader therefore makes no offer until the backend has
+  // an entry to write, and pauses after a round in which all voters have declined.
+  static LeadershipOffers ForStalledBackend(int election_timeout_ticks);
+
+  // Handles one tick. `faulty` is true while the fault lasts.
+  void Tick(raft::RawNode& node, bool faulty, const SuccessorChoice& choose);
 
  private:
-  std::vector<MemberId> tried_;  // Voters already tried. Cleared once all have been tried.
-};
+  struct Options {
+    std::string_view log_message;
+    bool awaits_entry = false;
+    int pause_ticks = 0;
+  };
+  explicit LeadershipOffers(const Options& options) : options_(options) {}
 
-// BackendStallStepDown transfers leadership away from a leader whose backend disk has stalled while
-// its WAL disk works.
-//
-// Such a member applies entries until its memtables are full, and then serves nothing, although
-// its heartbeats continue. As with a full disk, it offers the leadership to each voter in turn, and
-// a voter with the same fault declines. Each offer delays writes by up to an election timeout, so
-// the leader pauses after a round in which all have declined.
-class BackendStallStepDown {
- public:
-  static constexpr int kPauseTimeouts = 30;
-
-  explicit BackendStallStepDown(int election_timeout_ticks)
-      : pause_ticks_(kPauseTimeouts * election_timeout_ticks) {}
-
-  // Handles one tick. It makes no offer until the stalled backend has an entry to write.
-  void Tick(raft::RawNode& node, bool stalled);
-
- private:
-  const int pause_ticks_;
+  const Options options_;
   int ticks_to_wait_ = 0;
-  Index applied_before_stall_;
-  std::vector<MemberId> tried_;
+  Index applied_before_fault_;
+  std::vector<MemberId> tried_;  // The voters that have received an offer in this round.
 };
 
 }  // namespace kvorum::server

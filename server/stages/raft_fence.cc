@@ -19,12 +19,12 @@ void RaftFence::Filter(std::vector<raft::Message>* messages) const {
   });
 }
 
-void RaftFence::Enforce(raft::RawNode& node) const {
+void RaftFence::Enforce(raft::RawNode& node, const SuccessorChoice& choose) const {
   if (!raised()) return;
   node.SetMayCampaign(node.config().IsSingleton());
   if (node.role() != raft::Role::kLeader) return;
   // A successor that is up to date starts its election at once. Otherwise a follower times out.
-  const MemberId successor = node.BestTransferee();
+  const MemberId successor = choose({.at_once = true});
   if (successor != raft::kNone) node.TransferLeader(successor);
   node.StepDown();
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "raft/raft.h"
+#include "server/stages/successor.h"
 
 namespace kvorum::server {
 
@@ -27,7 +28,7 @@ class RaftFence {
   void Filter(std::vector<raft::Message>* messages) const;
   // Gives up the leadership and prevents campaigns. The only voter remains the leader, so that it
   // applies its committed entries and serves reads.
-  void Enforce(raft::RawNode& node) const;
+  void Enforce(raft::RawNode& node, const SuccessorChoice& choose) const;
 
  private:
   std::atomic<bool> raised_ = false;

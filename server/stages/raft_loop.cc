@@ -190,7 +190,7 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
   if (ticked) CheckDisks();  // After the events, which report completed writes.
   CampaignIfSoleVoter();
-  fence_.Enforce(node_);       // After the disk policies, which may allow campaigns.
+  fence_.Enforce(node_, output_.successor);  // After the disk policies, which may allow campaigns.
   held_.GiveUpDeposed(node_);  // After the events, because one may have deposed this leader.
   ProposeHeld();
   RequestReadIndex(now);
@@ -247,9 +247,9 @@ void RaftLoop::CheckDisks() {
     wal_stalled_ = conditions->Has(ConditionType::kDiskStalled, "wal");
     backend_stalled_ = !wal_stalled_ && conditions->HasAny(ConditionType::kDiskStalled);
   }
-  disk_stall_.Tick(node_, wal_stalled_);
-  disk_full_.Tick(node_, output_.disk_full());
-  backend_stall_.Tick(node_, backend_stalled_);
+  disk_stall_.Tick(node_, wal_stalled_, output_.successor);
+  disk_full_.Tick(node_, output_.disk_full(), output_.successor);
+  backend_stall_.Tick(node_, backend_stalled_, output_.successor);
   blocked_.store(apply_stall_.Tick(node_, disk_stall_.BlocksRaft(), backend_stalled_,
                                    [this] { return output_.peer_serves(node_.leader()); }));
   if (apply_stall_.WantsProbe() && node_.leader() != raft::kNone && node_.leader() != id_) {

@@ -98,6 +98,8 @@ class RaftLoop : public Stage {
     std::function<void(raft::LogRead)> read_log;
     // Called when this member gains or loses the leadership.
     std::function<void(bool is_leader)> on_leadership;
+    // Chooses the next leader when a fault of its disk makes this member give up the leadership.
+    SuccessorChoice successor = {};
     // Returns the error for a request that started at `began` and timed out.
     std::function<Error(TimePoint began)> timeout_reason;
   };
@@ -240,8 +242,9 @@ class RaftLoop : public Stage {
   WalStage::Append deferred_;
   raft::EntryId last_ack_;  // The term and index of the latest append response that accepted.
   DiskStall disk_stall_;
-  DiskFullStepDown disk_full_;
-  BackendStallStepDown backend_stall_{options_.election_timeout_ticks};
+  LeadershipOffers disk_full_ = LeadershipOffers::ForFullDisk();
+  LeadershipOffers backend_stall_ =
+      LeadershipOffers::ForStalledBackend(options_.election_timeout_ticks);
   ApplyStall apply_stall_{options_.election_timeout_ticks};
   // The health monitor's verdicts, as of the last tick.
   bool wal_stalled_ = false;

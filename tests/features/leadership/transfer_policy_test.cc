@@ -176,10 +176,7 @@ TEST_F(TransferPolicyTest, PriorityZeroLetsEtcdSeeThatItsTransferHasSucceeded) {
 TEST_F(TransferPolicyTest, AStoppingLeaderPrefersAHighPriorityUnlessItIsIll) {
   const auto prefers_second = [this] {
     Lead(1s);
-    voters_[kSecond].link.active_since = now_;  // It loses a tie.
-    return kSecond == server::ChooseSuccessor(voters_, 1s, [this](MemberId id) {
-             return TransferPolicy::RankSuccessor(voters_[id]);
-           });
+    return server::BestSuccessors(voters_, 1s, TransferPolicy::RankSuccessor) == std::vector{kSecond};
   };
   SetPriorities(2, 1, 0);
   EXPECT_TRUE(prefers_second());
@@ -207,6 +204,17 @@ TEST_F(TransferPolicyTest, AStoppingLeaderPrefersAHighPriorityUnlessItIsIll) {
   SetPriorities(1, 1, 0);
   voters_[kSecond].report.reset();
   EXPECT_TRUE(prefers_second());
+}
+
+TEST_F(TransferPolicyTest, ACorruptAlarmCountsAgainstAVoterThatCannotReportIt) {
+  SetPriorities(0, 1, 0);
+  voters_[kSecond].lacks_reports = true;
+  voters_[kSecond].corrupt = true;
+  EXPECT_EQ(Lead(), kNever);
+  EXPECT_EQ(decision_.obstacle, "has a CORRUPT alarm");
+  voters_[kThird].report->fault = "disk_failing";
+  EXPECT_THAT(server::BestSuccessors(voters_, 1s, TransferPolicy::RankSuccessor),
+              testing::ElementsAre(kThird));
 }
 
 TEST_F(TransferPolicyTest, PriorityZeroWaitsForOneRepetitionOfAFailedRequest) {

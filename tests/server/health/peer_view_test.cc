@@ -105,6 +105,15 @@ TEST_F(PeerViewTest, TheConditionEndsWithTheTermTheConnectionOrTheMembership) {
   EXPECT_FALSE(IsRaised());
 }
 
+TEST_F(PeerViewTest, ALeaderPollsAVoterUntilItsFaultHasEnded) {
+  response_ = Report{.id = kVoter, .fault = "not_ready"};
+  EXPECT_EQ(PollFor(1).report.value().fault, "not_ready");
+  response_ = Report{.id = kVoter};
+  EXPECT_EQ(PollFor(1).report.value().fault, "");
+  PollFor(5);
+  EXPECT_EQ(requests_, 2);
+}
+
 TEST_F(PeerViewTest, AFollowerPollsOnlyTheLeaderAndOnlyUntilItReports) {
   leader_ = MemberId(0);
   EXPECT_FALSE(PollFor(1).has_been_polled);

@@ -257,7 +257,7 @@ TEST_F(DiskStallTest, WritesContinueBetweenOffersIfEveryBackendHasStalled) {
   cluster_->StepFor(ElectionTimeout() / 4);
   EXPECT_TRUE(put->done());
   ReportStall(Other(1), "data", /*stalled=*/false);
-  ExpectTakeoverWithin((BackendStallStepDown::kPauseTimeouts + 3) * ElectionTimeout());
+  ExpectTakeoverWithin((LeadershipOffers::kStallPauseTimeouts + 3) * ElectionTimeout());
 }
 
 TEST_F(DiskStallTest, IdleLeaderKeepsItsLeadershipUntilAWriteStalls) {
