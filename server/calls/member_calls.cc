@@ -15,6 +15,7 @@ namespace {
 
 // A learner can be promoted once its match index reaches this fraction of the leader's.
 constexpr double kReadyFraction = 0.9;
+constexpr Duration kSuccessorPollInterval = std::chrono::milliseconds(10);
 
 metrics::Counter& promotions_total = metrics::Default().AddCounter(
     "etcd_server_learner_promote_successes",
@@ -260,15 +261,100 @@ void MemberCalls::Propose(const MemberChange& change, TimePoint deadline, Propos
   ProposalGate* const gate = deps_.extensions->gate();
   const ConfChangeProposal queued{
       .change = proposal, .deadline = deadline, .expected_voters = change.expected_voters};
-  if (gate == nullptr) return deps_.raft->ProposeConfChange(queued);
+  if (gate == nullptr) return Submit(queued);
   gate->OnPropose(proposal, caller, deadline, [this, queued](Error error) {
     if (error == Error::kOk) {
-      deps_.raft->ProposeConfChange(queued);
+      Submit(queued);
     } else {
       deps_.wait_list->Fail(queued.change.id(), error);
     }
     return error == Error::kOk;
   });
+}
+
+void MemberCalls::Submit(const ConfChangeProposal& proposal) {
+  // A change that rests on this leader's view of the voters must not reach another leader.
+  if (!RemovesLeader(proposal.change) || !proposal.expected_voters.empty()) {
+    return deps_.raft->ProposeConfChange(proposal);
+  }
+  ResignThen(proposal.deadline, [this, proposal] {
+    // The transfer may have failed because a voter has died since the first check.
+    const Error error = MayRemove(deps_.membership->self());
+    if (error != Error::kOk) return deps_.wait_list->Fail(proposal.change.id(), error);
+    deps_.raft->ProposeConfChange(proposal);
+  });
+}
+
+// ---- The removal of the leader ----
+
+Duration MemberCalls::ElectionTimeout() const {
+  return std::chrono::milliseconds(deps_.config->election_timeout_ms);
+}
+
+bool MemberCalls::RemovesLeader(const raftpb::ConfChange& change) const {
+  return change.type() == raftpb::ConfChangeRemoveNode &&
+         MemberId(change.node_id()) == deps_.membership->self() && deps_.raft->is_leader();
+}
+
+void MemberCalls::ResignThen(TimePoint deadline, std::function<void()> propose) {
+  const Duration left = deadline - deps_.clock->Now();
+  if (left <= Duration::zero()) return;
+  // Only one removal is held, which bounds the memory. Another can only be its duplicate.
+  if (resigning_.exchange(true)) return propose();
+  const Resignation resignation{.propose = std::move(propose), .deadline = deadline};
+  // A voter that has just frozen still appears healthy, so only a new request reveals it. The wait
+  // for that voter must leave time for the rest.
+  deps_.peer_view->Refresh(
+      peer::Topic::kReport, std::min(ElectionTimeout(), left / 4),
+      [this, resignation](const PeerMap&) {
+        deps_.raft->Run([this, resignation](raft::RawNode& node) { Resign(node, resignation); });
+      });
+}
+
+void MemberCalls::Resign(raft::RawNode& node, Resignation resignation) {
+  const TimePoint now = deps_.clock->Now();
+  // The transfer and the election may each take an election timeout.
+  resignation.give_up_at = now + 2 * ElectionTimeout();
+  resignation.last_index = node.last_index();
+  const MemberId target = deps_.peer_view->Successor(node);
+  if (target != raft::kNone && node.transferee() == raft::kNone && now < resignation.deadline) {
+    LOG_INFO("transferring leadership before the removal of this member",
+             {"local-member-id", HexId(node.id())}, {"transferee-member-id", HexId(target)});
+    // This keeps the successor from returning the leadership to a member that it prefers.
+    deps_.extensions->OnTransferRequested(target, node.term());
+    node.TransferLeader(target);
+  }
+  AwaitSuccessor(node, resignation);
+}
+
+void MemberCalls::AwaitSuccessor(const raft::RawNode& node, const Resignation& resignation) {
+  if (deps_.delayed->closed()) return;
+  const TimePoint now = deps_.clock->Now();
+  const bool still_leads = node.role() == raft::Role::kLeader && node.transferee() == raft::kNone;
+  if (still_leads || now >= std::min(resignation.give_up_at, resignation.deadline) ||
+      SuccessorIsReady(node, resignation.last_index)) {
+    resigning_ = false;
+    if (now < resignation.deadline) resignation.propose();
+    return;
+  }
+  deps_.delayed->After(kSuccessorPollInterval, [this, resignation] {
+    deps_.raft->Run(
+        [this, resignation](const raft::RawNode& later) { AwaitSuccessor(later, resignation); });
+  });
+}
+
+// A new leader silently drops membership changes until it has applied the entries of earlier terms.
+// This member must also keep up with it, or it would be disconnected before it learns of the
+// commit, and its client would get no result.
+bool MemberCalls::SuccessorIsReady(const raft::RawNode& node, Index last_index) const {
+  const MemberId leader = node.leader();
+  if (leader == raft::kNone || leader == node.id()) return false;
+  if (std::min(node.applied(), node.stable_index()) <= last_index) return false;
+  const PeerFacts facts = deps_.peer_view->Current()[leader];
+  // Without a report, as from etcd, this member's own progress is the only evidence.
+  if (facts.report ? facts.report->applied > last_index : facts.has_been_polled) return true;
+  deps_.peer_view->Poll(leader, Duration::zero());
+  return false;
 }
 
 }  // namespace kvorum::server

@@ -3,9 +3,14 @@
 // quorum, proposed as a ConfChange, and finally accepted or rejected when it is applied. Only the
 // leader knows whether a learner has caught up, so other members forward promotions to it.
 //
+// A leader that removed itself would take the writes in flight with it. It therefore holds its
+// removal, whichever member has proposed it, transfers the leadership, and forwards the removal to
+// its successor. If the transfer fails, it proposes the removal itself.
+//
 // Thread-safe. Follows etcd server/etcdserver/server.go AddMember, RemoveMember, UpdateMember,
 // PromoteMember.
 
+#include <atomic>
 #include <functional>
 #include <string>
 #include <utility>
@@ -14,10 +19,12 @@
 #include "proto/raft.pb.h"
 #include "server/config.h"
 #include "server/extension/extensions.h"
+#include "server/health/peer_view.h"
 #include "server/membership/membership.h"
 #include "server/membership/strict_reconfig.h"
 #include "server/peer/peers.h"
 #include "server/server.h"
+#include "server/stages/delayed_calls.h"
 #include "server/stages/raft_loop.h"
 #include "server/wait/request_id.h"
 #include "server/wait/wait_list.h"
@@ -40,13 +47,29 @@ class MemberCalls {
     std::function<void(TimePoint deadline, Waiter* waiter)> wait_read_index;
     Peers* peers = nullptr;  // Null if there are no peers.
     const Extensions* extensions = nullptr;
+    PeerView* peer_view = nullptr;
+    DelayedCalls* delayed = nullptr;
   };
   explicit MemberCalls(Deps deps) : deps_(std::move(deps)) {}
 
   // See Server::ChangeMember.
   void Change(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter);
+  // Returns true if `change` removes this member while it leads.
+  bool RemovesLeader(const raftpb::ConfChange& change) const;
+  // Transfers the leadership, and calls `propose` on any thread once the successor accepts
+  // membership changes or the transfer has failed. It is never called if `deadline` passes or the
+  // member stops first.
+  void ResignThen(TimePoint deadline, std::function<void()> propose);
 
  private:
+  struct Resignation {
+    std::function<void()> propose;
+    TimePoint deadline;
+    // These are set when the transfer begins.
+    TimePoint give_up_at;
+    Index last_index;
+  };
+
   ReconfigView View() const;
   Error MayAdd(const MemberChange& change) const;
   Error MayBeReachedBy(const MemberChange& change) const;
@@ -58,8 +81,14 @@ class MemberCalls {
   void RunOnRaft(ProposalWaiter* waiter, std::function<void(raft::RawNode&)> work);
   void PassOnPromotion(const MemberChange& change, ProposalWaiter* waiter);
   void Propose(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter);
+  void Submit(const ConfChangeProposal& proposal);
+  void Resign(raft::RawNode& node, Resignation resignation);
+  void AwaitSuccessor(const raft::RawNode& node, const Resignation& resignation);
+  bool SuccessorIsReady(const raft::RawNode& node, Index last_index) const;
+  Duration ElectionTimeout() const;
 
   const Deps deps_;
+  std::atomic<bool> resigning_ = false;
 };
 
 }  // namespace kvorum::server

@@ -1,5 +1,6 @@
 #include "server/calls/peer_service.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/log/log.h"
@@ -14,6 +15,7 @@
 #include "server/auth/forwarded_credential.h"
 #include "server/bootstrap/forced_snapshot.h"
 #include "server/caller.h"
+#include "server/calls/member_calls.h"
 #include "server/exit_on_corruption.h"
 #include "server/metrics.h"
 #include "server/snapshot/check_received_database.h"
@@ -282,6 +284,12 @@ void PeerService::NormalizeMemberChange(LogEntry* entry) const {
   }
 }
 
+bool PeerService::RemovesLeader(const LogEntry& entry) const {
+  if (entry.type != EntryType::kConfChange) return false;
+  raftpb::ConfChange change;
+  return ParseLeniently(entry.data.view(), &change) && deps_.members->RemovesLeader(change);
+}
+
 bool PeerService::Receive(raft::Message message) {
   if (deps_.directories->IgnoresMessagesOf(message.from)) return true;
   // A forced snapshot cannot remove members that this one never knew. Raft's response would tell
@@ -297,6 +305,10 @@ bool PeerService::Receive(raft::Message message) {
       if (NormalizeForwarded(message.from, &entry)) message.entries.push_back(std::move(entry));
     }
     if (message.entries.empty()) return true;
+    if (std::ranges::any_of(message.entries, [this](const auto& e) { return RemovesLeader(e); })) {
+      deps_.members->ResignThen(Deadline(), [this, message] { deps_.raft->Receive(message); });
+      return true;
+    }
   }
   return deps_.raft->Receive(std::move(message));
 }

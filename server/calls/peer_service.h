@@ -39,6 +39,7 @@
 
 namespace kvorum::server {
 
+class MemberCalls;
 class ReplicatedState;
 
 class PeerService final : public peer::Handler {
@@ -57,6 +58,7 @@ class PeerService final : public peer::Handler {
     Peers* peers = nullptr;
     Server* server = nullptr;
     LeaseCalls* leases = nullptr;
+    MemberCalls* members = nullptr;
     LeaderTransfers* transfers = nullptr;
     const DigestRecorder* digests = nullptr;
     Conditions* conditions = nullptr;
@@ -132,6 +134,7 @@ class PeerService final : public peer::Handler {
   // Normalizes a forwarded proposal. Returns false if etcd would still apply it differently.
   bool NormalizeForwarded(MemberId from, LogEntry* entry) const;
   void NormalizeMemberChange(LogEntry* entry) const;
+  bool RemovesLeader(const LogEntry& entry) const;
   void AddPeer(const MemberInfo& member) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   TimePoint Deadline() const { return deps_.clock->Now() + deps_.config->request_timeout(); }

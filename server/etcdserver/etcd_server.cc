@@ -292,7 +292,8 @@ RaftLoop::Output EtcdServer::RaftOutput() {
             if (!leads) state_->lessor().Demote();
             if (leads) timeout_reason->OnElected(deps_.clock->Now());
           },
-      .successor = [this](const SuccessorNeeds& needs) { return peer_view_.Successor(raft_.node(), needs); },
+      .successor =
+          [this](const SuccessorNeeds& needs) { return peer_view_.Successor(raft_.node(), needs); },
       .timeout_reason = [timeout_reason](TimePoint began) { return timeout_reason->Of(began); },
   };
 }

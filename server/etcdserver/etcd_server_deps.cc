@@ -56,7 +56,12 @@ PeerView::Deps EtcdServer::PeerViewDeps() {
                 return PeerView::RaftState{raft_.term(), raft_.leader(), raft_.committed()};
               },
           .on_step = [this] { extensions_.OnPeerViewStep(); },
-          .is_corrupt = [this](MemberId id) { return std::ranges::any_of(state_->alarms().Get(etcdserverpb::CORRUPT), [id](const auto& alarm) { return alarm.memberid() == id.value(); }); },
+          .is_corrupt =
+              [this](MemberId id) {
+                return std::ranges::any_of(
+                    state_->alarms().Get(etcdserverpb::CORRUPT),
+                    [id](const auto& alarm) { return alarm.memberid() == id.value(); });
+              },
           .rank = [this](const PeerFacts& voter) { return extensions_.RankSuccessor(voter); }};
 }
 
@@ -130,7 +135,9 @@ MemberCalls::Deps EtcdServer::MemberCallsDeps() {
           .wait_read_index = [this](TimePoint deadline,
                                     Waiter* waiter) { ReadIndex(deadline, waiter); },
           .peers = deps_.peers,
-          .extensions = &extensions_};
+          .extensions = &extensions_,
+          .peer_view = &peer_view_,
+          .delayed = &delayed_};
 }
 
 PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
@@ -146,6 +153,7 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
           .peers = deps_.peers,
           .server = this,
           .leases = &leases_,
+          .members = &members_,
           .transfers = &transfers_,
           .digests = &digests_,
           .conditions = &conditions_,

@@ -44,9 +44,9 @@ class Extension {
   virtual Index FirstNeededEntry() const { return Index(UINT64_MAX); }
   // Like Server::ProbeDisks, for the extension's own disks. It appends to `suspected`.
   virtual void ProbeDisks(Duration /*max_age*/, std::vector<Condition>* /*suspected*/) {}
-  // A client or the shutdown is about to transfer this member's leadership of `term` to `target`.
+  // A client, a removal or the shutdown is about to transfer the leadership of `term` to `target`.
   virtual void OnTransferRequested(MemberId /*target*/, Term /*term*/) {}
-  // Among equally fit voters, a stopping leader chooses one with the highest rank.
+  // Among equally fit voters, a leader chooses the successor with the highest rank.
   virtual int64_t RankSuccessor(const PeerFacts& /*voter*/) const { return 0; }
   // Completes what this member reports to a peer.
   virtual void AddToReport(peer::Report*) const {}

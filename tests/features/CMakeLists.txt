@@ -21,8 +21,11 @@ kvorum_test(join_test PROGRAM features_tests
     TotalLossTest.*AfterAnyCrash
     BackupJoinerTest.*SurvivesACrashAtEveryStep)
 kvorum_test(leadership_test PROGRAM features_tests
-  SOURCES leadership/starvation_policy_test.cc leadership/transfer_policy_test.cc
-  DEPS kvorum_features)
+  SOURCES
+    leadership/starvation_policy_test.cc
+    leadership/successor_test.cc
+    leadership/transfer_policy_test.cc
+  DEPS kvorum_features kvorum_testing)
 kvorum_test(activity_test SOURCES activity/sample_test.cc DEPS kvorum_features LABELS unit threads)
 # tests/compat/kvorumctl runs both services in real clusters.
 kvorum_test(relay_test PROGRAM features_tests

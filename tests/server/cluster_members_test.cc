@@ -213,6 +213,10 @@ TEST_F(RemovalTest, ALeaderRemovesItself) {
 }
 
 TEST_F(RemovalTest, RemovedLeaderRejectsAPromotionUntilItExits) {
+  // The transfer fails, so the member still leads when it is removed.
+  cluster_.network.lose = [](const raft::Message& message) {
+    return message.type == raft::MessageType::kTimeoutNow;
+  };
   ASSERT_EQ(Remove(leader_, leader_), Error::kOk);
   EXPECT_EQ(cluster_.Change(leader_, {.kind = Kind::kPromote, .id = ids_[a_], .peer_urls = {}}),
             Error::kNoLeader);

@@ -37,12 +37,13 @@ struct QuietWorld {
   Workload workload{&cluster, &history};
 };
 
-// Returns once the leader has exited, and before the others know that its removal is committed.
+// Returns once the leader has exited, and before the others know that its removal is committed. The
+// leader proposes it after one second, when its transfer has failed.
 void RemoveLeaderUnnoticed(QuietWorld& world, Node& leader) {
   for (Node* const node : world.cluster.ActiveNodes()) {
     if (node == &leader) continue;
-    node->PauseThread("wal", 200ms);
-    world.scheduler.world().After(100ms, "cut", [&world, &leader, node] {
+    world.scheduler.world().After(600ms, "pause", [node] { node->PauseThread("wal", 800ms); });
+    world.scheduler.world().After(1300ms, "cut", [&world, &leader, node] {
       world.cluster.network().Cut(leader.number(), node->number(), 1h);
     });
   }
@@ -66,10 +67,14 @@ TEST(SimulatedClusterTest, AJoinerHelpsToElectTheSuccessorOfARemovedLeader) {
     const std::vector<Node*> founders = cluster.ActiveNodes();
     const auto leader = std::ranges::find_if(founders, &Node::leads);
     ASSERT_NE(leader, founders.end());
+    // A voter declines the leadership until it has applied the addition.
+    for (Node* const node : founders) {
+      if (node != *leader) node->PauseThread("apply", 1500ms);
+    }
     etcdserverpb::MemberAddRequest request;
     request.add_peerurls(Network::PeerUrl(joiner.number()));
     etcdserverpb::MemberAddResponse response;
-    ASSERT_EQ(world.workload.CallAsRoot(0, request, &response), absl::OkStatus());
+    ASSERT_EQ(world.workload.CallAsRoot((*leader)->number(), request, &response), absl::OkStatus());
     world.scheduler.Sleep(1s);
 
     RemoveLeaderUnnoticed(world, **leader);

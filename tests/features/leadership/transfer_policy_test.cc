@@ -176,7 +176,8 @@ TEST_F(TransferPolicyTest, PriorityZeroLetsEtcdSeeThatItsTransferHasSucceeded) {
 TEST_F(TransferPolicyTest, AStoppingLeaderPrefersAHighPriorityUnlessItIsIll) {
   const auto prefers_second = [this] {
     Lead(1s);
-    return server::BestSuccessors(voters_, 1s, TransferPolicy::RankSuccessor) == std::vector{kSecond};
+    return server::BestSuccessors(voters_, 1s, TransferPolicy::RankSuccessor) ==
+           std::vector{kSecond};
   };
   SetPriorities(2, 1, 0);
   EXPECT_TRUE(prefers_second());
