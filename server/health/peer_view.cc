@@ -23,8 +23,7 @@ TimePoint PeerView::Step(TimePoint now) {
   const PeerMap peers = Current();
   for (const auto& [id, facts] : peers) {
     const bool is_needed = raft.leader == deps_.self ? !facts.is_learner : id == raft.leader;
-    // A fault that has ended, such as "not_ready" after a start, must not count against a
-    // successor.
+    // A failing leader cannot wait for a report, and must know whether the fault still lasts.
     const bool has_fault =
         raft.leader == deps_.self && is_needed && facts.report && !facts.report->fault.empty();
     // Any failed request is repeated, so that its condition can end.

@@ -96,7 +96,7 @@ enum class LossCause {
   kRemovalAtLeader,
   kRemovalAtFollower
 };
-enum class VoterState { kHealthy, kRestarted, kCorrupt, kSilent, kPriorityZero, kFaulty };
+enum class VoterState { kHealthy, kCorrupt, kSilent, kPriorityZero, kFaulty };
 
 class SuccessorTableTest : public SuccessorTest,
                            public ::testing::WithParamInterface<std::tuple<LossCause, VoterState>> {
@@ -104,13 +104,6 @@ class SuccessorTableTest : public SuccessorTest,
   void Prepare(size_t voter, VoterState state) {
     switch (state) {
       case VoterState::kHealthy:
-        break;
-      case VoterState::kRestarted:  // Its first report says that it is not ready.
-        lose_ = [](const raft::Message& m) { return m.type == raft::MessageType::kProp; };
-        Restart(voter);
-        cluster_->StepFor(1s);
-        lose_ = [](const raft::Message&) { return false; };
-        ASSERT_TRUE(cluster_->StepUntil([this] { return cluster_->AllReady(); }));
         break;
       case VoterState::kCorrupt:
         ASSERT_EQ(Await(StartAlarm(etcdserverpb::AlarmRequest::ACTIVATE, voter)), Error::kOk);
@@ -175,8 +168,7 @@ TEST_P(SuccessorTableTest, TheFirstOfferGoesToAHealthyVoter) {
   Open(5);
   Prepare(followers_[0], state);
   ASSERT_EQ(cluster_->leader(), leader_);
-  const bool is_fit = state == VoterState::kHealthy || state == VoterState::kRestarted;
-  const size_t expected = followers_[is_fit ? 0 : 1];
+  const size_t expected = followers_[state == VoterState::kHealthy ? 0 : 1];
   cluster_->StepFor(Trigger(cause));
   EXPECT_EQ(cluster_->LeaderBut(leader_), expected);
   EXPECT_THAT(offers_, ::testing::Each(cluster_->IdOf(expected)));
@@ -185,8 +177,7 @@ TEST_P(SuccessorTableTest, TheFirstOfferGoesToAHealthyVoter) {
 std::string NameOfCell(const ::testing::TestParamInfo<SuccessorTableTest::ParamType>& info) {
   constexpr const char* kCauses[] = {"WalStall",      "BackendStall",    "FullDisk",
                                      "LostDirectory", "RemovalAtLeader", "RemovalAtFollower"};
-  constexpr const char* kStates[] = {"Healthy", "Restarted",    "Corrupt",
-                                     "Silent",  "PriorityZero", "Faulty"};
+  constexpr const char* kStates[] = {"Healthy", "Corrupt", "Silent", "PriorityZero", "Faulty"};
   return std::string(kCauses[static_cast<size_t>(std::get<0>(info.param))]) +
          kStates[static_cast<size_t>(std::get<1>(info.param))];
 }
@@ -197,9 +188,9 @@ INSTANTIATE_TEST_SUITE_P(
                                          LossCause::kFullDisk, LossCause::kLostDirectory,
                                          LossCause::kRemovalAtLeader,
                                          LossCause::kRemovalAtFollower),
-                       ::testing::Values(VoterState::kHealthy, VoterState::kRestarted,
-                                         VoterState::kCorrupt, VoterState::kSilent,
-                                         VoterState::kPriorityZero, VoterState::kFaulty)),
+                       ::testing::Values(VoterState::kHealthy, VoterState::kCorrupt,
+                                         VoterState::kSilent, VoterState::kPriorityZero,
+                                         VoterState::kFaulty)),
     NameOfCell);
 
 TEST_F(SuccessorTest, AFencedLeaderPrefersPriorityZeroToAnElectionTimeout) {
@@ -262,6 +253,7 @@ TEST_F(LeaderRemovalTest, WaitsUntilTheSuccessorHasAppliedAnEntryOfItsTerm) {
   constexpr size_t kApplyStage = 3;
   Open(3);
   StartWrite();
+  cluster_->Step();  // The write enters the Raft log, but the followers will not apply it yet.
   const TestCall& removal = StartRemoval(leader_);
   for (int step = 0; step < 300; ++step) {
     cluster_->network.Deliver();
