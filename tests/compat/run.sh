@@ -14,6 +14,7 @@
 # "accidents" and its flags: the full form of the accident suite, or for instance accidents -first 17 -trials 1.
 # "backup-accidents" and the same flags: the full form of the accidents of the continuous backup.
 # "procedures": the runbooks of etcd's operators on etcd and on kvorum, or for instance procedures -run Procedures/restore.
+# "faults" and its flags: the matrix of faults and clients on etcd and on kvorum, or for instance faults -run Faults/full-disk.
 # "helm": all tests of the Helm chart, with the image $KVORUM_IMAGE on a one-node Kubernetes.
 # "kubeadm": the procedures of docs/kubeadm.md on real nodes, with the image $KVORUM_KUBEADM_IMAGE.
 # Tests of etcd's that set failpoints run if $KVORUM_FAILPOINT_BIN names a server that has them.
@@ -213,6 +214,12 @@ elif [[ ${1:-} == backup-accidents ]]; then
 elif [[ ${1:-} == procedures ]]; then
   ((EUID == 0)) || fail "the procedure suite requires root"
   go_tests -run TestProcedures ./accidents "${@:2}"
+elif [[ ${1:-} == faults ]]; then
+  ((EUID == 0)) || fail "the matrix of faults and clients requires root"
+  report=$root/build/faults/report.md
+  rm -f "$report"
+  go_tests -timeout 0 -run TestFaults ./accidents -matrix -at-once 2 "${@:2}"
+  if [[ -f $report ]]; then cat "$report"; fi
 elif [[ ${1:-} == helm ]]; then
   helm_tests
 elif [[ ${1:-} == kubeadm ]]; then

@@ -5,7 +5,8 @@
 // This file draws the trials. The files *_accidents_test.go hold the accidents and their repairs,
 // and the files check_*_test.go hold the checkers with their unit tests. The files
 // backup_*_test.go hold a second set of trials, for the continuous backup, and the files
-// procedure_*_test.go a third, which replays the runbooks of etcd's operators.
+// procedure_*_test.go a third, which replays the runbooks of etcd's operators. The files
+// matrix_*_test.go measure how long each fault leaves each kind of client without service.
 package accidents
 
 import (

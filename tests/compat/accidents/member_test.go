@@ -14,6 +14,7 @@ import (
 
 	"kvorum/tests/compat/accidents/volumes"
 	"kvorum/tests/compat/cluster/netns"
+	"kvorum/tests/compat/slowdisk"
 )
 
 // disk is a mount point of a host, and the volume that belongs there.
@@ -50,6 +51,8 @@ type member struct {
 	extraFlags []string // They override the flags that all members share.
 	extraEnv   []string
 	launcher   []string // A command that executes the server, for example as another user.
+	// syncs delays the syncs of the server, if it is set.
+	syncs *slowdisk.Disk
 
 	mayFound bool // The flags allow the member to found a cluster.
 	process  *os.Process

@@ -51,7 +51,12 @@ func (tr *trial) empty(m *member) {
 // removeMember removes the member with this peer URL, if there is one.
 func (tr *trial) removeMember(m *member) {
 	tr.Helper()
-	cluster := tr.others(m)[0].cluster()
+	tr.removeMemberVia(tr.others(m)[0], m)
+}
+
+func (tr *trial) removeMemberVia(via, m *member) {
+	tr.Helper()
+	cluster := via.cluster()
 	tr.await("the removal of "+m.name, func() error {
 		list, err := call(cluster.MemberList, &pb.MemberListRequest{Linearizable: true})
 		for _, listed := range list.GetMembers() {

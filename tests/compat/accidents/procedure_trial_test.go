@@ -67,11 +67,16 @@ type procedureTrial struct {
 	discarded map[string]bool
 }
 
-func runProcedure(t *testing.T, number int, p procedure, s subject, rules alerts.Rules) {
-	pt := &procedureTrial{subject: s, rules: rules, flags: p.flags, discarded: map[string]bool{}, trial: &trial{
+// newProcedureTrial returns a trial that has no members yet.
+func newProcedureTrial(t *testing.T, p procedure, s subject, rules alerts.Rules) *procedureTrial {
+	return &procedureTrial{subject: s, rules: rules, flags: p.flags, discarded: map[string]bool{}, trial: &trial{
 		T: t, shape: shape{separateWAL: p.separateWAL}, began: time.Now(), custody: custody{},
 		network: netns.New(t, p.size+1), rootFS: volumes.New(t), clients: newClients(t, nil),
 	}}
+}
+
+func runProcedure(t *testing.T, number int, p procedure, s subject, rules alerts.Rules) {
+	pt := newProcedureTrial(t, p, s, rules)
 	t.Cleanup(func() {
 		if t.Failed() {
 			pt.members, pt.size = pt.hosts, len(pt.hosts)

@@ -73,7 +73,11 @@ func (tr *trial) start(members ...*member) {
 		// queue for a single share of a loaded host, and miss their heartbeats.
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 		m.log.beginRun()
-		tr.must(cmd.Start())
+		if m.syncs != nil {
+			tr.must(m.syncs.Start(cmd))
+		} else {
+			tr.must(cmd.Start())
+		}
 		exited := make(chan struct{})
 		m.process, m.exited = cmd.Process, exited
 		go func() {

@@ -1,0 +1,92 @@
+package accidents
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// matrixReport returns the report in Markdown.
+func matrixReport(results []*comparison) string {
+	var out strings.Builder
+	fmt.Fprintf(&out, "# Faults and clients\n\n"+
+		"Each fault lasts %v. A cell gives a client's longest time without service in seconds, and its share of failed\n"+
+		"requests, as `kvorum / etcd`. tests/compat/accidents/README.md explains the marks.\n\n", faultTime)
+	marks := []verdict{worse, unconfirmed, deliberate, badOnBoth, badOnKvorum}
+	writeHeader(&out, "scenario", marks, "safety violations")
+	for _, c := range results {
+		fmt.Fprintf(&out, "| %s |", c.scenario)
+		for _, mark := range marks {
+			if c.cells == nil {
+				out.WriteString(" not measured |")
+			} else {
+				fmt.Fprintf(&out, " %d |", c.count(mark))
+			}
+		}
+		fmt.Fprintf(&out, " %d |\n", len(c.violations))
+	}
+	for _, c := range results {
+		writeScenario(&out, c)
+	}
+	return out.String()
+}
+
+func writeHeader[Column ~string](out *strings.Builder, first string, columns []Column, last ...Column) {
+	fmt.Fprintf(out, "| %s |", first)
+	for _, column := range slices.Concat(columns, last) {
+		fmt.Fprintf(out, " %s |", column)
+	}
+	fmt.Fprintf(out, "\n|---|%s\n", strings.Repeat("---|", len(columns)+len(last)))
+}
+
+func writeScenario(out *strings.Builder, c *comparison) {
+	fmt.Fprintf(out, "\n## %s\n\n", c.scenario)
+	for _, violation := range c.violations {
+		fmt.Fprintf(out, "- **Safety violation:** %s.\n", violation)
+	}
+	if c.cells == nil {
+		out.WriteString("- A server was not measured. The test's output gives the reason.\n")
+		return
+	}
+	fmt.Fprintf(out, "- kvorum: %s\n- etcd: %s\n", c.kvorum.Effect, c.etcd.Effect)
+	for _, violation := range c.etcd.Violations {
+		fmt.Fprintf(out, "- A safety violation of etcd, which does not fail the test: %s.\n", violation)
+	}
+	out.WriteString("\n")
+	writeHeader(out, "client", routes)
+	for row := range slices.Chunk(c.cells, len(routes)) {
+		fmt.Fprintf(out, "| %s |", row[0].kind)
+		for _, cell := range row {
+			fmt.Fprintf(out, " %s / %s", cell.kvorum.brief(), cell.etcd.brief())
+			if cell.verdict != acceptable {
+				fmt.Fprintf(out, " **%s**", cell.verdict)
+			}
+			out.WriteString(" |")
+		}
+		out.WriteString("\n")
+	}
+	var notes []string
+	for _, cell := range c.cells {
+		note := "- Deliberate: " + cell.reason
+		if cell.verdict == worse || cell.verdict == unconfirmed {
+			note = fmt.Sprintf("- %s: %s sent %d RPCs (%d on etcd). Its most frequent error was `%.150s`.", cell.verdict,
+				cellName(cell.kind, cell.route), cell.kvorum.RPCs, cell.etcd.RPCs, cell.kvorum.Error)
+		} else if cell.verdict != deliberate {
+			continue
+		}
+		if !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	if notes != nil {
+		fmt.Fprintf(out, "\n%s\n", strings.Join(notes, "\n"))
+	}
+}
+
+func (f figures) brief() string {
+	text := fmt.Sprintf("%.1f", f.Outage)
+	if f.Failed > 0 {
+		text += fmt.Sprintf(" (%.0f %%)", f.Failed)
+	}
+	return text
+}
