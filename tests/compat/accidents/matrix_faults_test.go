@@ -49,10 +49,11 @@ var matrixFaults = []fault{
 }
 
 // writeBurst writes 30 MiB through a healthy member, which is more than a member can apply without
-// its disk. It returns the last revision.
-func (mt *matrixTrial) writeBurst() (revision int64) {
+// its disk. It calls beforeWrite for each MiB, and returns the last revision.
+func (mt *matrixTrial) writeBurst(beforeWrite func()) (revision int64) {
 	value := make([]byte, 1<<20)
 	for i := range 30 {
+		beforeWrite()
 		rand.Read(value) // It never fails.
 		mt.await("a large write", func() error {
 			put, err := call(mt.witness.kv().Put, &pb.PutRequest{Key: fmt.Append(nil, "/burst/", i), Value: value})
@@ -80,14 +81,20 @@ func (mt *matrixTrial) victimLacks(revision int64) func() (string, error) {
 	}
 }
 
+// fillVictimsDisk fills the volume repeatedly, because kvorum frees its spare WAL segment.
 func fillVictimsDisk(mt *matrixTrial) activeFault {
-	release := mt.victim.data.volume.FillBlocks()
-	return activeFault{mt.victimLacks(mt.writeBurst()), release}
+	var releases []func()
+	fill := func() { releases = append(releases, mt.victim.data.volume.FillBlocks()) }
+	return activeFault{mt.victimLacks(mt.writeBurst(fill)), func() {
+		for _, release := range releases {
+			release()
+		}
+	}}
 }
 
 func stallVictimsDisk(mt *matrixTrial) activeFault {
 	thaw := mt.victim.data.volume.Freeze()
-	return activeFault{mt.victimLacks(mt.writeBurst()), thaw}
+	return activeFault{mt.victimLacks(mt.writeBurst(func() {})), thaw}
 }
 
 // abortVictimsFileSystem makes ext4 read-only, as an error does under errors=remount-ro.

@@ -38,7 +38,7 @@ func campaignByRPC(ctx context.Context, client *clientv3.Client, name string, le
 
 // claimBySession waits until it holds a claim. It returns its key, and a context that ends when the
 // program stops acting as the holder.
-type claimBySession func(ctx context.Context, session *concurrency.Session, name string) (string, context.Context, error)
+type claimBySession func(context.Context, *concurrency.Session, string) (key string, _ context.Context, _ error)
 
 func lockMutex(ctx context.Context, session *concurrency.Session, name string) (string, context.Context, error) {
 	mutex := concurrency.NewMutex(session, name)

@@ -17,7 +17,8 @@ type refusal struct {
 var deliberateRefusals = []refusal{
 	{"lost-disk", []route{onlyFaulty}, nil,
 		"A member whose directory is gone stops serving, and exits once a quorum serves without it. " +
-			"etcd keeps acknowledging writes to files that its next start will not find."},
+			"etcd keeps acknowledging writes to files that its next start will not find, " +
+			"until it exits up to 30 s later."},
 }
 
 func (r refusal) covers(s scenario, c judgedCell) bool {

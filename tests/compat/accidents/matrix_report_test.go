@@ -1,6 +1,7 @@
 package accidents
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -65,22 +66,27 @@ func writeScenario(out *strings.Builder, c *comparison) {
 		}
 		out.WriteString("\n")
 	}
-	var notes []string
+	fmt.Fprintf(out, "\n- %s\n", strings.Join(c.notes(), "\n- "))
+}
+
+// notes returns the reasons for the deliberate cells, the errors of the other worse cells, and the
+// client with the most RPCs, which shows whether one has spun.
+func (c *comparison) notes() []string {
+	var reasons, details []string
 	for _, cell := range c.cells {
-		note := "- Deliberate: " + cell.reason
-		if cell.verdict == worse || cell.verdict == unconfirmed {
-			note = fmt.Sprintf("- %s: %s sent %d RPCs (%d on etcd). Its most frequent error was `%.150s`.", cell.verdict,
-				cellName(cell.kind, cell.route), cell.kvorum.RPCs, cell.etcd.RPCs, cell.kvorum.Error)
-		} else if cell.verdict != deliberate {
-			continue
-		}
-		if !slices.Contains(notes, note) {
-			notes = append(notes, note)
+		switch cell.verdict {
+		case deliberate:
+			if reason := "Deliberate: " + cell.reason; !slices.Contains(reasons, reason) {
+				reasons = append(reasons, reason)
+			}
+		case worse, unconfirmed:
+			details = append(details, fmt.Sprintf("%s (%s): The most frequent error was `%.150s`.", cell.verdict,
+				cellName(cell.kind, cell.route), cell.kvorum.Error))
 		}
 	}
-	if notes != nil {
-		fmt.Fprintf(out, "\n%s\n", strings.Join(notes, "\n"))
-	}
+	busiest := slices.MaxFunc(c.cells, func(a, b judgedCell) int { return cmp.Compare(a.kvorum.RPCs, b.kvorum.RPCs) })
+	return append(slices.Concat(reasons, details), fmt.Sprintf("The busiest client (%s) sent %d RPCs, and %d on etcd.",
+		cellName(busiest.kind, busiest.route), busiest.kvorum.RPCs, busiest.etcd.RPCs))
 }
 
 func (f figures) brief() string {
