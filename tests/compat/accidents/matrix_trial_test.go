@@ -75,6 +75,9 @@ func newMatrixTrial(t *testing.T, s scenario, server subject) *matrixTrial {
 	t.Cleanup(func() {
 		cancel()
 		mt.background.Wait()
+		if t.Failed() { // The trial has ended without a measurement, which would have reported them.
+			t.Logf("safety violations: %q", mt.violations)
+		}
 	})
 	mt.referee = mt.connect(clientv3.Config{Token: mt.token, Endpoints: clientURLs(mt.others(mt.victim))})
 	return mt
