@@ -39,6 +39,7 @@ kvorum_library(kvorum_api
     main/front_end.cc
     main/grpc_front.cc
     main/grpc_loop.cc
+    main/rpc_deflector.cc
     rpc/admission.cc
     rpc/authenticator.cc
     rpc/await_server.cc

@@ -95,4 +95,9 @@ enum class Error {
   kInternal,
 };
 
+// Returns true if a request has failed only because of this member's disk.
+constexpr bool IsDiskFault(Error error) {
+  return error == Error::kDiskStalled || error == Error::kDiskExhausted;
+}
+
 }  // namespace kvorum::server

@@ -97,7 +97,7 @@ struct ProposalWaiter : Waiter {
   // own request.
   std::shared_ptr<const Caller> caller;
   // Set if the request cleans up after a client that has left, so that nobody could repeat it on
-  // another member. It is proposed even if the disk has stalled.
+  // another member. It is proposed even if this member cannot apply it.
   bool is_cleanup = false;
 };
 
@@ -223,8 +223,8 @@ class Server {
   // and on a single voter that has applied all its committed entries. May return false spuriously.
   virtual bool ReadIndexNow() = 0;
   // Completes `waiter` once everything committed before this call is applied here. The server's
-  // request timeout also applies, and fails it with kTimeout. It fails with kDiskStalled or
-  // kDiskExhausted while its disk keeps this member from applying entries.
+  // request timeout also applies, and fails it with kTimeout. It fails at once while a fault
+  // keeps this member from applying entries; see WaitRefusal in server/own_facts.h.
   virtual void ReadIndex(TimePoint deadline, Waiter* waiter) = 0;
   virtual bool Abandon(Waiter* read_waiter) = 0;
   // Reads the local store on the calling thread. The read is linearizable only after ReadIndex. The
@@ -285,8 +285,8 @@ class Server {
 
   // -- watch, lease, cluster ---------------------------------------------------------------------
   virtual mvcc::WatchableStore& watchable_store() = 0;
-  // Returns the reason why this member cannot apply entries while a quorum serves without it, or
-  // kOk. The front end then sheds its clients, so that they continue on another member.
+  // Returns the reason why this member's clients should move to the other members, which serve, or
+  // kOk. kNoSpace means that it only refuses writes. After any other error it applies no entries.
   virtual Error SheddingReason() const = 0;
   // Returns a new ID for a LeaseGrant request whose ID is 0.
   virtual LeaseId NewLeaseId() = 0;

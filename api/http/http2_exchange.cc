@@ -252,6 +252,7 @@ void Http2Exchange::SubmitHeaders(nghttp2_session* session, bool has_body) {
   std::vector<nghttp2_nv> fields;
   for (auto& [name, value] : all) {
     absl::AsciiStrToLower(&name);
+    if (name == "connection") continue;  // It would make an HTTP/2 response malformed.
     value = http::OneLine(std::move(value));
     fields.push_back(HeaderField(name, value));
   }

@@ -238,15 +238,19 @@ class FrontEndImpl final : public FrontEnd {
     grpc_ = GrpcFront::Start(options_, &loops_, server, tracer_.get());
   }
   void StartGateways(server::Server* server) {
+    const auto uses_cert_auth = [this, server] {
+      return options_.tls.client_cert_auth && server->auth().enabled();
+    };
+    const auto sheds_clients = [server] {
+      return server->SheddingReason() != server::Error::kOk || !server->has_leader();
+    };
     const Gateway::Options options = {.max_concurrent_streams = options_.max_concurrent_streams,
                                       .max_request_bytes = grpc_->max_request_bytes(),
                                       .max_held_bytes = options_.gateway_memory_bytes,
                                       .stall_timeout = options_.stall_timeout,
                                       .conversion_threads = loops_.size(),
-                                      .uses_cert_auth = [this, server] {
-                                        return options_.tls.client_cert_auth &&
-                                               server->auth().enabled();
-                                      }};
+                                      .uses_cert_auth = uses_cert_auth,
+                                      .sheds_clients = sheds_clients};
     std::vector<std::string> services;
     for (const auto& service : grpc_->registry().services())
       services.emplace_back(service->full_name());

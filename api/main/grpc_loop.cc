@@ -7,6 +7,16 @@
 #include "base/net/socket_address.h"
 
 namespace kvorum::api {
+namespace {
+
+// A shedding member serves a new connection for a pause, which suffices for most tools. The pause
+// grows with the duration of the fault, because each reconnection costs a TLS handshake.
+constexpr Duration kMinShedPause = std::chrono::milliseconds(500);
+constexpr Duration kMaxShedPause = std::chrono::seconds(10);
+constexpr int kFaultToShedPause = 20;
+constexpr Duration kShedPingTimeout = std::chrono::seconds(1);
+
+}  // namespace
 
 GrpcLoop::GrpcLoop(ServiceLoop* rpcs, const ServiceContext* context,
                    GrpcConnection::Settings settings, Duration stall_timeout)
@@ -21,11 +31,13 @@ GrpcLoop::GrpcLoop(ServiceLoop* rpcs, const ServiceContext* context,
                 .stall_timeout = stall_timeout}) {
   settings_.loop = &rpcs_.loop;
   settings_.begin = [this](GrpcConnection::Begun call) { BeginCall(std::move(call)); };
+  settings_.deflects = std::bind_front(&RpcDeflector::Deflects, &deflector_);
   settings_.on_end = [this](GrpcConnection* ended) {
     connection_count_ -= connections_.erase(ended);
   };
   const server::Config& config = context_.server->config();
-  rpcs_.registry.StartMonitor(std::chrono::milliseconds(config.election_timeout_ms));
+  rpcs_.registry.StartMonitor(std::chrono::milliseconds(config.election_timeout_ms),
+                              std::bind_front(&GrpcLoop::DrainConnections, this));
   evictor_.Start();
 }
 
@@ -67,6 +79,15 @@ void GrpcLoop::BeginCall(GrpcConnection::Begun call) {
     call.route->service->ServeUnary(&rpcs_, call.route->method, std::move(call.stream),
                                     std::move(call.request));
   }
+}
+
+// A load balancer notices late that the member is unready, and keeps established connections.
+void GrpcLoop::DrainConnections(Duration shedding_for) {
+  const Duration pause = std::clamp(shedding_for / kFaultToShedPause, kMinShedPause, kMaxShedPause);
+  const TimePoint now = SystemClock().Now();
+  ForEachConnection([&](GrpcConnection& connection) {
+    if (now - connection.started() >= pause) connection.Drain(kShedPingTimeout);
+  });
 }
 
 bool GrpcLoop::HoldsAwaitedMemory(const ClientIdentity* client) const {

@@ -1,6 +1,7 @@
 #pragma once
 // GrpcLoop is the part of GrpcFront that belongs to one event loop. It owns that loop's HTTP/2
 // connections, starts their RPCs and those of the loop's JSON gateway, and evicts stalled clients.
+// It drains the connections while the member sheds its clients (api/rpc/stream_registry.h).
 //
 // Threads: the event loop's thread, unless noted otherwise.
 
@@ -10,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "api/main/rpc_deflector.h"
 #include "api/rpc/client_evictor.h"
 #include "api/rpc/service.h"
 #include "api/transport/grpc_connection.h"
@@ -45,6 +47,7 @@ class GrpcLoop final : public LocalCaller {
 
  private:
   void BeginCall(GrpcConnection::Begun call);
+  void DrainConnections(Duration shedding_for);
 
   ServiceLoop& rpcs_;
   const ServiceContext& context_;
@@ -52,6 +55,7 @@ class GrpcLoop final : public LocalCaller {
   ClientEvictor::Connections connections_;
   std::atomic<size_t> connection_count_ = 0;
   ClientEvictor evictor_;
+  RpcDeflector deflector_{context_.server};
 };
 
 }  // namespace kvorum::api

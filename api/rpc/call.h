@@ -141,7 +141,7 @@ class StreamCall {
   // Set by a watch stream, so that slow watchers can be found.
   std::function<WatchBacklog()> watch_backlog;
   bool is_finite = false;  // see StreamMethod::is_finite
-  bool is_watch = false;   // see StreamMethod::is_watch
+  bool is_watch = false;   // see StreamMethod::is_watch; also set while a contender waits
   bool requires_leader = false;
   const MethodMetrics* counts = nullptr;  // Counts messages once it is set.
   ObservedCall observed{context};

@@ -15,6 +15,10 @@ Interceptors::Interceptors(server::Server* server)
 
 bool RequiresLeader(const CallContext& context) { return context.Find("hasleader") == "true"; }
 
+bool IsGoClient(const CallContext& context) {
+  return context.Find("user-agent").value_or("").find("grpc-go/") != std::string_view::npos;
+}
+
 Error Interceptors::Check(const CallContext& context, CallKind kind, OnLearner on_learner) {
   if (traces_headers_) TraceHeaders(context);
   if (!Capable()) return Error::kNotCapable;

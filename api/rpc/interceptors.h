@@ -60,5 +60,7 @@ class Interceptors {
 
 // Returns true if the client requests that the RPC fail while there is no leader.
 bool RequiresLeader(const CallContext& context);
+// Returns true if the RPC comes from grpc-go, the library of clientv3.
+bool IsGoClient(const CallContext& context);
 
 }  // namespace kvorum::api

@@ -14,6 +14,10 @@
 namespace kvorum::api {
 namespace {
 
+constexpr Duration kHeldWatchInterval = std::chrono::milliseconds(100);
+// clientv3 repeats a read 25 ms after Unavailable, up to 100 times.
+constexpr Duration kRefusalPause = std::chrono::milliseconds(500);
+
 // Returns whether clients of the method send any number of requests instead of exactly one.
 bool IsClientStreaming(const std::string& service, const std::string& method) {
   const google::protobuf::MethodDescriptor* const found =
@@ -87,6 +91,11 @@ Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<S
     ResponseBudget::Reservation reservation(call.context.client.get());
     reservation.Force(&budgets().range_reads);
     reply.bytes = reservation.Attach(std::move(reply.bytes));
+  }
+  if (reply.status.error_code() == grpc::UNAVAILABLE && IsGoClient(call.context) &&
+      WatchRefusal(server()) != server::Error::kOk) {
+    co_await loop->Switch();
+    co_await Sleep(*loop, kRefusalPause);
   }
   if (reply.status.ok()) {
     if (RespondsWithGzip(call.context)) {
@@ -198,6 +207,10 @@ Detached Service::ServeStream(ServiceLoop* home, size_t method,
     const StreamRegistry::Entry entry(&host->registry, &call);
     call.counts = &MetricsOf(served.name, &stream_metrics_[method]);
     began = call.counts->Begin();
+    // A watch must not begin at a stale revision. The registry ends it unless the member recovers.
+    while (call.is_watch && !call.over() && WatchRefusal(server()) != server::Error::kOk) {
+      co_await Sleep(*own, kHeldWatchInterval);
+    }
     if (served.required_role != RequiredRole::kNone && authenticator().enabled()) {
       status = ToStatus(co_await authenticator().Admit(call, served.required_role));
       co_await own->Switch();

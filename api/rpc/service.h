@@ -87,7 +87,7 @@ struct StreamMethod {
   RequiredRole required_role = RequiredRole::kRoot;  // As in UnaryMethod.
   // The stream carries one response in chunks. Like a unary call, it may finish during a shutdown.
   bool is_finite = false;
-  // The stream reports changes of keys, so it ends with a Server::SheddingReason.
+  // The stream reports changes of keys, so it ends while this member applies no entries.
   bool is_watch = false;
 };
 

@@ -1,6 +1,7 @@
 #include "api/rpc/stream_registry.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "server/auth/auth_store.h"
@@ -9,6 +10,11 @@ namespace kvorum::api {
 
 using server::Error;
 
+Error WatchRefusal(const server::Server& server) {
+  const Error reason = server.SheddingReason();
+  return reason == Error::kNoSpace ? Error::kOk : reason;
+}
+
 StreamRegistry::Entry::Entry(StreamRegistry* registry, StreamCall* call) : call_(call) {
   registry->streams_.push_back(*this);
   registry->StopIfRequired(*call_);
@@ -16,8 +22,6 @@ StreamRegistry::Entry::Entry(StreamRegistry* registry, StreamCall* call) : call_
 
 void StreamRegistry::StopIfRequired(StreamCall& call) const {
   if (stopped_ != Error::kOk && (!call.is_finite || finite_ == Finite::kStop)) call.Stop(stopped_);
-  if (!call.is_watch) return;
-  if (const Error reason = server_->SheddingReason(); reason != Error::kOk) call.Stop(reason);
 }
 
 Detached StreamRegistry::StopAll(Error error, Finite finite) {
@@ -30,20 +34,31 @@ Detached StreamRegistry::StopAll(Error error, Finite finite) {
   monitor_timer_.Cancel();
 }
 
-Detached StreamRegistry::StartMonitor(Duration election_timeout) {
+Detached StreamRegistry::StartMonitor(Duration election_timeout,
+                                      std::function<void(Duration)> drain) {
   const EventLoop::Hold hold(loop_);
   co_await loop_->Switch();
   const Duration tick = std::min(election_timeout, kTickMax);
   TimePoint led = SystemClock().Now();
+  std::optional<TimePoint> shedding_since;
+  TimePoint next_shed;
   while (stopped_ == Error::kOk) {
     const bool ticked = co_await TimerAwaiter(&monitor_timer_, loop_, SystemClock().Now() + tick);
     if (!ticked) break;
     const TimePoint now = SystemClock().Now();
-    if (server_->SheddingReason() != Error::kOk) {
-      for (Entry& entry : streams_) StopIfRequired(entry.call());
-    }
     if (server_->has_leader()) led = now;
-    if (now - led >= kLeaderlessTimeouts * election_timeout) StopLeaderless();
+    const bool leaderless = now - led >= kLeaderlessTimeouts * election_timeout;
+    // A member without a leader cannot know whether the others have one.
+    if (server_->SheddingReason() == Error::kOk && !(leaderless && server_->member_count() > 1)) {
+      shedding_since.reset();
+    } else if (now >= next_shed) {
+      next_shed = now + kShedInterval;
+      if (!shedding_since) shedding_since = now;
+      // GOAWAY comes first, so that the clients reopen their streams on new connections.
+      drain(now - *shedding_since);
+      StopWatches();
+    }
+    if (leaderless) StopLeaderless();
     NotifyAuthChange();
   }
 }
@@ -51,6 +66,14 @@ Detached StreamRegistry::StartMonitor(Duration election_timeout) {
 void StreamRegistry::StopLeaderless() {
   for (Entry& entry : streams_) {
     if (entry.call().requires_leader) entry.call().Stop(Error::kNoLeader);
+  }
+}
+
+void StreamRegistry::StopWatches() {
+  const Error refusal = WatchRefusal(*server_);
+  if (refusal == Error::kOk) return;
+  for (Entry& entry : streams_) {
+    if (entry.call().is_watch) entry.call().Stop(refusal);
   }
 }
 

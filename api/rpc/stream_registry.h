@@ -1,12 +1,16 @@
 #pragma once
 // StreamRegistry tracks the open streams of one event loop, so that the member can close them. It
 // closes all of them at shutdown, and those that require a leader ("hasleader") after three
-// election timeouts without one. Within kTickMax, it also notifies streams of auth changes, and
-// closes watch streams if the member has stalled while a quorum serves without it.
+// election timeouts without one. Within kTickMax, it also notifies streams of auth changes.
+//
+// While the member sheds its clients or has no leader, it has their connections drained once per
+// kShedInterval. If the member applies no entries, it then closes the streams that wait for them.
 //
 // The list belongs to the event loop's thread. StopAll and StartMonitor may be called on any thread
 // and switch to it. Follows the stream side of etcd server/etcdserver/api/v3rpc/interceptor.go
 // (monitorLeader).
+
+#include <functional>
 
 #include <boost/intrusive/list.hpp>
 
@@ -22,6 +26,11 @@ namespace kvorum::api {
 inline constexpr int kLeaderlessTimeouts = 3;
 // Maximum interval between checks of the leader and the auth revision.
 inline constexpr Duration kTickMax = std::chrono::milliseconds(500);
+// Also the time for which a new watch stream is held, so that its client does not spin.
+inline constexpr Duration kShedInterval = std::chrono::seconds(1);
+
+// Returns the error that ends the streams that wait for entries, or kOk if they can continue.
+server::Error WatchRefusal(const server::Server& server);
 
 class StreamRegistry {
  public:
@@ -45,7 +54,8 @@ class StreamRegistry {
   // whether that includes streams that finish by themselves (StreamCall::is_finite).
   Detached StopAll(server::Error error, Finite finite = Finite::kStop);
 
-  Detached StartMonitor(Duration election_timeout);
+  // `drain` runs on the event loop, and receives the time for which clients have been sent away.
+  Detached StartMonitor(Duration election_timeout, std::function<void(Duration)> drain);
 
   // Calls `visit(const StreamCall&)` for each open stream. Runs on the event loop's thread.
   template <typename Visitor>
@@ -56,6 +66,7 @@ class StreamRegistry {
  private:
   void StopIfRequired(StreamCall& call) const;
   void StopLeaderless();
+  void StopWatches();
   void NotifyAuthChange();
 
   EventLoop* const loop_;

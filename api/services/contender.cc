@@ -21,6 +21,8 @@ constexpr size_t kMaxCleanupBytes = 64 << 20;
 constexpr size_t kCleanupOverheadBytes = 8 << 10;
 constexpr size_t kKeyCopiesPerCleanup = 8;
 constexpr size_t kLoggedKeyBytes = 256;
+// A member that applies no entries cannot learn that its cleanup has worked, so it repeats it slowly.
+constexpr Duration kUnconfirmedCleanupInterval = std::chrono::seconds(10);
 
 // Alarms and concurrent auth changes delay a cleanup, too.
 bool DelaysCleanup(Error error) {
@@ -46,7 +48,12 @@ Task<grpc::Status> Contender::Acquire(int64_t lease, std::optional<std::string> 
   shared_ = state_.keys.Get(key_);
   bool is_first = false;
   error = co_await Enter(std::move(value), &is_first);
-  if (error == Error::kOk && !is_first) error = co_await AwaitTurn();
+  if (error == Error::kOk && !is_first) {
+    // A member that applies no entries would miss its turn, and so block all later contenders.
+    call_.is_watch = true;
+    error = co_await AwaitTurn();
+    call_.is_watch = false;
+  }
   timed_out_ = IsTimeout(error);
   if (error != Error::kKeyNotFound) co_return waiters_.StatusOfWrite(error);
   if (IsCurrentGeneration()) shared_->removable = false;
@@ -210,7 +217,11 @@ Task<grpc::Status> Contender::Finish(grpc::Status status) {
   Error error = co_await TryCleanUp();
   while (DelaysCleanup(error) && !state_.stopped && state_.cleanup_bytes <= kMaxCleanupBytes) {
     call_.Stop(status);
-    co_await Sleep(call_.loop(), backoff.Next(kWaiterBackoff));
+    const TimePoint unconfirmed_until = SystemClock().Now() + kUnconfirmedCleanupInterval;
+    do {
+      co_await Sleep(call_.loop(), backoff.Next(kWaiterBackoff));
+    } while (IsTimeout(error) && WatchRefusal(*state_.services.server) != Error::kOk &&
+             SystemClock().Now() < unconfirmed_until && !state_.stopped);
     error = co_await TryCleanUp();
   }
   state_.cleanup_bytes -= bytes;

@@ -3,7 +3,8 @@
 //
 // The RPC succeeds only after a linearizable read shows that its key still has the same create
 // revision and that no older key is left. While it waits, it watches its predecessor and its own
-// key, and it retries transient errors. If it fails or is cancelled, it removes the key.
+// key, and it retries transient errors. If it fails or is cancelled, it removes the key. It fails
+// if its member stops applying entries while the others serve.
 //
 // RPCs with the same name and lease share one key, typically because a client retries. Cleanup must
 // never delete a key through which another RPC has acquired:

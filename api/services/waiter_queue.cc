@@ -29,7 +29,7 @@ constexpr int64_t kMaxWaiterTxnOps = 2;
 grpc::Status WaiterQueueStatus(Error error) {
   const grpc::Status status = ToStatus(error);
   const bool ended = error == Error::kContextCanceled || error == Error::kDeadlineExceeded;
-  if (status.ok() || ended || error == Error::kDiskStalled) return status;
+  if (status.ok() || ended || IsDiskFault(error)) return status;
   return {grpc::StatusCode::UNKNOWN, status.error_message()};
 }
 
@@ -73,8 +73,7 @@ bool IsTimeout(Error error) {
 bool IsTransient(Error error) {
   return IsTimeout(error) || error == Error::kTooManyRequests || error == Error::kNoLeader ||
          error == Error::kLeaderChanged || error == Error::kProposalDropped ||
-         error == Error::kRebuilding || error == Error::kNotRecorded ||
-         error == Error::kDiskStalled;
+         error == Error::kRebuilding || error == Error::kNotRecorded || IsDiskFault(error);
 }
 
 WaiterQueue::WaiterQueue(StreamCall* call, WaiterQueueState* state, std::string_view name)

@@ -150,8 +150,9 @@ class WatchSession {
     Error error = co_await authenticator_.Identify(call_, &user_);
     // Clients do not retry a refused watch, so it waits until this member can resolve the token.
     while (!call_.over() && (error == Error::kTimeout || error == Error::kLeaderChanged ||
-                             error == Error::kDiskStalled)) {
-      if (error == Error::kDiskStalled) co_await Sleep(call_.loop(), kTickMax);
+                             IsDiskFault(error) || error == Error::kStopped)) {
+      if (error != Error::kTimeout && error != Error::kLeaderChanged)
+        co_await Sleep(call_.loop(), kTickMax);
       error = co_await authenticator_.Identify(call_, &user_);
     }
     if (error == Error::kOk) error = auth_.MayRead(user_, key, create->range_end);

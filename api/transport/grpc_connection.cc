@@ -219,7 +219,7 @@ void GrpcConnection::Start(std::string_view read) {
     settings_.on_end(this);
     return;
   }
-  preface_deadline_ = SystemClock().Now() + kPrefaceTimeout;
+  started_ = SystemClock().Now();
   SetTimer(std::min(kPrefaceTimeout, settings_.keepalive_interval));
   Take(read);
   Flush();
@@ -330,11 +330,20 @@ void GrpcConnection::Take(std::string_view bytes) {
 bool GrpcConnection::BeginQueuedCalls() {
   auto next = queued_.begin();
   while (next != queued_.end() && (next == queued_.begin() || !settings_.loop->SliceExpired())) {
-    settings_.begin(std::move(*next++));
+    BeginCall(std::move(*next++));
   }
   queued_.erase(queued_.begin(), next);
   if (queued_.empty()) queued_ = std::vector<Begun>();  // Frees the memory of a burst.
   return queued_.empty();
+}
+
+void GrpcConnection::BeginCall(Begun begun) {
+  if (!settings_.deflects || !settings_.deflects(begun)) return settings_.begin(std::move(begun));
+  Call& call = static_cast<Call&>(*begun.stream);
+  absl::MutexLock lock(&mutex_);
+  if (call.over_) return;
+  session_.Refuse(&call);
+  SendSoon();
 }
 
 // ---- Socket output ------------------------------------------------------------------------------
@@ -659,7 +668,7 @@ void GrpcConnection::OnTimer() {
     preface_received = session_.preface_received();
     if (IsReadingBacklog()) received_input = true;
   }
-  const bool late = !preface_received && SystemClock().Now() >= preface_deadline_;
+  const bool late = !preface_received && SystemClock().Now() >= started_ + kPrefaceTimeout;
   if (late || (ping_outstanding_ && !received_input)) {
     Close();
     return;

@@ -69,6 +69,8 @@ class GrpcConnection final : public IoHandler,
     Duration keepalive_interval{};
     Duration keepalive_timeout{};
     std::function<void(Begun)> begin;  // Called on the event loop for each new RPC.
+    // Optional. If it returns true, the RPC is reset with REFUSED_STREAM instead of begun.
+    std::function<bool(const Begun&)> deflects;
     // Called on the event loop when the connection has closed.
     std::function<void(GrpcConnection*)> on_end;
   };
@@ -85,6 +87,7 @@ class GrpcConnection final : public IoHandler,
   // Runs `work` under the connection's lock, then sends the frames that it has submitted.
   void RunLocked(absl::FunctionRef<void()> work);
   const ClientIdentity& client() const { return *client_; }
+  TimePoint started() const { return started_; }  // Runs on the event loop's thread.
   // Runs on the event loop's thread. REQUIRES: the connection is not closed.
   TransferSample SampleTransfers();
   // Starts a graceful shutdown. Calls are accepted until the client acknowledges the first GOAWAY,
@@ -133,6 +136,7 @@ class GrpcConnection final : public IoHandler,
   void Take(std::string_view bytes);
   // Starts the queued RPCs. Returns false if the time slice has expired first.
   bool BeginQueuedCalls();
+  void BeginCall(Begun begun);
   // Continues reading after the other connections have had their turn.
   void YieldTurn();
   void OnEndOfInput();
@@ -180,7 +184,7 @@ class GrpcConnection final : public IoHandler,
   std::optional<http::Linger> linger_;  // set while the connection is closing
   std::optional<Duration> drain_ping_timeout_;  // set by Drain
   bool idle_at_drain_ = false;
-  TimePoint preface_deadline_;
+  TimePoint started_;
   bool received_input_ = false;    // Input has arrived since the timer was set.
   bool ping_outstanding_ = false;  // A keepalive ping is outstanding.
   IdleTimer* timer_ = nullptr;     // owns itself

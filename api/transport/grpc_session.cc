@@ -530,6 +530,12 @@ void GrpcSession::ResumeReading(GrpcStream* stream) {
 
 // ---- Out ----------------------------------------------------------------------------------------
 
+void GrpcSession::Refuse(GrpcStream* stream) {
+  stream->ignores_rest_ = true;
+  DecodeBacklog(stream);  // discards it
+  RejectStream(stream->id_, NGHTTP2_REFUSED_STREAM);
+}
+
 void GrpcSession::SendMessage(GrpcStream* stream, ByteBuffer message) {
   const size_t size = message.size();
   std::string prefix(1, message.compressed() ? '\1' : '\0');

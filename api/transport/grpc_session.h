@@ -154,7 +154,9 @@ class GrpcSession {
   // Leaves the socket's fields at 0. Takes time proportional to the number of streams.
   TransferSample SampleTransfers();
 
-  // REQUIRES for both: the stream is not closed.
+  // REQUIRES for these three: the stream is not closed.
+  // Refuse resets it with REFUSED_STREAM, which promises that the RPC has had no effect.
+  void Refuse(GrpcStream* stream);
   void SendMessage(GrpcStream* stream, ByteBuffer message);
   void SendStatus(GrpcStream* stream, const grpc::Status& status);
   // Returns true if all messages of `stream` have been framed.

@@ -22,6 +22,7 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     http/gateway/gateway_test.cc
     http/gateway/websocket_test.cc
     main/front_end_test.cc
+    main/shedding_test.cc
     rpc/client_isolation_test.cc
     rpc/deadline_test.cc
     rpc/header_trace_test.cc

@@ -37,7 +37,8 @@ class FakeServer final : public server::Server {
   // A test write stays pending for this many calls of ProbeDisks, and then counts as stalled.
   std::atomic<int> polls_until_stall{0};
   std::atomic<bool> leader{true};
-  std::atomic<bool> stalled{false};  // The member refuses watches and uncached reads.
+  std::atomic<bool> stalled{false};  // The member sheds its clients and refuses uncached reads.
+  std::atomic<server::Error> shedding{server::Error::kOk};  // Applies unless it is stalled.
   std::atomic<bool> learner{false};
   std::atomic<bool> version_known{true};
   std::atomic<bool> read_index_now{true};
@@ -148,7 +149,7 @@ class FakeServer final : public server::Server {
   Revision revision() const override { return Revision(revision_.load()); }
   bool RefusesDiskReads() const override { return stalled; }
   server::Error SheddingReason() const override {
-    return stalled ? server::Error::kDiskStalled : server::Error::kOk;
+    return stalled ? server::Error::kDiskStalled : shedding.load();
   }
   bool has_leader() const override { return leader; }
   bool is_learner() const override { return learner; }

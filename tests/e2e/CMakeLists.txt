@@ -112,6 +112,7 @@ kvorum_test_parts(e2e_test
     etcdctl_test etcdctl_test.cc 300
     format_test format_test.cc 120
     peer_tls_test peer_tls_test.cc 300
+    stalled_waiter_test stalled_waiter_test.cc 300
     start_test start_test.cc 120
   SLOW_PARTS
     backup_test backup_test.cc 120

@@ -54,6 +54,8 @@ class Gateway {
     // Returns true if client certificates currently identify users in gRPC. The gateway ignores the
     // CommonName, so it then rejects clients that present one. Null means never.
     std::function<bool()> uses_cert_auth;
+    // Returns true if clients should move to another member. Null means never.
+    std::function<bool()> sheds_clients = nullptr;
   };
 
   // The state that the gateways of all event loops share. Thread-safe.
@@ -97,6 +99,8 @@ class Gateway {
   };
 
   void Handle(std::shared_ptr<http::Exchange> exchange);
+  // Adds "Connection: close", HTTP/1.1's counterpart of GOAWAY, while the member sheds its clients.
+  void CloseIfShedding(http::Headers* headers) const;
   Detached ServeUnary(std::shared_ptr<http::Exchange> exchange, const GatewayRoute* route,
                       bool is_websocket);
   // Waits for `reservation` before it converts a large response to JSON.

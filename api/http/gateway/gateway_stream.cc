@@ -169,6 +169,7 @@ Task<bool> GatewayStream::EndResponse(grpc::Status status) {
   if (!responded_) {
     http::Headers headers;
     if (!status.ok()) headers = {{"Content-Type", "application/json"}};
+    gateway_.CloseIfShedding(&headers);
     exchange_->StartResponse(HttpStatusOf(status.error_code()), std::move(headers));
   }
   if (!status.ok()) co_await ResponseWrite(exchange_.get(), &loop(), ErrorLine(status));

@@ -1,0 +1,49 @@
+#pragma once
+// RpcDeflector moves the RPCs of Go clients to their other endpoints while the member sheds its
+// clients (Server::SheddingReason).
+//
+// GOAWAY does not help a client that has all endpoints, because it reconnects at once and keeps
+// sending a share of its RPCs. clientv3 does not repeat a write or a txn after an error. But grpc-go
+// repeats any RPC once, on the next endpoint, if its stream is reset with REFUSED_STREAM, which
+// promises that it was not processed. A client without another endpoint sends the same request
+// again. That one is handled as usual, so the client learns the reason.
+//
+// Each event loop has one for its own connections, and uses it only on its thread.
+
+#include <absl/container/flat_hash_set.h>
+
+#include <cstddef>
+
+#include "api/transport/grpc_connection.h"
+#include "base/clock.h"
+#include "server/server.h"
+
+namespace kvorum::api {
+
+class RpcDeflector {
+ public:
+  // A request is recognized for one to two of these intervals. They must exceed a round trip, but a
+  // client's next identical request is not deflected within them.
+  static constexpr Duration kInterval = std::chrono::milliseconds(250);
+  // Further requests within an interval are handled as usual.
+  static constexpr size_t kMaxRequests = 1 << 16;
+  // grpc-go keeps only 256 KiB of an RPC's messages for a retry.
+  static constexpr size_t kMaxRequestBytes = 255 << 10;
+
+  // `server` must outlive this object.
+  explicit RpcDeflector(const server::Server* server) : server_(*server) {}
+
+  // Returns true if the RPC must be reset instead of started.
+  bool Deflects(const GrpcConnection::Begun& call);
+
+ private:
+  bool IsFirstAttempt(size_t hash);
+
+  const server::Server& server_;
+  // The hashes of the requests that were deflected in the current and the previous interval.
+  absl::flat_hash_set<size_t> current_;
+  absl::flat_hash_set<size_t> previous_;
+  TimePoint interval_end_;
+};
+
+}  // namespace kvorum::api
