@@ -136,6 +136,7 @@ kvorum_library(kvorum_server
     lenient_protobuf.cc
     memory_limit.cc
     metrics.cc
+    own_facts.cc
     snapshot/check_received_database.cc
     snapshot/checkpoint_inbox.cc
     snapshot/checkpoint_source.cc

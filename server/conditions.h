@@ -36,7 +36,7 @@ enum class ConditionType {
   // The process stays at its memory limit, and so rejects puts.
   kMemoryLimit,
   // Writes to a disk fail with an error other than a lack of space. The subject is "data",
-  // "wal" or "snap".
+  // "wal", "snap" or kNoAccessSubject.
   kDiskFailing,
   // This member has no working connection to a peer. The subject is the peer's ID in hex.
   kPeerUnreachable,
@@ -57,13 +57,12 @@ enum class ConditionType {
   kCrlUnusable,
 };
 
+// The subject of kDiskFailing while the process has lost access to a directory. Its open files
+// still work, and all members may be affected at once, so this must not count as a failed disk.
+inline constexpr char kNoAccessSubject[] = "access";
+
 // Returns all types.
 std::vector<ConditionType> ConditionTypes();
-
-// The conditions that fail /readyz and /health. A failed probe takes the member out of service, so
-// these are only the faults that another member's clients do not share.
-inline constexpr ConditionType kUnreadyConditions[] = {ConditionType::kDirectoryLost,
-                                                       ConditionType::kDiskStalled};
 
 // Returns the name in Describe, metrics and probes, such as "disk_stalled".
 const char* ConditionName(ConditionType type);

@@ -11,6 +11,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "server/conditions.h"
+#include "server/own_facts.h"
 
 namespace kvorum::api {
 namespace {

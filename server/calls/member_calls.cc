@@ -219,8 +219,8 @@ void MemberCalls::PassOnPromotion(const MemberChange& change, ProposalWaiter* wa
 }
 
 void MemberCalls::Change(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter) {
-  if (deps_.raft->blocked() != RaftLoop::Blocked::kNo) {
-    return ResumeOne(waiter, Error::kDiskStalled);
+  if (const Error refusal = WaitRefusal(deps_.raft->facts()); refusal != Error::kOk) {
+    return ResumeOne(waiter, refusal);
   }
   Error error = Error::kOk;
   switch (change.kind) {

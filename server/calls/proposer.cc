@@ -67,20 +67,18 @@ void Proposer::Refuse(const etcdserverpb::InternalRaftRequest& request, Error ma
 
 void Proposer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request,
                        TimePoint deadline, ProposalWaiter* waiter) {
-  if (deps_.raft->blocked() != RaftLoop::Blocked::kNo && !waiter->is_cleanup) {
-    return ResumeOne(waiter, Error::kDiskStalled);
-  }
+  const Error refusal = WriteRefusal(deps_.raft->facts(), waiter->is_cleanup);
+  if (refusal != Error::kOk) return ResumeOne(waiter, refusal);
   const RequestKind kind = KindOf(*request);
   const bool exempt = TakeClaimExemption(*request);
   if (!exempt && RefusedForSpace(*request, kind, deadline, waiter)) return;
   // Every entry in the Raft log must be applied, so unsupported kinds must not be proposed.
   if (!IsServed(kind)) return ResumeOne(waiter, Error::kUnimplemented);
-  // On a full disk nothing can be applied, and the WAL needs the remaining space.
   const int64_t cost = exempt ? 0 : SpaceCost(*request, kind);
-  if (deps_.apply->disk_full() || deps_.space_guard->Refuses(cost)) {
-    return ResumeOne(waiter, Error::kNoSpace);
-  }
-  if (Overloaded(*request) || (cost > 0 && deps_.memory->Refuses())) {
+  if (deps_.space_guard->Refuses(cost)) return ResumeOne(waiter, Error::kNoSpace);
+  // A member that applies nothing lags by any amount, and other clients wait for the cleanup.
+  const bool overloaded = !waiter->is_cleanup && Overloaded(*request);
+  if (overloaded || (cost > 0 && deps_.memory->Refuses())) {
     return ResumeOne(waiter, Error::kTooManyRequests);
   }
   // The normalized txn would be permitted, but the client must get etcd's result.

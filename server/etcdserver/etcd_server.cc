@@ -277,12 +277,17 @@ RaftLoop::Output EtcdServer::RaftOutput() {
             const bool sole = raft_.sole_voter_read_point().has_value();
             apply_.Push(std::move(entries), sole ? Wakeup::kMayWait : Wakeup::kNow);
           },
-      .disk_full = [this] { return apply_.disk_full(); },
-      .peer_serves =
-          [this](MemberId id) {
+      .disk_full = [this] { return apply_.disk_full() || wal_.waits_for_space(); },
+      .space_low = [this] { return space_guard_.low(); },
+      .voter_serves =
+          [this](Index index) {
             const Duration timeout = std::chrono::milliseconds(config_.election_timeout_ms);
-            peer_view_.Poll(id, timeout);
-            return ServesBeyond(peer_view_.Current()[id], apply_.applied(), timeout);
+            bool serves = false;
+            for (const auto& [id, voter] : VotersAmong(peer_view_.Current())) {
+              peer_view_.Poll(id, timeout);
+              serves |= ServesBeyond(voter, index, timeout);
+            }
+            return serves;
           },
       .install = [this](raft::SnapshotPtr snapshot) { apply_.Push(std::move(snapshot)); },
       .send = [this](std::vector<raft::Message> messages) { peers_.Send(std::move(messages)); },

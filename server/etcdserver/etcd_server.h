@@ -121,7 +121,7 @@ class EtcdServer final : public Server {
   Error Range(const etcdserverpb::RangeRequest& request, RangeResult* result) override;
   std::optional<Error> RangeInMemory(const etcdserverpb::RangeRequest& request,
                                      RangeResult* result) override;
-  bool RefusesDiskReads() const override;
+  bool RefusesDiskReads() const override { return server::RefusesDiskReads(raft_.facts()); }
   Error RangeChunk(const etcdserverpb::RangeRequest& request, bool with_count,
                    RangeResult* result) override;
   std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
@@ -151,7 +151,7 @@ class EtcdServer final : public Server {
   bool AbandonMoveLeader(Waiter* waiter) override { return transfers_.Abandon(waiter); }
 
   mvcc::WatchableStore& watchable_store() override { return state_->watches(); }
-  Error SheddingReason() const override;
+  Error SheddingReason() const override { return server::SheddingReason(raft_.facts()); }
   LeaseId NewLeaseId() override { return request_ids_.NextLeaseId(); }
   void LeaseRenew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter) override;
   void LeaseTimeToLive(LeaseId id, bool with_keys, TimePoint deadline,
@@ -176,8 +176,7 @@ class EtcdServer final : public Server {
   ClusterId cluster_id() const override { return identity_.cluster; }
   Term term() const override { return apply_.term(); }
   Revision revision() const override { return state_->store()->current_revision(); }
-  // A fenced member soon stops receiving entries, so watches that require a leader must end.
-  bool has_leader() const override { return raft_.has_leader_or_successor() && !raft_.fenced(); }
+  bool has_leader() const override { return HasLeader(raft_.facts()); }
   bool is_learner() const override { return state_->membership().IsLearner(identity_.member); }
   std::string cluster_version() const override { return state_->membership().cluster_version(); }
   const Config& config() const override { return config_; }

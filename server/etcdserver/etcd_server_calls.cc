@@ -53,15 +53,6 @@ bool EtcdServer::Abandon(Waiter* read_waiter) {
   return read_index_.Abandon(read_waiter) || compactions_.Abandon(read_waiter);
 }
 
-bool EtcdServer::RefusesDiskReads() const {
-  return raft_.blocked() != RaftLoop::Blocked::kNo &&
-         conditions_.Has(ConditionType::kDiskStalled, "data");
-}
-
-Error EtcdServer::SheddingReason() const {
-  return raft_.blocked() == RaftLoop::Blocked::kQuorumServes ? Error::kDiskStalled : Error::kOk;
-}
-
 Error EtcdServer::OnReadFault(const Status& status) {
   ExitIfStoreDamaged(status);
   LOG_ERROR("failed to read the backend", {"error", status});
@@ -239,9 +230,7 @@ ServerStatus EtcdServer::status() {
 
 std::string EtcdServer::SpaceShortage() const {
   std::string shortage = space_guard_.Shortage();
-  if (shortage.empty() && (apply_.disk_full() || wal_.waits_for_space())) {
-    return "etcdserver: no space left on the disk";
-  }
+  if (shortage.empty() && raft_.facts().disk_full) return "etcdserver: no space left on the disk";
   return shortage;
 }
 

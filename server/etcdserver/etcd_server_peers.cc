@@ -13,28 +13,16 @@ namespace {
 // A disk is nearly full if it has less free space than this many WAL segments.
 constexpr uint64_t kNearlyFullSegments = 2;
 
-// Returns true if a leader with the condition would serve its cluster badly.
-bool IsOwnFault(const Condition& condition, MemberId self) {
-  using Type = ConditionType;
-  if (condition.type == Type::kStateDiverged || condition.type == Type::kDuplicateMember) {
-    return std::ranges::find(condition.members, self) != condition.members.end();
-  }
-  return condition.type == Type::kDirectoryLost || condition.type == Type::kDiskStalled ||
-         condition.type == Type::kDiskFailing;
-}
-
 }  // namespace
 
 std::string EtcdServer::OwnFault() const {
-  for (const Condition& condition : conditions_.Active()) {
-    if (IsOwnFault(condition, identity_.member)) return ConditionName(condition.type);
-  }
+  OwnHealth health{.self = identity_.member, .conditions = conditions_.Active(), .ready = ready()};
   for (const auto& alarm : state_->alarms().Get(etcdserverpb::CORRUPT)) {
-    if (MemberId(alarm.memberid()) == identity_.member) return "corrupt";
+    health.corrupt |= MemberId(alarm.memberid()) == identity_.member;
   }
-  if (!SpaceShortage().empty()) return "disk_full";
-  if (!ready() || raft_.fenced()) return "not_ready";
-  return conditions_.Has(ConditionType::kMemberSlow, "cpu") ? peer::kStarvedFault : "";
+  const std::string fault = ReportedFault(raft_.facts(), health);
+  const bool starved = conditions_.Has(ConditionType::kMemberSlow, "cpu");
+  return fault.empty() && starved ? peer::kStarvedFault : fault;
 }
 
 peer::Report EtcdServer::OwnReport() {

@@ -23,10 +23,6 @@
 
 namespace kvorum::server {
 
-// The subject of kDiskFailing while the process has lost access to a directory. Its open files
-// still work, and all members may be affected at once, so this must not count as a failed disk.
-inline constexpr char kNoAccessSubject[] = "access";
-
 // Returns an error if the owner, mode or attributes of `directory` keep this process from listing
 // it or creating files in it. It writes nothing while the kernel grants access. May block.
 Status CheckDirectoryAccess(Env& env, const std::string& directory);

@@ -41,7 +41,7 @@ PeerMap VotersAmong(PeerMap peers) {
 
 bool ServesBeyond(const PeerFacts& peer, Index applied, Duration timeout) {
   const peer::Report* const report = peer.FreshReport(timeout);
-  return report && !peer.lacks_reports && !ReportsFailure(*report) && report->applied > applied;
+  return report && (peer.lacks_reports || (!ReportsFailure(*report) && report->applied > applied));
 }
 
 std::string Explain(Unfit reason, const PeerFacts& peer) {

@@ -55,6 +55,7 @@ using PeerMap = std::map<MemberId, PeerFacts>;
 PeerMap VotersAmong(PeerMap peers);
 
 // Returns true if the peer reports that it serves clients, and has applied more than `applied`.
+// A connected peer that has no reports counts too, because etcd exits if it cannot write.
 bool ServesBeyond(const PeerFacts& peer, Index applied, Duration timeout);
 
 // The reasons to withhold a role from a peer, from the least to the most serious.

@@ -56,6 +56,8 @@ class DiskSpaceGuard {
   // Returns true if a client request that adds `cost` bytes (SpaceCost) must be rejected for lack
   // of disk space. Rechecks the free space when due. Thread-safe.
   bool Refuses(int64_t cost);
+  // Returns the result of the latest check. Thread-safe.
+  bool low() const { return low_.load(std::memory_order_relaxed); }
   // Rechecks the free space if kInterval has passed, for periods without writes. Thread-safe.
   void Refresh();
   // Returns a message with the free and the required space, or "" if requests are being accepted.

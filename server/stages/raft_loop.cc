@@ -9,6 +9,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
+#include "server/error_text.h"
 #include "server/exit_on_corruption.h"
 
 namespace kvorum::server {
@@ -55,6 +56,16 @@ SharedBytes ReadContext(uint64_t id) { return SharedBytes(BigEndian64(id)); }
              ")]. Was the raft log corrupted, truncated, or lost? This member has lost entries "
              "that it acknowledged to the leader"),
       {{"local-member-id", HexId(self)}, {"leader-member-id", HexId(lost.leader)}});
+}
+
+void LogShedding(Error before, Error reason) {
+  if (reason == before) return;
+  if (reason == Error::kOk) {
+    LOG_INFO("no longer shedding clients");
+  } else {
+    LOG_WARN("shedding clients, because the other members can serve them",
+             {"reason", TextOf(reason)});
+  }
 }
 
 // Disables inline execution while a failpoint is active, so that it stops the loop's own thread.
@@ -164,6 +175,14 @@ void RaftLoop::OnApplied(Index index) {
   inbox_.Push(Event(Applied{index}), 0);
 }
 
+OwnFacts RaftLoop::facts() const {
+  OwnFacts facts = facts_.load();
+  facts.knows_leader = leader() != raft::kNone || transferred_.load();
+  facts.fenced = fenced();
+  facts.disk_full = output_.disk_full();
+  return facts;
+}
+
 std::optional<Index> RaftLoop::sole_voter_read_point() const {
   const uint64_t point = read_point_.load(std::memory_order_acquire);
   return point == 0 ? std::nullopt : std::optional(Index(point));
@@ -250,8 +269,24 @@ void RaftLoop::CheckDisks() {
   disk_stall_.Tick(node_, wal_stalled_, output_.successor);
   disk_full_.Tick(node_, output_.disk_full(), output_.successor);
   backend_stall_.Tick(node_, backend_stalled_, output_.successor);
-  blocked_.store(apply_stall_.Tick(node_, disk_stall_.BlocksRaft(), backend_stalled_,
-                                   [this] { return output_.peer_serves(node_.leader()); }));
+  UpdateFacts();
+}
+
+void RaftLoop::UpdateFacts() {
+  OwnFacts now = facts();
+  now.wal_stalled = disk_stall_.BlocksRaft();
+  now.backend_stalled = backend_stalled_;
+  now.data_stalled = (wal_stalled_ || backend_stalled_) &&
+                     deps_.conditions->Has(ConditionType::kDiskStalled, "data");
+  now.space_low = output_.space_low();
+  now = apply_stall_.Tick(node_, now, output_.voter_serves);
+  const auto abandons_writes = [](const OwnFacts& facts) {
+    return facts.others_serve && WaitRefusal(facts) != Error::kOk;
+  };
+  const OwnFacts before = facts_.exchange(now);
+  // The other members may have applied these writes, so the error must leave the outcome open.
+  if (abandons_writes(now) && !abandons_writes(before)) deps_.wait_list->FailAll(Error::kTimeout);
+  LogShedding(SheddingReason(before), SheddingReason(now));
   if (apply_stall_.WantsProbe() && node_.leader() != raft::kNone && node_.leader() != id_) {
     const uint64_t id = deps_.request_ids->Next();
     apply_stall_.OnProbe(id);
@@ -282,10 +317,7 @@ void RaftLoop::CheckForPause(TimePoint now) {
 
 // Returns false if the message should be dropped, which Raft treats like network loss.
 bool RaftLoop::Takes(const raft::Message& message) const {
-  // A member that cannot apply entries declines a leadership transfer.
-  if (message.type == raft::MessageType::kTimeoutNow) {
-    return !output_.disk_full() && !backend_stalled_;
-  }
+  if (message.type == raft::MessageType::kTimeoutNow) return AcceptsLeadership(facts());
   return message.type != raft::MessageType::kApp || message.entries.empty() || !LogIsOverLimit();
 }
 
@@ -384,7 +416,9 @@ void RaftLoop::ProposeHeld() {
 }
 
 void RaftLoop::RequestReadIndex(TimePoint now) {
-  if (blocked() != Blocked::kNo) deps_.read_index->OnApplyStalled();
+  if (const Error refusal = WaitRefusal(facts_.load()); refusal != Error::kOk) {
+    deps_.read_index->OnApplyStalled(refusal);
+  }
   const uint64_t id = deps_.request_ids->Next();
   if (deps_.read_index->StartRound(now, id, std::exchange(retry_reads_, false))) {
     node_.ReadIndex(ReadContext(id));

@@ -32,6 +32,7 @@
 #include "base/threads/bounded_queue.h"
 #include "raft/raft.h"
 #include "server/conditions.h"
+#include "server/own_facts.h"
 #include "server/stages/apply_stall.h"
 #include "server/stages/disk_health.h"
 #include "server/stages/held_proposals.h"
@@ -58,8 +59,6 @@ class RaftLoop : public Stage {
   // Maximum number of applied entries between two compactions of the in-memory Raft log.
   static constexpr uint64_t kCompactEvery = 100;
 
-  using Blocked = ApplyStall::State;
-
   struct Options {
     std::unique_ptr<Random> random;
     std::unique_ptr<raft::MemoryStorage> storage;
@@ -85,11 +84,13 @@ class RaftLoop : public Stage {
     // Returns how many bytes of entries may be applied before their sync. If empty, none are.
     std::function<uint64_t()> max_gap_bytes = {};
     std::function<void(std::vector<LogEntry>)> apply;
-    // Returns true while the apply stage is blocked by a full disk.
+    // Returns true while the WAL or the apply stage waits for disk space. Any thread may call it.
     std::function<bool()> disk_full;
-    // Returns true if the peer reports that it serves, and has applied more entries.
-    // It is called at each tick while only the backend's disk blocks this member.
-    std::function<bool(MemberId)> peer_serves = {};
+    // Returns true while writes are refused to keep a reserve of disk space.
+    std::function<bool()> space_low = [] { return false; };
+    // Returns true if another voter reports that it serves, and has applied entries after the
+    // index. It is called at each tick while this member cannot serve; see ApplyStall.
+    std::function<bool(Index)> voter_serves = [](Index) { return false; };
     // Installs a snapshot from the leader that is now durable in the WAL. It must take effect
     // before any entries passed to `apply` later.
     std::function<void(raft::SnapshotPtr)> install;
@@ -147,12 +148,10 @@ class RaftLoop : public Stage {
 
   // ---- Published state ----
   MemberId leader() const { return MemberId(leader_.load(std::memory_order_acquire)); }
-  // Returns true if a leader is known, or a transfer is electing its successor.
-  bool has_leader_or_successor() const { return leader() != raft::kNone || transferred_.load(); }
   bool is_leader() const { return leader() == id_; }
   bool fenced() const { return fence_.raised(); }
-  // Tells whether a stalled disk keeps this member from applying committed entries.
-  Blocked blocked() const { return blocked_.load(); }
+  // The leader, the fence and a full disk are current, and the other facts are up to one tick old.
+  OwnFacts facts() const;
   Index committed() const { return Index(committed_.load(std::memory_order_acquire)); }
   // Returns the first entry that may still be sent to a follower. Earlier ones may be purged.
   Index first_index() const { return Index(first_index_.load(std::memory_order_relaxed)); }
@@ -202,6 +201,7 @@ class RaftLoop : public Stage {
   void FlushDeferred();
   bool TickIfDue(TimePoint now);
   void CheckDisks();
+  void UpdateFacts();
   void LimitGap();
   void CampaignIfSoleVoter();
   void CheckForPause(TimePoint now);
@@ -270,7 +270,7 @@ class RaftLoop : public Stage {
   std::atomic<uint64_t> first_index_{0};
   std::atomic<uint64_t> read_point_{0};  // 0 stands for nullopt.
   std::atomic<Duration::rep> last_tick_{0};
-  std::atomic<Blocked> blocked_{Blocked::kNo};
+  std::atomic<OwnFacts> facts_{OwnFacts()};  // As of the last tick.
 
   // Apply progress is rarely worth a wakeup, so OnApplied stores it in `applied_` for the next
   // Step. It queues an event only if the loop has set `waits_for_applied_`. Each side writes its

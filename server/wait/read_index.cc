@@ -111,7 +111,7 @@ void ReadIndexQueue::OnLeaderTransfer() {
   retry_at_ = TimePoint::min();
 }
 
-void ReadIndexQueue::OnApplyStalled() {
+void ReadIndexQueue::OnApplyStalled(Error error) {
   Batch failed;
   {
     absl::MutexLock lock(&mutex_);
@@ -125,7 +125,7 @@ void ReadIndexQueue::OnApplyStalled() {
     if (requesting_.empty()) EndRound();  // The next read must wake the raft loop.
   }
   if (!failed.empty()) read_indexes_failed_total.Add();
-  Finish(failed, Error::kDiskStalled);
+  Finish(failed, error);
 }
 
 void ReadIndexQueue::Expire(TimePoint now) {

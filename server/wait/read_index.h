@@ -72,8 +72,8 @@ class ReadIndexQueue {
   void OnLeaderChange();
   // Makes the next StartRound repeat the running round, which keeps its deadline.
   void OnLeaderTransfer();
-  // Fails the reads that need the apply stage with kDiskStalled, in any phase.
-  void OnApplyStalled();
+  // Fails the reads that need the apply stage with `error`, in any phase.
+  void OnApplyStalled(Error error);
   // Fails the reads and the rounds whose deadlines have passed.
   void Expire(TimePoint now);
   // Reports that all entries up to `applied` are visible in the store.

@@ -32,6 +32,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     membership/same_urls_test.cc
     membership/strict_reconfig_test.cc
     memory_limit_test.cc
+    own_facts_test.cc
     lenient_protobuf_test.cc
     stages/apply_stage_test.cc
     stages/held_proposals_test.cc

@@ -90,14 +90,15 @@ TEST_F(StalledMemberTest, RefusesWhatWouldWaitUntilItsDiskRecovers) {
   EXPECT_EQ(cluster_->Get(stalled_, "refused"), std::nullopt);
 }
 
-TEST_F(StalledMemberTest, FailsAWaitingReadButNoProposedWrite) {
+TEST_F(StalledMemberTest, FailsAWaitingReadAndLeavesTheOutcomeOfAProposedWriteOpen) {
   OpenAndStall(3);
   FillGap();
   put_ = cluster_->StartPut(stalled_, "a", "1");
   member().ReadIndex(TimePoint::max(), &read_);
   ReportStall("wal");
   EXPECT_EQ(read_.error, Error::kDiskStalled);
-  EXPECT_FALSE(put_->done());
+  ASSERT_TRUE(put_->done()) << "it need not wait for the request timeout";
+  EXPECT_EQ(put_->error, Error::kTimeout);
   EXPECT_EQ(cluster_->Get(leader_, "a"), "1");
 }
 
@@ -141,6 +142,27 @@ TEST_F(StalledMemberTest, StalledBackendRefusesWatchesUnderAStarvedLeader) {
     cluster_->clock.Advance(std::chrono::milliseconds(10));
   }
   EXPECT_EQ(member().SheddingReason(), Error::kDiskStalled);
+}
+
+// This follower receives only heartbeats, like one whose snapshot cannot be delivered.
+TEST_F(StalledMemberTest, ShedsClientsAfterALagWithoutAKnownCause) {
+  OpenAndStall(3);
+  cluster_->RepairDisk(stalled_);
+  cluster_->StepFor(std::chrono::seconds(30));
+  EXPECT_EQ(member().SheddingReason(), Error::kOk) << "an idle member does not lag";
+  cluster_->network.lose = [id = member().member_id()](const raft::Message& message) {
+    return message.to == id && message.type == raft::MessageType::kApp;
+  };
+  ASSERT_EQ(cluster_->Put(leader_, "a", "1"), Error::kOk);
+  cluster_->StepFor(std::chrono::seconds(4));
+  EXPECT_EQ(member().SheddingReason(), Error::kOk);
+  cluster_->StepFor(std::chrono::seconds(5));
+  EXPECT_EQ(member().SheddingReason(), Error::kTimeoutWaitAppliedIndex);
+
+  cluster_->network.lose = [](const raft::Message&) { return false; };
+  EXPECT_EQ(cluster_->Get(stalled_, "a"), "1");
+  cluster_->StepFor(std::chrono::milliseconds(200));
+  EXPECT_EQ(member().SheddingReason(), Error::kOk);
 }
 
 TEST_F(StalledMemberTest, SingleVoterRefusesNothing) {

@@ -16,6 +16,7 @@
 
 #include "base/strings.h"
 #include "server/conditions.h"
+#include "server/own_facts.h"
 #include "tests/testing/generated.h"
 
 namespace kvorum::health {

@@ -30,6 +30,19 @@ TEST(FenceTest, AFollowerAcknowledgesNothing) {
   EXPECT_EQ(cluster.leader(), kNobody) << "a heartbeat response would keep the leader in office";
 }
 
+TEST(FenceTest, AFollowerShedsItsClientsWhileTheOthersServe) {
+  ClusterHarness cluster(3);
+  cluster.OpenAndWaitReady();
+  const size_t leader = cluster.leader();
+  const size_t fenced = (leader + 1) % 3;
+  FenceMember(cluster, fenced);
+  cluster.StepFor(std::chrono::milliseconds(500));
+  EXPECT_EQ(cluster.at(fenced).SheddingReason(), Error::kStopped);
+  cluster.Crash((leader + 2) % 3);
+  cluster.StepFor(std::chrono::seconds(2));
+  EXPECT_EQ(cluster.at(fenced).SheddingReason(), Error::kOk) << "it may hold the only copy";
+}
+
 TEST(FenceTest, AFollowerNeitherVotesNorCampaigns) {
   ClusterHarness cluster(3);
   cluster.Configure([](Config* config) { config->pre_vote = false; });

@@ -237,6 +237,55 @@ TEST_F(DiskFullClusterTest, LeaderStaysIfAllDisksAreFull) {
   EXPECT_EQ(cluster_.at(leader).status().raft_term, term);
 }
 
+TEST_F(DiskFullClusterTest, FollowerShedsItsClientsButStillProposesACleanup) {
+  const size_t full = Other(1);
+  FillUntil({full}, [&] { return NoticesThatItIsFull(full); });
+  ASSERT_EQ(cluster_.Put(first_, "a", "1"), Error::kOk);
+  cluster_.StepFor(2 * ElectionTimeout());
+  EXPECT_EQ(cluster_.at(full).SheddingReason(), Error::kDiskExhausted);
+  TestWait read;
+  cluster_.at(full).ReadIndex(TimePoint::max(), &read);
+  ASSERT_TRUE(cluster_.StepUntil([&] { return read.done(); }));
+  EXPECT_EQ(read.error, Error::kDiskExhausted);
+
+  TestCall& cleanup = *calls_.emplace_back(std::make_unique<TestCall>());
+  cleanup.is_cleanup = true;
+  auto deletion = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  deletion->mutable_delete_range()->set_key("a");
+  cluster_.at(full).Propose(std::move(deletion), TimePoint::max(), &cleanup);
+  cluster_.StepFor(Duration::zero());
+  EXPECT_EQ(cluster_.Get(first_, "a"), std::nullopt);
+
+  Empty(cluster_.nodes[full]->env);
+  EXPECT_TRUE(StepUntilSpaceIsFound(
+      cluster_, [&] { return cluster_.at(full).SheddingReason() == Error::kOk; }));
+}
+
+TEST_F(DiskFullClusterTest, NobodyShedsClientsIfAllDisksAreFull) {
+  FillUntil({0, 1, 2}, [this] {
+    return NoticesThatItIsFull(0) && NoticesThatItIsFull(1) && NoticesThatItIsFull(2);
+  });
+  cluster_.StepFor(10 * ElectionTimeout());
+  for (size_t i = 0; i < 3; ++i) EXPECT_EQ(cluster_.at(i).SheddingReason(), Error::kOk) << i;
+}
+
+TEST_F(DiskFullClusterTest, MemberThatKeepsItsReserveShedsWritersWhileAnotherHasSpace) {
+  const auto shed_after_filling = [&](size_t i) {
+    cluster_.nodes[i]->env.SetFreeBytes(0);
+    cluster_.nodes[i]->env.Inject({.op = FaultEnv::Op::kWrite,  // Allows no new spare segment.
+                                   .and_all_after = true,
+                                   .path_part = ".tmp",
+                                   .status = absl::ResourceExhaustedError("no space left")});
+    EXPECT_TRUE(cluster_.StepUntil([&] { return cluster_.Put(i, "a", "1") == Error::kNoSpace; }));
+    cluster_.StepFor(3 * ElectionTimeout());
+    return cluster_.at(i).SheddingReason();
+  };
+  EXPECT_EQ(shed_after_filling(first_), Error::kNoSpace);
+  EXPECT_EQ(shed_after_filling(Other(1)), Error::kNoSpace);
+  EXPECT_EQ(shed_after_filling(Other(2)), Error::kOk);
+  EXPECT_EQ(cluster_.at(first_).SheddingReason(), Error::kOk);
+}
+
 TEST_F(DiskFullClusterTest, FollowerAcceptsBoundedDataUntilThereIsSpace) {
   const size_t full = Other(1);
   FillUntil({full}, [&] { return NoticesThatItIsFull(full); });

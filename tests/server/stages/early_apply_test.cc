@@ -30,7 +30,7 @@ class EarlyApplyTest : public testing::TestWithParam<bool> {
   }
   EtcdServer& slow() { return cluster_.at(slow_); }
   mvcc::Backend& backend() { return slow().state().store()->backend(); }
-  RaftLoop::Blocked blocked() { return slow().host().raft.blocked(); }
+  bool blocked() { return slow().host().raft.facts().blocked; }
   void OverfillGap() {
     for (int i = 0; i < 8; ++i) {
       ASSERT_EQ(cluster_.Put(healthy_, "large", std::string(kGapBytes / 4, 'x')), Error::kOk);
@@ -126,18 +126,19 @@ TEST_P(EarlyApplyTest, AConfirmedStallBlocksAMemberThatLags) {
   slow().host().conditions.Raise({.type = ConditionType::kDiskStalled, .subject = "wal"});
   cluster_.StepFor(6 * kMoment);
   if (!GetParam()) {  // A leader has transferred its leadership, and then receives no entries.
-    EXPECT_EQ(blocked(), RaftLoop::Blocked::kNo);
+    EXPECT_FALSE(blocked());
     EXPECT_EQ(cluster_.Put(slow_, "a", "2"), Error::kOk);
   }
   OverfillGap();
   cluster_.StepFor(2 * kMoment);
-  EXPECT_EQ(blocked(), RaftLoop::Blocked::kQuorumServes);
+  EXPECT_EQ(slow().SheddingReason(), Error::kDiskStalled);
   cluster_.network.Cut(cluster_.IdOf(healthy_));
   cluster_.StepFor(4 * kMoment);
-  EXPECT_EQ(blocked(), RaftLoop::Blocked::kAlone);
+  EXPECT_TRUE(blocked());
+  EXPECT_EQ(slow().SheddingReason(), Error::kOk);
   cluster_.RepairDisk(slow_);
   cluster_.StepFor(kMoment);
-  EXPECT_EQ(blocked(), RaftLoop::Blocked::kNo);
+  EXPECT_FALSE(blocked());
 }
 
 INSTANTIATE_TEST_SUITE_P(Slow, EarlyApplyTest, testing::Bool(),

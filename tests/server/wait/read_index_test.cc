@@ -138,7 +138,7 @@ TEST_F(ReadIndexTest, StallFailsReadsInEveryPhaseButNoConfirmation) {
   (void)reads_.Add(Never(), &keepalive, ReadIndexQueue::Until::kConfirmed);
   Start(2);
   (void)reads_.Add(Never(), &b_);
-  reads_.OnApplyStalled();
+  reads_.OnApplyStalled(Error::kDiskStalled);
   for (const Read* read : {&confirmed, &a_, &b_}) EXPECT_EQ(read->error, Error::kDiskStalled);
   reads_.OnResponse(2, Index(5));
   EXPECT_EQ(keepalive.resumed, 1);
