@@ -129,7 +129,7 @@ void PeerView::RequestReport(MemberId id, Duration timeout, const std::function<
     epoch = entry.epoch;
     if (epoch.second && !entry.urls.empty()) {
       entry.polling = true;
-      urls = {entry.urls[entry.next_url % entry.urls.size()]};
+      urls = entry.urls;
     }
   }
   if (urls.empty()) return done();
@@ -164,7 +164,6 @@ void PeerView::OnReport(MemberId id, const Epoch& epoch, TimePoint sent,
       facts.report = *std::move(report);
     } else {
       CountFailure(id, entry, report.status());
-      ++entry.next_url;
       // A brief failure must not end the choice of `etcdctl move-leader`.
       const bool has_choice = facts.report && facts.report->chosen_leader == deps_.self &&
                               facts.report->chosen_term == epoch.first;

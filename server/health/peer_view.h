@@ -81,7 +81,6 @@ class PeerView final : public Job {
   struct Entry {
     PeerFacts facts;
     PeerSource::Urls urls;
-    size_t next_url = 0;
     Epoch epoch;
     bool polling = false;
     TimePoint polled_at;  // When the last request ended.
