@@ -143,6 +143,8 @@ struct EventBatch {
   // Set instead of `events`: at this point in the sequence, the store was compacted at this
   // revision.
   std::optional<Revision> compacted;
+  // Set instead of `events` for a large deletion. The sink reads them from the store.
+  bool spilled = false;
 };
 
 // Receives the store's changes after they are visible to readers. The watch stage implements it.

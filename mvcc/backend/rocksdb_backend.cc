@@ -147,12 +147,15 @@ class RocksDbBackend : public Backend {
 
 Status RocksDbBackend::Commit(const CommitPosition& position, const Counters& counters) {
   gate_->OnCommit(position.index);
+  const bool large = batch_.large();
   Status written = batch_.Write(position, counters);
   if (absl::IsResourceExhausted(written)) {
     RETURN_IF_ERROR(full_disk_->Resume(*db_));
     written = batch_.Write(position, counters);
   }
   RETURN_IF_ERROR(written);
+  // RocksDB would keep the oversized memtable until the next write.
+  if (large) flush_wanted_.store(true, std::memory_order_release);
   // The commit has succeeded, even if an earlier flush request fails for lack of space.
   const Status flush = RetryFlush();
   return absl::IsResourceExhausted(flush) ? absl::OkStatus() : flush;

@@ -91,12 +91,14 @@ Status RocksDbBatch::Write(const CommitPosition& position, const Counters& count
     batch_.RollbackToSavePoint();
     return FromRocksDb(written);
   }
-  if (batch_.GetDataSize() > kMaxReusedBatchBytes) batch_ = rocksdb::WriteBatch();
+  if (large()) batch_ = rocksdb::WriteBatch();
   batch_.Clear();
   overlay_.clear();
   written_counters_ = std::move(encoded_counters);
   return absl::OkStatus();
 }
+
+bool RocksDbBatch::large() const { return batch_.GetDataSize() > kMaxReusedBatchBytes; }
 
 int64_t RocksDbBatch::TakeSizeDelta() { return std::exchange(size_delta_, 0); }
 

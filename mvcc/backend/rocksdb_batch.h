@@ -27,6 +27,8 @@ class RocksDbBatch : public Batch {
   // and Write may be retried. Without an index, unchanged counters are omitted, so that the flushed
   // files of an import do not overlap.
   Status Write(const CommitPosition& position, const Counters& counters);
+  // Returns true if the batch is as large as that of a large deletion.
+  bool large() const;
   // Returns the change in logical size since the previous call.
   int64_t TakeSizeDelta();
 

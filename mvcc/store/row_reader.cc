@@ -10,10 +10,11 @@ RowReader::RowReader(std::unique_ptr<Iterator> committed, std::vector<PendingRow
 }
 
 void RowReader::Next() {
-  if (in_pending_) {
-    ++next_pending_;
-  } else {
+  if (!in_pending_) {
     committed_->Next();
+  } else if (++offset_ == pending_[next_pending_].count) {
+    ++next_pending_;
+    offset_ = 0;
   }
   Load();
 }
@@ -44,10 +45,11 @@ void RowReader::Load() {
   }
   if (next_pending_ == pending_.size()) return;
   const PendingRow& row = pending_[next_pending_];
-  key_ = {row.revision, row.tombstone};
-  pending_key_ = EncodeRowKey(row.revision, row.tombstone);
+  key_ = {{.main = row.revision.main, .sub = row.revision.sub + offset_}, row.tombstone};
+  pending_key_ = EncodeRowKey(key_.revision, row.tombstone);
   key_bytes_ = pending_key_;
-  value_ = row.bytes.view();
+  pending_value_ = row.BytesAt(key_.revision.sub);
+  value_ = pending_value_.view();
   valid_ = true;
 }
 

@@ -36,11 +36,13 @@ class RowReader {
   const std::unique_ptr<Iterator> committed_;
   const std::vector<PendingRow> pending_;
   size_t next_pending_ = 0;
+  int64_t offset_ = 0;  // The position within a run of tombstones.
   bool in_pending_ = false;
 
   bool valid_ = false;
   RowKey key_;
   std::string pending_key_;
+  SharedBytes pending_value_;
   std::string_view key_bytes_;
   std::string_view value_;
   Status status_;

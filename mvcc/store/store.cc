@@ -16,6 +16,11 @@ metrics::Histogram& commit_write_seconds = metrics::Default().AddHistogram(
     "The latency distributions of commit.write called by bboltdb backend.",
     metrics::ExponentialBounds(.001, 2, 14));
 
+// Once the deletions of a commit would need this much memory as pending rows and events, they get
+// neither. This is about 9,000 keys of 100 bytes.
+constexpr int64_t kLargeDeletionBytes = 3 << 20;
+constexpr int64_t kTombstoneOverheadBytes = 256;
+
 // Returns the change in the key's live bytes that its newest entry has caused.
 int64_t LastGrowth(const KeyIndex& key) {
   const auto live_bytes = [&key](size_t i) {
@@ -54,16 +59,18 @@ int64_t Store::index_bytes() const {
 // which are above the current revision until the last slice.
 void Store::Publish(WriteTxn& txn) {
   CHECK_EQ(txn.base_revision(), current_revision());
-  EventBatch events{.revision = txn.revision()};
-  if (options_.events != nullptr) events.events.reserve(txn.changes_.size());
+  const std::shared_ptr<const ChangedKeys> run = KeysIfLarge(txn);
+  EventBatch events{.revision = txn.revision(), .spilled = run != nullptr};
+  const bool with_events = options_.events != nullptr && !events.spilled;
+  if (with_events) events.events.reserve(txn.changes_.size());
   for (Changes left = txn.changes_; !left.empty();) {
     const Changes slice = left.first(std::min(left.size(), kPublishSliceChanges));
     left = left.subspan(slice.size());
     // The mutex is not fair: this work between two holds gives waiting readers time to acquire it.
-    AddToBatch(slice);
+    AddToBatch(txn, slice, /*keep_tombstones=*/run == nullptr);
     ShardedWriterLock lock(&mutex_);
     FAILPOINT(beforeWritebackBuf);
-    ApplyToIndex(slice, &events);
+    ApplyToIndex(txn, slice, run, with_events ? &events : nullptr);
     index_ahead_ = !left.empty();
     if (!index_ahead_) current_revision_.store(txn.revision().value(), std::memory_order_release);
     FAILPOINT(afterWritebackBuf);
@@ -73,54 +80,76 @@ void Store::Publish(WriteTxn& txn) {
   if (options_.events != nullptr) options_.events->Publish(std::move(events));
 }
 
-void Store::AddToBatch(Changes changes) {
-  for (const WriteTxn::Change& change : changes) {
-    const std::string key = EncodeRowKey(change.revision, change.tombstone);
-    backend_->batch().Put(Bucket::kKey, key, change.row.view());
-    size_in_use_.fetch_add(LogicalRowBytes(key.size(), change.row.size()),
-                           std::memory_order_relaxed);
+// Returns null unless `txn` is or continues a large deletion.
+std::shared_ptr<const ChangedKeys> Store::KeysIfLarge(const WriteTxn& txn) {
+  const int64_t before = deleted_bytes_;
+  for (const WriteTxn::Change& change : txn.changes_) {
+    if (change.tombstone) deleted_bytes_ += std::ssize(change.key) + kTombstoneOverheadBytes;
+  }
+  if (deleted_bytes_ == before || deleted_bytes_ < kLargeDeletionBytes) return nullptr;
+  auto run = std::make_shared<ChangedKeys>();
+  run->guard = epochs_.Enter();
+  run->keys.reserve(txn.changes_.size());
+  for (const WriteTxn::Change& change : txn.changes_) run->keys.push_back(change.key);
+  return run;
+}
+
+void Store::AddToBatch(const WriteTxn& txn, Changes changes, bool keep_tombstones) {
+  for (WriteTxn::Change& change : changes) {
+    const std::string key = EncodeRowKey(txn.RevisionOf(change), change.tombstone);
+    std::string tombstone = change.tombstone ? EncodeTombstone(change.key) : std::string();
+    const std::string_view row = change.tombstone ? tombstone : change.row.view();
+    backend_->batch().Put(Bucket::kKey, key, row);
+    size_in_use_.fetch_add(LogicalRowBytes(key.size(), row.size()), std::memory_order_relaxed);
+    if (change.tombstone && keep_tombstones) change.row = SharedBytes(std::move(tombstone));
   }
 }
 
-void Store::ApplyToIndex(Changes changes, EventBatch* batch) {
+void Store::ApplyToIndex(const WriteTxn& txn, Changes changes,
+                         const std::shared_ptr<const ChangedKeys>& run, EventBatch* batch) {
   for (const WriteTxn::Change& change : changes) {
-    const KeyIndex* const replaced = change.previous ? index_.Find(change.key) : nullptr;
+    const RowRevision revision = txn.RevisionOf(change);
+    const KeyIndex* const replaced = change.existed ? index_.Find(change.key) : nullptr;
     if (replaced != nullptr) digester_.RemoveLive(*replaced);
-    digester_.AddHistory(change.revision, change.hash);
-    if (options_.events != nullptr) {
+    digester_.AddHistory(revision, change.hash);
+    if (batch != nullptr) {
       Event event{.type = change.tombstone ? EventType::kDelete : EventType::kPut,
-                  .revision = change.revision,
+                  .revision = revision,
                   .row = change.row};
-      if (change.previous) event.previous = change.previous->modified;
-      if (replaced != nullptr) event.previous_row = ValueCache::Get(*replaced);
+      if (replaced != nullptr) {
+        event.previous = replaced->modified();
+        event.previous_row = ValueCache::Get(*replaced);
+      }
       batch->events.push_back(std::move(event));
     }
     if (change.tombstone) {
-      KeyIndex& key = index_.Tombstone(change.key, change.revision);
+      KeyIndex& key = index_.Tombstone(change.key, revision);
       cache_.Remove(key);
       if (!live_bytes_.empty()) live_bytes_.Add(change.key, LastGrowth(key));
     } else {
-      KeyIndex& key = index_.Put(change.key, {.revision = change.revision,
-                                              .created = change.created,
-                                              .version = change.version,
-                                              .lease = change.lease,
+      const KeyMeta meta = txn.MetaOf(change);
+      KeyIndex& key = index_.Put(change.key, {.revision = revision,
+                                              .created = meta.created,
+                                              .version = meta.version,
+                                              .lease = meta.lease,
                                               .row_bytes = static_cast<uint32_t>(change.row.size()),
                                               .row_hash = change.hash});
       digester_.AddLive(key);
       cache_.PutWritten(key, change.row);
       if (!live_bytes_.empty()) live_bytes_.Add(change.key, LastGrowth(key));
     }
-    pending_.Append({change.revision, change.tombstone, change.row});
+    pending_.Append({revision, change.tombstone, change.row, change.tombstone ? run : nullptr});
   }
 }
 
 void Store::NotifyLeases(const WriteTxn& txn) {
   if (options_.leases == nullptr) return;
   for (const WriteTxn::Change& change : txn.changes_) {
-    const LeaseId before = change.previous ? change.previous->lease : LeaseId(0);
-    if (before == change.lease) continue;
+    const LeaseId before = change.previous_lease;
+    const LeaseId after = change.tombstone ? LeaseId(0) : txn.MetaOf(change).lease;
+    if (before == after) continue;
     if (before != LeaseId(0)) options_.leases->Detach(before, change.key);
-    if (change.lease != LeaseId(0)) options_.leases->Attach(change.lease, change.key);
+    if (after != LeaseId(0)) options_.leases->Attach(after, change.key);
   }
 }
 
@@ -188,6 +217,7 @@ Status Store::Commit(const CommitPosition& position) {
     ShardedWriterLock lock(&mutex_);
     written = pending_.TakeAll();
   }
+  deleted_bytes_ = 0;
   if (options_.events != nullptr) options_.events->Flush();
   return absl::OkStatus();
 }

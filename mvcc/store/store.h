@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -63,6 +64,9 @@ struct HashResult {
   uint32_t hash = 0;
   Revision current;  // The revision of the hashed state.
 };
+
+// Returns false for a key whose events the caller does not need.
+using KeyFilter = std::function<bool(std::string_view key)>;
 
 struct ReadEventsResult {
   Error error = Error::kNone;  // kCompacted if `first` is below the compacted revision.
@@ -130,9 +134,11 @@ class Store {
   // Returns the events of revisions [first, last], for watchers that are catching up. It reads at
   // least one revision and stops after about `max_bytes` of rows. `first` must be >= 1, and `last`
   // is capped at the current revision. `as_of` replaces the compacted revision with an earlier one;
-  // the caller must then hold back the purge of later compactions.
+  // the caller must then hold back the purge of later compactions. It may omit the events that
+  // `wanted` rejects, and does so in a large revision.
   StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
-                                        std::optional<Revision> as_of = std::nullopt) const;
+                                        std::optional<Revision> as_of = std::nullopt,
+                                        const KeyFilter& wanted = nullptr) const;
   // Like ReadEvents, but may omit the events outside `ranges`, and may stop earlier. It finds the
   // rows in the index, unless a scan is cheaper.
   StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
@@ -229,10 +235,13 @@ class Store {
   std::unique_ptr<LogicalRows> NewLogicalRows(NewRows new_rows) const;
 
   // store.cc
-  using Changes = std::span<const WriteTxn::Change>;
+  using Changes = std::span<WriteTxn::Change>;
   void Publish(WriteTxn& txn);
-  void AddToBatch(Changes changes);
-  void ApplyToIndex(Changes changes, EventBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::shared_ptr<const ChangedKeys> KeysIfLarge(const WriteTxn& txn);
+  void AddToBatch(const WriteTxn& txn, Changes changes, bool keep_tombstones);
+  void ApplyToIndex(const WriteTxn& txn, Changes changes,
+                    const std::shared_ptr<const ChangedKeys>& run, EventBatch* batch)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void NotifyLeases(const WriteTxn& txn);
   Counters MakeCounters();
   void NoteFinishedCompaction();
@@ -250,6 +259,10 @@ class Store {
   std::atomic<int64_t> size_{kEmptyStoreBytes};
   // If set, the next commit resets the high-water mark.
   std::atomic<bool> defragmented_{false};
+
+  // The memory that the deletions since the last commit would need as rows and events. Only the
+  // apply thread uses it.
+  int64_t deleted_bytes_ = 0;
 
   // The rows whose values Open has skipped, in ascending order. Only HashUnreadRows uses it later.
   std::deque<RowSpan> unread_;

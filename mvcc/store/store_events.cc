@@ -18,6 +18,14 @@ constexpr size_t kMaxLookupRevisions = 1000;
 constexpr int64_t kScannedRowsPerLookup = 8;
 // Up to this many rows are always looked up, because even a few revisions can be large.
 constexpr int64_t kCheapLookups = 64;
+// A filter applies after this many events of a revision. Small revisions are not worth its cost.
+constexpr size_t kUnfilteredEvents = 128;
+
+bool IsRejected(std::string_view row, const KeyFilter& wanted) {
+  if (wanted == nullptr) return false;
+  const std::optional<KeyValueView> kv = KeyValueView::Parse(row);
+  return kv && !wanted(kv->key);
+}
 
 }  // namespace
 
@@ -37,7 +45,8 @@ std::unique_ptr<RowReader> Store::ReadRows(Revision first, Revision last, Readin
 }
 
 StatusOr<ReadEventsResult> Store::ReadEvents(Revision first, Revision last, int64_t max_bytes,
-                                             std::optional<Revision> as_of) const {
+                                             std::optional<Revision> as_of,
+                                             const KeyFilter& wanted) const {
   const ReadEpochs::Guard guard = epochs_.Enter();
   const Revision compacted = std::min(compacted_revision(), as_of.value_or(compacted_revision()));
   last = std::min(last, current_revision());
@@ -68,10 +77,11 @@ StatusOr<ReadEventsResult> Store::ReadEvents(Revision first, Revision last, int6
       result.batches.push_back({.revision = revision.main});
     }
     bytes += static_cast<int64_t>(rows->value().size());
-    result.batches.back().events.push_back(
-        {.type = rows->key().tombstone ? EventType::kDelete : EventType::kPut,
-         .revision = revision,
-         .row = SharedBytes(std::string(rows->value()))});
+    std::vector<Event>& events = result.batches.back().events;
+    if (events.size() >= kUnfilteredEvents && IsRejected(rows->value(), wanted)) continue;
+    events.push_back({.type = rows->key().tombstone ? EventType::kDelete : EventType::kPut,
+                      .revision = revision,
+                      .row = SharedBytes(std::string(rows->value()))});
   }
   RETURN_IF_ERROR(rows->status());
   if (expected != last + 1) {
@@ -125,7 +135,9 @@ std::optional<std::vector<Event>> Store::FindEvents(std::span<const KeyRange> ra
 StatusOr<SharedBytes> Store::RowOf(const Event& event) const {
   {
     ShardedReaderLock lock(&mutex_);
-    if (const PendingRow* pending = pending_.Find(event.revision)) return pending->bytes;
+    if (const PendingRow* pending = pending_.Find(event.revision)) {
+      return pending->BytesAt(event.revision.sub);
+    }
   }
   return FetchRow(event.revision, event.type == EventType::kDelete);
 }
@@ -137,12 +149,15 @@ StatusOr<ReadEventsResult> Store::ReadEventsIn(std::span<const KeyRange> ranges,
   last = std::min(last, current_revision());
   std::optional<std::vector<Event>> events;
   if (compacted <= first && first <= last) events = FindEvents(ranges, first, &last);
-  if (!events) return ReadEvents(first, last, max_bytes);
+  const KeyFilter wanted = [ranges](std::string_view key) {
+    return std::ranges::any_of(ranges, [key](const KeyRange& r) { return r.Contains(key); });
+  };
+  if (!events) return ReadEvents(first, last, max_bytes, std::nullopt, wanted);
 
   ReadEventsResult result;
   // If a key changed twice in the compacted revision, the index may have only its last change.
   if (!events->empty() && events->front().revision.main == compacted) {
-    ASSIGN_OR_RETURN(result, ReadEvents(compacted, compacted, max_bytes));
+    ASSIGN_OR_RETURN(result, ReadEvents(compacted, compacted, max_bytes, std::nullopt, wanted));
     if (result.error != Error::kNone) return result;
   }
   result.next = last + 1;

@@ -11,8 +11,17 @@ namespace kvorum::mvcc {
 
 WriteTxn::WriteTxn(Store& store) : store_(&store), base_(store.current_revision()) {}
 
-RowRevision WriteTxn::NextRevision() const {
-  return {.main = base_ + 1, .sub = static_cast<int64_t>(changes_.size())};
+RowRevision WriteTxn::RevisionOf(const Change& change) const {
+  return {.main = base_ + 1, .sub = &change - changes_.data()};
+}
+
+KeyMeta WriteTxn::MetaOf(const Change& put) const {
+  const std::optional<KeyValueView> kv = KeyValueView::Parse(put.row.view());
+  CHECK(kv);
+  return {.modified = RevisionOf(put),
+          .created = kv->create_revision,
+          .version = kv->version,
+          .lease = kv->lease};
 }
 
 const WriteTxn::Change* WriteTxn::FindChange(std::string_view key) const {
@@ -40,10 +49,7 @@ std::optional<KeyMeta> WriteTxn::Find(std::string_view key) {
 std::optional<KeyMeta> WriteTxn::Lookup(std::string_view key) const {
   if (const Change* change = FindChange(key)) {
     if (change->tombstone) return std::nullopt;
-    return KeyMeta{.modified = change->revision,
-                   .created = change->created,
-                   .version = change->version,
-                   .lease = change->lease};
+    return MetaOf(*change);
   }
   ShardedReaderLock lock(&store_->mutex_);
   const KeyIndex* found = store_->index_.Find(key);
@@ -87,12 +93,11 @@ void WriteTxn::MergeOwnChanges(const KeyRange& range, const RangeOptions& option
     rows.insert_or_assign(std::string(kv->key), std::move(row));
   }
   for (const Change& change : changes_) {
-    // `previous` reflects the earlier changes of this transaction, so the count can be adjusted.
+    // `existed` reflects the earlier changes of this transaction, so the count can be adjusted.
     if (!range.Contains(change.key)) continue;
-    const bool existed = change.previous.has_value();
-    result->count += (change.tombstone ? 0 : 1) - (existed ? 1 : 0);
+    result->count += (change.tombstone ? 0 : 1) - (change.existed ? 1 : 0);
     if (change.tombstone) {
-      rows.erase(change.key);
+      rows.erase(std::string(change.key));
       continue;
     }
     SharedBytes bytes = change.row;
@@ -103,7 +108,7 @@ void WriteTxn::MergeOwnChanges(const KeyRange& range, const RangeOptions& option
       kv->lease = LeaseId(0);
       bytes = SharedBytes(kv->Encode());
     }
-    rows.insert_or_assign(change.key, Row{change.revision, std::move(bytes)});
+    rows.insert_or_assign(std::string(change.key), Row{RevisionOf(change), std::move(bytes)});
   }
   result->rows.clear();
   if (options.count_only) return;
@@ -116,72 +121,83 @@ void WriteTxn::MergeOwnChanges(const KeyRange& range, const RangeOptions& option
 void WriteTxn::Put(std::string_view key, std::string_view value, LeaseId lease) {
   ++counts_.puts;
   counts_.put_bytes += static_cast<int64_t>(key.size() + value.size());
-  std::optional<KeyMeta> previous = Lookup(key);
-  const RowRevision revision = NextRevision();
-  const Revision created = previous ? previous->created : revision.main;
-  const int64_t version = previous ? previous->version + 1 : 1;
+  const std::optional<KeyMeta> previous = Lookup(key);
   const KeyValueView kv{.key = key,
-                        .create_revision = created,
-                        .mod_revision = revision.main,
-                        .version = version,
+                        .create_revision = previous ? previous->created : base_ + 1,
+                        .mod_revision = base_ + 1,
+                        .version = previous ? previous->version + 1 : 1,
                         .value = value,
                         .lease = lease};
   SharedBytes row(kv.Encode());
-  const uint32_t hash = RowHash(row.view());
-  Remember({.revision = revision,
-            .key = std::string(key),
+  const std::string_view bytes = row.view();
+  const std::optional<KeyValueView> stored = KeyValueView::Parse(bytes);
+  CHECK(stored);
+  Remember({.key = stored->key,
             .row = std::move(row),
-            .hash = hash,
-            .created = created,
-            .version = version,
-            .lease = lease,
-            .previous = std::move(previous)});
+            .previous_lease = previous ? previous->lease : LeaseId(0),
+            .hash = RowHash(bytes),
+            .existed = previous.has_value()});
 }
 
-void WriteTxn::Delete(std::string_view key, const KeyMeta& previous) {
-  Remember({.revision = NextRevision(),
-            .tombstone = true,
-            .key = std::string(key),
-            .row = SharedBytes(KeyValueView{.key = key}.Encode()),
-            .hash = RowHash(key),
-            .previous = previous});
+std::vector<WriteTxn::Change> WriteTxn::TombstonesFor(const KeyRange& range) const {
+  std::vector<Change> found;
+  const auto add = [&found](std::string_view key, LeaseId lease) {
+    found.push_back({.key = key, .previous_lease = lease, .tombstone = true, .existed = true});
+  };
+  const auto add_unchanged = [&](const KeyIndex& key) {
+    const std::optional<KeyMeta> meta = key.Latest();
+    if (meta && FindChange(key.key()) == nullptr) add(key.key(), meta->lease);
+  };
+  // A lease revocation deletes its keys one by one, so this case must not visit all changes.
+  if (range.single()) {
+    if (const Change* const change = FindChange(range.key)) {
+      if (!change->tombstone) add(change->key, MetaOf(*change).lease);
+      return found;
+    }
+    ShardedReaderLock lock(&store_->mutex_);
+    if (const KeyIndex* const key = store_->index_.Find(range.key)) add_unchanged(*key);
+    return found;
+  }
+  std::string resume(range.key);
+  for (bool more = true; more;) {
+    ShardedReaderLock lock(&store_->mutex_);
+    if (found.capacity() == 0) found.reserve(store_->index_.CountLive(range));
+    TreeIndex::Cursor it = store_->index_.Seek(resume);
+    const auto in_range = [&] { return it.valid() && range.Contains(it->key()); };
+    for (int64_t n = 0; n < Store::kSliceKeys && in_range(); ++n, it.Next()) add_unchanged(*it);
+    more = in_range();
+    if (more) resume = it->key();
+  }
+  const size_t unchanged = found.size();
+  for (const Change& change : changes_) {
+    if (change.tombstone || !range.Contains(change.key)) continue;
+    if (FindChange(change.key) == &change) add(change.key, MetaOf(change).lease);
+  }
+  if (found.size() > unchanged) std::ranges::sort(found, {}, &Change::key);
+  return found;
 }
 
 StatusOr<int64_t> WriteTxn::DeleteRange(const KeyRange& range, std::vector<Row>* previous) {
   ++counts_.deletes;
-  // Read visits all earlier changes of the transaction. A lease revocation deletes its keys one by
-  // one, and would take quadratic time.
-  if (range.single() && previous == nullptr) {
-    const std::optional<KeyMeta> meta = Lookup(range.key);
-    if (meta) Delete(range.key, *meta);
-    return meta ? 1 : 0;
-  }
-  if (previous != nullptr) ++counts_.ranges;
-  ASSIGN_OR_RETURN(RangeResult found, Read(range, {.keys_only = previous == nullptr}));
-  if (changes_.empty()) changes_.reserve(found.rows.size());
-  for (Row& row : found.rows) {
-    const std::optional<KeyValueView> kv = KeyValueView::Parse(row.bytes.view());
-    if (!kv)
-      return absl::DataLossError("the record at revision " + RevisionText(row.revision) +
-                                 " is not a valid KeyValue");
-    const std::optional<KeyMeta> meta = Lookup(kv->key);
-    CHECK(meta) << kv->key;
-    Delete(kv->key, *meta);
-    if (previous == nullptr) row.bytes = SharedBytes();  // The next tombstone reuses its memory.
-  }
-  const auto deleted = static_cast<int64_t>(found.rows.size());
   if (previous != nullptr) {
+    ASSIGN_OR_RETURN(RangeResult found, Range(range, {}));
     std::move(found.rows.begin(), found.rows.end(), std::back_inserter(*previous));
   }
-  return deleted;
+  std::vector<Change> tombstones = TombstonesFor(range);
+  if (changes_.empty()) changes_.reserve(tombstones.size());
+  for (Change& tombstone : tombstones) {
+    tombstone.hash = RowHash(tombstone.key);
+    Remember(std::move(tombstone));
+  }
+  return std::ssize(tombstones);
 }
 
 Revision WriteTxn::End() {
   const Revision end = revision();
-  if (changed()) store_->Publish(*this);
-  changes_.clear();
   ascending_ = 0;
   latest_.clear();
+  if (changed()) store_->Publish(*this);
+  changes_.clear();
   counts_.AddToTotals();
   base_ = end;
   return end;

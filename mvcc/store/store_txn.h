@@ -63,23 +63,26 @@ class WriteTxn {
   Revision End();
 
  private:
+  // A deletion can have a change for every key of the store, so a change is small and copies no
+  // key. Its position in `changes_` is its sub revision.
   struct Change {
-    RowRevision revision;
+    // Points into the row of a put, or into the index, from which no compaction erases a live key.
+    std::string_view key;
+    SharedBytes row;         // A tombstone has none until it is published.
+    LeaseId previous_lease;  // The key's lease before this change.
+    uint32_t hash = 0;       // See RowHash.
     bool tombstone = false;
-    std::string key;
-    SharedBytes row;
-    uint32_t hash = 0;                // See RowHash.
-    Revision created;                 // The key's create revision. Puts only.
-    int64_t version = 0;              // Puts only.
-    LeaseId lease;                    // Puts only.
-    std::optional<KeyMeta> previous;  // The key's state before this change.
+    bool existed = false;  // True if the key was live before this change.
   };
   friend class Store;
 
-  RowRevision NextRevision() const;
+  RowRevision RevisionOf(const Change& change) const;
+  // REQUIRES: `put` is not a tombstone.
+  KeyMeta MetaOf(const Change& put) const;
   std::optional<KeyMeta> Lookup(std::string_view key) const;
   StatusOr<RangeResult> Read(const KeyRange& range, const RangeOptions& options) const;
-  void Delete(std::string_view key, const KeyMeta& previous);
+  // Returns a tombstone for each live key of `range`, in key order.
+  std::vector<Change> TombstonesFor(const KeyRange& range) const;
   const Change* FindChange(std::string_view key) const;
   void Remember(Change change);
   void MergeOwnChanges(const KeyRange& range, const RangeOptions& options,
@@ -92,7 +95,7 @@ class WriteTxn {
   // range deletion or a lease revocation, and are found by binary search.
   size_t ascending_ = 0;
   // Maps the key of each other change to its latest change.
-  std::map<std::string, size_t, std::less<>> latest_;
+  std::map<std::string_view, size_t> latest_;
   OperationCounts counts_;
 };
 

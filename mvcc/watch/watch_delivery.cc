@@ -27,14 +27,16 @@ std::vector<KeyRange> DistinctRanges(const std::vector<Watcher*>& watchers) {
 }  // namespace
 
 // Collects each event of `batch` for the matching watchers of `group`, and adds those to touched_.
-Status WatchStage::Collect(const EventBatch& batch, WatcherGroup& group) {
+// It releases each row at once, because the watchers receive a copy of a tombstone.
+Status WatchStage::Collect(EventBatch& batch, WatcherGroup& group) {
   Status status;
-  for (const Event& event : batch.events) {
+  for (Event& event : batch.events) {
     PreparedEvent prepared(event, *source_);
     group.ForEachMatching(prepared.key(), [&](Watcher& watcher) {
       if (status.ok()) status = CollectOne(prepared, watcher);
     });
     RETURN_IF_ERROR(status);
+    event.row = SharedBytes();
   }
   return absl::OkStatus();
 }
@@ -162,7 +164,7 @@ Status WatchStage::CatchUp() {
 
   WatcherGroup group;
   for (Watcher* watcher : chosen) group.Add(watcher);
-  for (const EventBatch& batch : read.batches) RETURN_IF_ERROR(Collect(batch, group));
+  for (EventBatch& batch : read.batches) RETURN_IF_ERROR(Collect(batch, group));
   for (Watcher* watcher : chosen) group.Remove(watcher);
   touched_.clear();
   FinishScan(chosen, read.next - 1);

@@ -1,5 +1,8 @@
 #include "mvcc/watch/watch_event.h"
 
+#include <string>
+#include <utility>
+
 #include "base/check.h"
 
 namespace kvorum::mvcc {
@@ -24,7 +27,9 @@ StatusOr<WatchEvent> PreparedEvent::Make(bool with_previous) {
 
 // A tombstone's row has no revision, but its event needs mod_revision.
 SharedBytes PreparedEvent::EncodeDelete() const {
-  return SharedBytes(KeyValueView{.key = view_.key, .mod_revision = revision()}.Encode());
+  std::string kv = KeyValueView{.key = view_.key, .mod_revision = revision()}.Encode();
+  kv.shrink_to_fit();  // A response holds one for each key of a deletion.
+  return SharedBytes(std::move(kv));
 }
 
 StatusOr<SharedBytes> PreparedEvent::ReadPrevious() const {

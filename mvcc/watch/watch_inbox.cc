@@ -38,7 +38,9 @@ void WatchInbox::PushBatch(EventBatch batch) {
   const int64_t cost = CostOf(batch);
   absl::MutexLock lock(&mutex_);
   if (batch.compacted) Signal();  // The purge waits for the stage to process this.
-  if (!batch.compacted && event_bytes_ > 0 && event_bytes_ + cost > event_bytes_max_) {
+  if (batch.spilled) {
+    AppendSpill(&contents_.inputs, batch.revision);
+  } else if (!batch.compacted && event_bytes_ > 0 && event_bytes_ + cost > event_bytes_max_) {
     ++batches_dropped_;
     AppendSpill(&contents_.inputs, batch.revision);
   } else {

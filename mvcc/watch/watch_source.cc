@@ -12,8 +12,9 @@ class StoreWatchSource final : public WatchSource {
   Revision current_revision() const override { return store_->current_revision(); }
   Revision compacted_revision() const override { return store_->compacted_revision(); }
   StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
-                                        std::optional<Revision> as_of) const override {
-    return store_->ReadEvents(first, last, max_bytes, as_of);
+                                        std::optional<Revision> as_of,
+                                        const KeyFilter& wanted) const override {
+    return store_->ReadEvents(first, last, max_bytes, as_of, wanted);
   }
   StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
                                           Revision last, int64_t max_bytes) const override {

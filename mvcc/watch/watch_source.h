@@ -23,7 +23,8 @@ class WatchSource {
   virtual Revision compacted_revision() const = 0;
   // See Store::ReadEvents.
   virtual StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
-                                                std::optional<Revision> as_of) const = 0;
+                                                std::optional<Revision> as_of,
+                                                const KeyFilter& wanted) const = 0;
   // See Store::ReadEventsIn.
   virtual StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
                                                   Revision last, int64_t max_bytes) const = 0;

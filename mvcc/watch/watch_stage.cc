@@ -139,13 +139,18 @@ StatusOr<int64_t> WatchStage::Handle(Spill& spill) {
     return 0;
   }
   spill.first = std::max(spill.first, delivered_revision() + 1);
+  const KeyFilter watched = [this](std::string_view key) {
+    bool matches = false;
+    synced_.ForEachMatching(key, [&matches](const Watcher&) { matches = true; });
+    return matches;
+  };
   // Compactions later in the queue do not apply yet, because their purge waits for this stage.
   ASSIGN_OR_RETURN(
       ReadEventsResult read,
-      source_->ReadEvents(spill.first, spill.last, kSpillReadBytes, compacted_revision()));
+      source_->ReadEvents(spill.first, spill.last, kSpillReadBytes, compacted_revision(), watched));
   CHECK(read.error == Error::kNone)
       << "undelivered events were compacted, starting at revision " << spill.first;
-  for (const EventBatch& batch : read.batches) RETURN_IF_ERROR(Notify(batch));
+  for (EventBatch& batch : read.batches) RETURN_IF_ERROR(Notify(batch));
   set_delivered(read.next - 1);
   spill.first = read.next;
   return kEventsPerStep;
@@ -176,7 +181,7 @@ void WatchStage::UnsyncAllThatNeed(Revision last) {
 }
 
 // Delivers one revision to the synced watchers.
-Status WatchStage::Notify(const EventBatch& batch) {
+Status WatchStage::Notify(EventBatch& batch) {
   CHECK_GT(batch.revision, delivered_revision()) << "event batches out of order";
   RETURN_IF_ERROR(Collect(batch, synced_));
   set_delivered(batch.revision);

@@ -60,7 +60,7 @@ class WatchStage final : public WatchableStore {
   StatusOr<int64_t> Handle(EventBatch& batch);
   StatusOr<int64_t> Handle(Spill& spill);
   StatusOr<int64_t> Handle(AttachSource& attach);
-  Status Notify(const EventBatch& batch);
+  Status Notify(EventBatch& batch);
   void UnsyncAllThatNeed(Revision last);
   void set_delivered(Revision revision) { delivered_.store(revision.value()); }
   void set_compacted(Revision revision) { compacted_.store(revision.value()); }
@@ -78,7 +78,7 @@ class WatchStage final : public WatchableStore {
   void SendProgress(WatchStreamCore& stream);
 
   // Delivery.
-  Status Collect(const EventBatch& batch, WatcherGroup& group);
+  Status Collect(EventBatch& batch, WatcherGroup& group);
   Status CollectOne(PreparedEvent& event, Watcher& watcher);
   void SendCollected(Watcher& watcher, Revision header);
   bool TrySend(Watcher& watcher, WatchResponse& response);

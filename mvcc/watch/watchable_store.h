@@ -25,7 +25,7 @@
 //      compacted_revision() has reached them.
 //   5. The apply stage never waits for this stage. When the event queue exceeds its byte limit,
 //      batches are dropped and only their revisions are recorded. The stage later reads those rows
-//      from the store, in one scan for all synced watches.
+//      from the store, in one scan for all synced watches. It reads a large deletion likewise.
 //
 // Attach and Publish run on the apply thread, and Step and Wait on the stage's thread. NewStream,
 // Wake, the accessors and WatchStream's methods are thread-safe. While that thread is in Wait,

@@ -8,8 +8,10 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/strings.h"
+#include "mvcc/store/compaction.h"
 #include "tests/mvcc/store_fixture.h"
 #include "tests/testing/forwarding_backend.h"
 
@@ -107,6 +109,92 @@ TEST_F(LargeTxnTest, DeletingKeysOneByOneCostsAboutAsMuchAsPuttingThem) {
   deletes.End();
   EXPECT_LT(std::clock() - middle, 10 * (middle - start));
   EXPECT_EQ(store_->key_count(), kKeys);
+}
+
+// The tombstones of these keys are too large to be kept until the commit.
+class LargeDeletionTest : public StoreTest {
+ protected:
+  static constexpr int kKeys = 4000;
+  static std::string Key(int i) { return StrCat("key/", 10000 + i, std::string(1000, '.')); }
+
+  void SetUp() override {
+    WriteTxn txn = store_->Begin();
+    for (int i = 0; i < kKeys; ++i) txn.Put(Key(i), "v", LeaseId(0));
+    txn.End();
+    Commit();
+  }
+
+  // Returns the changes of revision 3 as "+key" and "-key".
+  static std::vector<std::string> Changes(const StatusOr<ReadEventsResult>& read) {
+    CHECK_OK(read.status());
+    std::vector<std::string> changes;
+    for (const Event& event : read->batches.at(0).events) {
+      const std::string key(KeyValueView::Parse(event.row.view()).value().key);
+      changes.push_back((event.type == EventType::kPut ? "+" : "-") + key);
+    }
+    return changes;
+  }
+  std::vector<std::string> AllChanges() {
+    return Changes(store_->ReadEvents(Revision(3), Revision(3), 1));
+  }
+  std::vector<std::string> ChangesOf(const std::string& key) {
+    const KeyRange range{.key = key};
+    return Changes(store_->ReadEventsIn({&range, 1}, Revision(3), Revision(3), 1));
+  }
+};
+
+TEST_F(LargeDeletionTest, HistoryIsTheSameBeforeAndAfterTheCommit) {
+  WriteTxn txn = store_->Begin();
+  std::vector<std::string> expected = {"+" + Key(7), "+" + Key(7) + "new"};
+  txn.Put(Key(7), "again", LeaseId(0));
+  txn.Put(Key(7) + "new", "v", LeaseId(0));
+  EXPECT_EQ(txn.DeleteRange({Key(0), Key(100)}).value(), 101);
+  txn.Put("between", "v", LeaseId(0));
+  EXPECT_EQ(txn.DeleteRange({"key/", "key0"}).value(), kKeys - 100);
+  txn.End();
+  for (int i = 0; i < kKeys; ++i) {
+    if (i == 100) expected.emplace_back("+between");
+    expected.push_back("-" + Key(i));
+    if (i == 7) expected.push_back("-" + Key(7) + "new");
+  }
+  const uint32_t hash = store_->HashKv(Revision(0)).value().hash;
+  const KeyDigest digest = store_->Digest();
+  const auto check = [&] {
+    EXPECT_EQ(ListAll(), "between=v");
+    EXPECT_TRUE(AllChanges() == expected);
+    EXPECT_EQ(ChangesOf(Key(3000)), std::vector{"-" + Key(3000)});
+    EXPECT_EQ(store_->HashKv(Revision(0)).value().hash, hash);
+    EXPECT_EQ(store_->Digest().keys, digest.keys);
+  };
+  check();
+  CommitAndReopen();
+  check();
+}
+
+TEST_F(LargeDeletionTest, CompactionKeepsTheKeysOfPendingTombstones) {
+  Compactor compactor(*store_, SystemClock());
+  const auto compact = [&] {
+    while (compactor.Step().value() == Compactor::Progress::kMore) {
+    }
+  };
+  Delete("key/", "key0");
+  ASSERT_EQ(store_->Compact(Put("later", "v")), Error::kNone);
+  const int64_t index_bytes = store_->index_bytes();
+  compact();
+  EXPECT_EQ(store_->index_bytes(), index_bytes);
+  Commit();
+  compact();
+  EXPECT_LT(store_->index_bytes(), index_bytes / 100);
+}
+
+TEST_F(LargeDeletionTest, ScanOmitsMostEventsOutsideItsRanges) {
+  Delete("key/", "key0");
+  const std::string first = Key(kKeys - 500);
+  const KeyRange range{.key = first, .end = "key0"};
+  const auto changes = Changes(store_->ReadEventsIn({&range, 1}, Revision(3), Revision(3), 1));
+  ASSERT_GE(changes.size(), 500u);
+  EXPECT_LT(changes.size(), 1000u);
+  EXPECT_EQ(changes[changes.size() - 500], "-" + first);
 }
 
 }  // namespace

@@ -67,7 +67,8 @@ class ModelSource : public WatchSource {
   Revision compacted_revision() const override { return compacted_; }
 
   StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t,
-                                        std::optional<Revision> as_of) const override {
+                                        std::optional<Revision> as_of,
+                                        const KeyFilter&) const override {
     ++reads_;
     ReadEventsResult result;
     if (first < as_of.value_or(compacted_)) {
@@ -87,7 +88,8 @@ class ModelSource : public WatchSource {
   }
   StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
                                           Revision last, int64_t max_bytes) const override {
-    ASSIGN_OR_RETURN(ReadEventsResult result, ReadEvents(first, last, max_bytes, std::nullopt));
+    ASSIGN_OR_RETURN(ReadEventsResult result,
+                     ReadEvents(first, last, max_bytes, std::nullopt, nullptr));
     revisions_read_ += std::ssize(result.batches);
     KeepEventsIn(ranges, &result.batches);
     return result;

@@ -20,8 +20,9 @@ class CountingSource final : public WatchSource {
   Revision current_revision() const override { return real_->current_revision(); }
   Revision compacted_revision() const override { return real_->compacted_revision(); }
   StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
-                                        std::optional<Revision> as_of) const override {
-    return Count(real_->ReadEvents(first, last, max_bytes, as_of));
+                                        std::optional<Revision> as_of,
+                                        const KeyFilter& wanted) const override {
+    return Count(real_->ReadEvents(first, last, max_bytes, as_of, wanted));
   }
   StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
                                           Revision last, int64_t) const override {
@@ -52,7 +53,8 @@ class WatchResumeTest : public StoreTest {
 
   Events Scan(const WatchCreate& watch) {
     const CountingSource source(store_.get(), 0);
-    auto read = source.ReadEvents(watch.start_revision, store_->current_revision(), INT64_MAX, {});
+    auto read =
+        source.ReadEvents(watch.start_revision, store_->current_revision(), INT64_MAX, {}, nullptr);
     const KeyRange range{watch.key, watch.range_end};
     KeepEventsIn({&range, 1}, &read->batches);
     Events events;

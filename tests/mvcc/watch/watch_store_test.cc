@@ -120,5 +120,33 @@ TEST_F(WatchStoreTest, DroppedBatchesComeFromTheStore) {
   EXPECT_THAT(events.back(), ElementsAre("put a=30 @30")) << "the previous value is compacted";
 }
 
+TEST_F(WatchStoreTest, LargeDeletionIsOneResponseBetweenItsNeighbors) {
+  constexpr int kKeys = 4000;
+  const auto key = [](int i) { return "k" + std::to_string(10000 + i) + std::string(1000, '.'); };
+  for (const bool committed : {false, true}) {
+    WriteTxn txn = store_->Begin();
+    for (int i = 0; i < kKeys; ++i) txn.Put(key(i), "old", LeaseId(0));
+    const int64_t filled = txn.End().value();
+    const auto at = [filled](int later) { return " @" + std::to_string(filled + later); };
+    Commit();
+    stream_ = stage_->NewStream(&sink_);
+    stream_->Create({.key = key(1000), .range_end = "z", .prev_kv = true});
+    Take();
+    Put("x", "1");
+    Delete("k", "l");
+    Delete("x");
+    if (committed) Commit();
+
+    std::vector<std::string> deletions;
+    for (int i = 1000; i < kKeys; ++i) deletions.push_back("delete " + key(i) + at(2) + " was old");
+    const auto events = TakeEvents();
+    ASSERT_EQ(events.size(), 3u);
+    EXPECT_THAT(events[0], ElementsAre("put x=1" + at(1)));
+    EXPECT_TRUE(events[1] == deletions);
+    EXPECT_THAT(events[2], ElementsAre("delete x" + at(3) + " was 1"));
+    stream_.reset();
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc
