@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <utility>
 
@@ -16,6 +17,8 @@ namespace {
 // The remaining tenth is headroom for requests in progress.
 constexpr double kReached = 0.9;
 constexpr double kLeft = 0.87;
+// Reserved memory is needed only briefly, so it may use the limit's tolerance.
+constexpr double kPeak = 1.1;
 // Rate-limits the warning, because the threshold can be crossed many times per second.
 constexpr Duration kMemoryLogInterval = std::chrono::minutes(1);
 
@@ -68,14 +71,18 @@ void MemoryLimit::CountRefusal() { refused.Add(); }
 void MemoryLimit::Measure() {
   const int64_t resident = resident_();
   const bool before = reached_.load(std::memory_order_relaxed);
+  const int64_t reserved = reserved_.load(std::memory_order_relaxed);
+  const auto limit = static_cast<double>(bytes_);
+  const double counted = std::max(0.0, static_cast<double>(reserved) - limit * (kPeak - kReached));
   const bool reached =
-      static_cast<double>(resident) >= static_cast<double>(bytes_) * (before ? kLeft : kReached);
+      static_cast<double>(resident) + counted >= limit * (before ? kLeft : kReached);
   reached_.store(reached, std::memory_order_relaxed);
   const int64_t now = clock_.Now().time_since_epoch().count();
   if (before || !reached || now < next_log_.load(std::memory_order_relaxed)) return;
   next_log_ = now + kMemoryLogInterval.count();
   LOG_WARN("memory usage is close to the limit; rejecting requests that need more memory",
-           {"resident-bytes", resident}, {"memory-limit-bytes", bytes_});
+           {"resident-bytes", resident}, {"memory-limit-bytes", bytes_},
+           {"lease-expiry-bytes", reserved});
 }
 
 MemoryLimit& NoMemoryLimit() {

@@ -31,6 +31,9 @@ class MemoryLimit {
   MemoryLimit(const MemoryLimit&) = delete;
 
   bool exists() const { return bytes_ > 0; }
+  // Sets the memory that work which cannot be refused, such as a lease expiry, may need at any
+  // time. It may take the process to 110% of the limit, and any part beyond that counts as RSS.
+  void Reserve(int64_t bytes) { reserved_.store(bytes, std::memory_order_relaxed); }
   // Returns true once the RSS reaches 90% of the limit, and until it falls below 87%.
   bool Reached();
   // Like Reached(), but also counts a rejection. The caller rejects its request if this is true.
@@ -48,6 +51,7 @@ class MemoryLimit {
   const std::function<int64_t()> resident_;
   std::atomic<int64_t> next_check_ = 0;  // The earliest time of the next sample.
   std::atomic<bool> reached_ = false;
+  std::atomic<int64_t> reserved_ = 0;
   std::atomic<int64_t> next_log_ = 0;  // The earliest time of the next warning.
 };
 

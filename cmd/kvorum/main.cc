@@ -322,6 +322,8 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
     opened->CancelWaitReady();
     signals.Release();
   });
+  opened->state().lessor().ReportRevocationBytes(
+      [&memory](int64_t bytes) { memory.Reserve(bytes); });
   member.Start();
   front->ServeMetrics(&member);
   StatusOr<int> signal = ServeClients(member, *front, features, *guard, signals, restart);

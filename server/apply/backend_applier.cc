@@ -34,9 +34,9 @@ ApplyResult BackendApplier::Apply(const etcdserverpb::InternalRaftRequest& reque
                                   const ApplyContext& context) {
   switch (context.kind) {
     case RequestKind::kPut:
-      return Put(request.put());
+      return Put(request.put(), context.want_response);
     case RequestKind::kDeleteRange:
-      return DeleteRange(request.delete_range());
+      return DeleteRange(request.delete_range(), context.want_response);
     case RequestKind::kTxn:
       return Txn(request.txn(), context.want_response);
     case RequestKind::kCompaction:
@@ -58,7 +58,7 @@ ApplyResult BackendApplier::Apply(const etcdserverpb::InternalRaftRequest& reque
   }
 }
 
-ApplyResult BackendApplier::Put(const etcdserverpb::PutRequest& request) {
+ApplyResult BackendApplier::Put(const etcdserverpb::PutRequest& request, bool want_response) {
   mvcc::WriteTxn txn = store().Begin();
   WriteTxnView view(store(), txn);
   const Error error = OrDie(CheckPut(request, view, lease_exists_));
@@ -67,15 +67,16 @@ ApplyResult BackendApplier::Put(const etcdserverpb::PutRequest& request) {
     return {.error = error};
   }
   etcdserverpb::PutResponse response;
-  OrDie(DoPut(request, txn, &response));
+  OrDie(DoPut(request, want_response, txn, &response));
   txn.End();
   return {.response = std::move(response)};
 }
 
-ApplyResult BackendApplier::DeleteRange(const etcdserverpb::DeleteRangeRequest& request) {
+ApplyResult BackendApplier::DeleteRange(const etcdserverpb::DeleteRangeRequest& request,
+                                        bool want_response) {
   mvcc::WriteTxn txn = store().Begin();
   etcdserverpb::DeleteRangeResponse response;
-  OrDie(DoDeleteRange(request, txn, &response));
+  OrDie(DoDeleteRange(request, want_response, txn, &response));
   txn.End();
   return {.response = std::move(response)};
 }

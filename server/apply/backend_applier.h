@@ -22,8 +22,8 @@ class BackendApplier : public Applier {
                     const ApplyContext& context) override;
 
  private:
-  ApplyResult Put(const etcdserverpb::PutRequest& request);
-  ApplyResult DeleteRange(const etcdserverpb::DeleteRangeRequest& request);
+  ApplyResult Put(const etcdserverpb::PutRequest& request, bool want_response);
+  ApplyResult DeleteRange(const etcdserverpb::DeleteRangeRequest& request, bool want_response);
   ApplyResult Txn(const etcdserverpb::TxnRequest& request, bool want_response);
   ApplyResult Compact(const etcdserverpb::CompactionRequest& request);
   ApplyResult LeaseGrant(const etcdserverpb::LeaseGrantRequest& request);

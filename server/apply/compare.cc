@@ -1,11 +1,16 @@
 #include "server/apply/compare.h"
 
+#include <string>
+
 #include "base/check.h"
 
 namespace kvorum::server {
 namespace {
 
 using etcdserverpb::Compare;
+
+// Every member evaluates a compare, so it reads a range in pages of this many keys.
+constexpr int64_t kComparedKeysPerPage = 128;
 
 int Order(int64_t a, int64_t b) { return a < b ? -1 : a > b ? 1 : 0; }
 
@@ -63,17 +68,24 @@ StatusOr<bool> Holds(const Compare& compare, TxnView& view) {
     return meta ? HoldsFor(compare, FromMeta(*meta)) : HoldsForNothing(compare);
   }
   // A keys_only range read returns neither values nor leases.
-  mvcc::RangeOptions options;
+  mvcc::RangeOptions options{.limit = kComparedKeysPerPage, .uncounted = true};
   options.keys_only = compare.target() != Compare::VALUE && compare.target() != Compare::LEASE;
-  ASSIGN_OR_RETURN(const mvcc::RangeResult found, view.Range(range, options));
-  if (found.error != mvcc::Error::kNone) return false;
-  if (found.rows.empty()) return HoldsForNothing(compare);
-  for (const mvcc::Row& row : found.rows) {
-    const auto kv = mvcc::KeyValueView::Parse(row.bytes.view());
-    CHECK(kv.has_value()) << "invalid KeyValue record in the backend at revision " << row.revision;
-    if (!HoldsFor(compare, *kv)) return false;
+  std::string next;  // The first key of the next page.
+  for (mvcc::KeyRange rest = range;; rest.key = next) {
+    ASSIGN_OR_RETURN(const mvcc::RangeResult found, view.Range(rest, options));
+    if (found.error != mvcc::Error::kNone) return false;
+    if (found.rows.empty()) return !next.empty() || HoldsForNothing(compare);
+    std::string_view last;
+    for (const mvcc::Row& row : found.rows) {
+      const auto kv = mvcc::KeyValueView::Parse(row.bytes.view());
+      CHECK(kv.has_value()) << "invalid KeyValue record in the backend at revision "
+                            << row.revision;
+      if (!HoldsFor(compare, *kv)) return false;
+      last = kv->key;
+    }
+    if (std::ssize(found.rows) < kComparedKeysPerPage) return true;
+    next = std::string(last) + '\0';
   }
-  return true;
 }
 
 }  // namespace kvorum::server

@@ -7,10 +7,14 @@
 #include "server/apply/older_entries.h"
 #include "server/auth/logged_password.h"
 #include "server/fatal.h"
+#include "server/memory_limit.h"
 #include "server/metrics.h"
 
 namespace kvorum::server {
 namespace {
+
+// The memory of a revoked lease with this many keys returns to the kernel before the commit.
+constexpr size_t kManyRevokedKeys = 10'000;
 
 [[noreturn]] void DieOfGarbage(const LogEntry& entry) {
   Fatal("cannot apply a Raft entry that cannot be parsed",
@@ -63,6 +67,10 @@ void EntryApplier::ApplyNormal(const LogEntry& entry, mvcc::Batch& batch, Applie
                result.error == Error::kOk || result.error == Error::kCompacted,
                std::chrono::steady_clock::now() - begin);
   if (observers_ != nullptr) observers_->Notify(&ApplyObserver::OnRequest, request, result);
+  if (result.revoked_keys.size() >= kManyRevokedKeys) {
+    result.revoked_keys.clear();
+    ReturnFreePages();
+  }
   if (older_ != nullptr && result.error != Error::kOk) {
     older_->OnRejected(entry.index, request, result.error);
   } else if (older_ != nullptr && request.has_alarm() && !result.alarms_unchanged) {

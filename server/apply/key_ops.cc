@@ -28,12 +28,13 @@ StatusOr<Error> CheckPut(const etcdserverpb::PutRequest& request, TxnView& view,
   return Error::kOk;
 }
 
-Status DoPut(const etcdserverpb::PutRequest& request, mvcc::WriteTxn& txn,
+Status DoPut(const etcdserverpb::PutRequest& request, bool want_response, mvcc::WriteTxn& txn,
              etcdserverpb::PutResponse* response) {
   std::string_view value = request.value();
   LeaseId lease(request.lease());
   std::optional<mvcc::Row> previous;
-  if (request.ignore_value() || request.ignore_lease() || request.prev_kv()) {
+  const bool prev_kv = want_response && request.prev_kv();
+  if (request.ignore_value() || request.ignore_lease() || prev_kv) {
     ASSIGN_OR_RETURN(previous, txn.Get(request.key()));
   }
   // With ignore_value or ignore_lease the key exists: CheckPut found it, and a txn that deletes it
@@ -44,20 +45,23 @@ Status DoPut(const etcdserverpb::PutRequest& request, mvcc::WriteTxn& txn,
                           << previous->revision;
     if (request.ignore_value()) value = kv->value;
     if (request.ignore_lease()) lease = kv->lease;
-    if (request.prev_kv()) Decode(*previous, response->mutable_prev_kv());
+    if (prev_kv) Decode(*previous, response->mutable_prev_kv());
   }
   txn.Put(request.key(), value, lease);
   response->mutable_header()->set_revision(txn.revision().value());
   return absl::OkStatus();
 }
 
-Status DoDeleteRange(const etcdserverpb::DeleteRangeRequest& request, mvcc::WriteTxn& txn,
-                     etcdserverpb::DeleteRangeResponse* response) {
+Status DoDeleteRange(const etcdserverpb::DeleteRangeRequest& request, bool want_response,
+                     mvcc::WriteTxn& txn, etcdserverpb::DeleteRangeResponse* response) {
   std::vector<mvcc::Row> previous;
   ASSIGN_OR_RETURN(const int64_t deleted,
                    txn.DeleteRange({.key = request.key(), .end = request.range_end()},
-                                   request.prev_kv() ? &previous : nullptr));
-  for (const mvcc::Row& row : previous) Decode(row, response->add_prev_kvs());
+                                   want_response && request.prev_kv() ? &previous : nullptr));
+  for (mvcc::Row& row : previous) {
+    Decode(row, response->add_prev_kvs());
+    row.bytes = SharedBytes();  // The next value reuses its memory.
+  }
   response->set_deleted(deleted);
   response->mutable_header()->set_revision(txn.revision().value());
   return absl::OkStatus();

@@ -19,11 +19,11 @@ using LeaseExists = std::function<bool(LeaseId)>;
 StatusOr<Error> CheckPut(const etcdserverpb::PutRequest& request, TxnView& view,
                          const LeaseExists& lease_exists);
 
-// Executes a put that CheckPut accepted.
-Status DoPut(const etcdserverpb::PutRequest& request, mvcc::WriteTxn& txn,
+// These execute a put that CheckPut accepted, and a deletion. If `want_response` is false, no
+// caller waits for the response, and prev_kv is ignored.
+Status DoPut(const etcdserverpb::PutRequest& request, bool want_response, mvcc::WriteTxn& txn,
              etcdserverpb::PutResponse* response);
-
-Status DoDeleteRange(const etcdserverpb::DeleteRangeRequest& request, mvcc::WriteTxn& txn,
-                     etcdserverpb::DeleteRangeResponse* response);
+Status DoDeleteRange(const etcdserverpb::DeleteRangeRequest& request, bool want_response,
+                     mvcc::WriteTxn& txn, etcdserverpb::DeleteRangeResponse* response);
 
 }  // namespace kvorum::server

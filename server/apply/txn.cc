@@ -25,8 +25,8 @@ Error CheckRange(const etcdserverpb::RangeRequest& range, const TxnView& view) {
 // Executes one txn along its path. `txn` is null for a read-only txn.
 class Execution {
  public:
-  Execution(TxnView& view, mvcc::WriteTxn* txn, bool want_ranges)
-      : view_(view), txn_(txn), want_ranges_(want_ranges) {}
+  Execution(TxnView& view, mvcc::WriteTxn* txn, bool want_response)
+      : view_(view), txn_(txn), want_response_(want_response) {}
 
   Status Run(const TxnRequest& request, const TxnPath& path, TxnResponse* response) {
     response->mutable_header();
@@ -47,9 +47,9 @@ class Execution {
       case RequestOp::kRequestRange:
         return RunRange(op.request_range(), response->mutable_response_range());
       case RequestOp::kRequestPut:
-        return DoPut(op.request_put(), *txn_, response->mutable_response_put());
+        return DoPut(op.request_put(), want_response_, *txn_, response->mutable_response_put());
       case RequestOp::kRequestDeleteRange:
-        return DoDeleteRange(op.request_delete_range(), *txn_,
+        return DoDeleteRange(op.request_delete_range(), want_response_, *txn_,
                              response->mutable_response_delete_range());
       case RequestOp::kRequestTxn:
         return Run(op.request_txn(), *path, response->mutable_response_txn());
@@ -62,7 +62,7 @@ class Execution {
   Status RunRange(const etcdserverpb::RangeRequest& request,
                   etcdserverpb::RangeResponse* response) {
     const Revision revision = view_.revision();
-    if (want_ranges_) {
+    if (want_response_) {
       RangeResult result;
       const auto read = [this](const mvcc::KeyRange& range, const mvcc::RangeOptions& options) {
         return view_.Range(range, options);
@@ -80,7 +80,7 @@ class Execution {
 
   TxnView& view_;
   mvcc::WriteTxn* const txn_;
-  const bool want_ranges_;
+  const bool want_response_;
   Error failure_ = Error::kOk;
 };
 
@@ -144,7 +144,7 @@ bool KeepsWhatItDeletes(const TxnRequest& txn, const TxnPath& path) {
   return KeepsDeleted(txn, path, &deleted_from);
 }
 
-StatusOr<Error> ApplyTxn(const TxnRequest& request, bool want_ranges, const mvcc::Store& store,
+StatusOr<Error> ApplyTxn(const TxnRequest& request, bool want_response, const mvcc::Store& store,
                          mvcc::WriteTxn& txn, const LeaseExists& lease_exists,
                          TxnResponse* response) {
   WriteTxnView view(store, txn);
@@ -152,7 +152,7 @@ StatusOr<Error> ApplyTxn(const TxnRequest& request, bool want_ranges, const mvcc
   ASSIGN_OR_RETURN(const Error error, CheckPath(request, path, view, lease_exists));
   if (error != Error::kOk) return error;
   if (KeepsWhatItDeletes(request, path)) return Error::kDuplicateKey;
-  RETURN_IF_ERROR(Execution(view, &txn, want_ranges).Run(request, path, response));
+  RETURN_IF_ERROR(Execution(view, &txn, want_response).Run(request, path, response));
   response->mutable_header()->set_revision(txn.revision().value());
   return Error::kOk;
 }
@@ -165,7 +165,7 @@ StatusOr<Error> ReadTxnOnce(const TxnRequest& request, StoreView& view, TxnRespo
   ASSIGN_OR_RETURN(const TxnPath path, ChoosePath(request, view));
   ASSIGN_OR_RETURN(Error error, CheckPath(request, path, view, [](LeaseId) { return true; }));
   if (error == Error::kOk) {
-    Execution execution(view, nullptr, /*want_ranges=*/true);
+    Execution execution(view, nullptr, /*want_response=*/true);
     RETURN_IF_ERROR(execution.Run(request, path, response));
     error = execution.failure();
   }

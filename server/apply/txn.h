@@ -40,9 +40,9 @@ StatusOr<Error> CheckPath(const etcdserverpb::TxnRequest& txn, const TxnPath& pa
 bool KeepsWhatItDeletes(const etcdserverpb::TxnRequest& txn, const TxnPath& path);
 
 // Executes the whole txn on the apply stage, or returns an error and changes nothing. If
-// `want_ranges` is false, no caller waits for the response and ranges are skipped. The caller must
-// end `txn`.
-StatusOr<Error> ApplyTxn(const etcdserverpb::TxnRequest& request, bool want_ranges,
+// `want_response` is false, no caller waits for the response, and ranges and prev_kv are skipped.
+// The caller must end `txn`.
+StatusOr<Error> ApplyTxn(const etcdserverpb::TxnRequest& request, bool want_response,
                          const mvcc::Store& store, mvcc::WriteTxn& txn,
                          const LeaseExists& lease_exists, etcdserverpb::TxnResponse* response);
 

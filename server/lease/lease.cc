@@ -6,6 +6,14 @@
 
 namespace kvorum::server {
 
+// Each key has a tombstone in the RocksDB batch and one in the memtable, and a new index entry.
+int64_t Lease::RevocationBytes() const {
+  constexpr int64_t kOverheadPerKey = 110;
+  constexpr int64_t kNegligibleBytes = 1 << 20;
+  const int64_t bytes = 2 * key_bytes + kOverheadPerKey * std::ssize(keys);
+  return bytes < kNegligibleBytes ? 0 : bytes;
+}
+
 std::string EncodeLeaseKey(LeaseId id) {
   std::string key;
   AppendBigEndian64(&key, static_cast<uint64_t>(id.value()));

@@ -25,7 +25,10 @@ struct Lease {
   int64_t remaining_seconds = 0;  // Remaining TTL at the last checkpoint; 0 if there is none.
   // Ascending, which is the order in which revocation deletes them.
   absl::btree_set<std::string> keys;
+  int64_t key_bytes = 0;  // The total length of `keys`.
 
+  // Returns the memory that the revocation needs, or 0 if that is too little to plan for.
+  int64_t RevocationBytes() const;
   int64_t effective_ttl_seconds() const {
     return remaining_seconds > 0 ? remaining_seconds : ttl_seconds;
   }

@@ -125,17 +125,26 @@ std::optional<Lease> LeaseShard::Checkpoint(LeaseId id, int64_t remaining_second
                .keys = {}};
 }
 
-bool LeaseShard::Attach(LeaseId id, std::string_view key) {
+std::optional<int64_t> LeaseShard::Attach(LeaseId id, std::string_view key) {
   absl::MutexLock lock(&mutex_);
   Entry* const entry = FindEntry(id);
-  if (entry != nullptr) entry->lease.keys.emplace(key);
-  return entry != nullptr;
+  if (entry == nullptr) return std::nullopt;
+  Lease& lease = entry->lease;
+  const int64_t before = lease.RevocationBytes();
+  if (lease.keys.emplace(key).second) lease.key_bytes += std::ssize(key);
+  return lease.RevocationBytes() - before;
 }
 
-void LeaseShard::Detach(LeaseId id, std::string_view key) {
+std::optional<int64_t> LeaseShard::Detach(LeaseId id, std::string_view key) {
   absl::MutexLock lock(&mutex_);
-  if (Entry* const entry = FindEntry(id))
-    entry->lease.keys.erase(absl::string_view(key.data(), key.size()));
+  Entry* const entry = FindEntry(id);
+  if (entry == nullptr) return std::nullopt;
+  Lease& lease = entry->lease;
+  const int64_t before = lease.RevocationBytes();
+  if (lease.keys.erase(absl::string_view(key.data(), key.size())) > 0) {
+    lease.key_bytes -= std::ssize(key);
+  }
+  return lease.RevocationBytes() - before;
 }
 
 // ---- Look-ups -----------------------------------------------------------------------------------

@@ -63,9 +63,9 @@ class LeaseShard {
   // exist.
   std::optional<Lease> Checkpoint(LeaseId id, int64_t remaining_seconds, TimePoint now);
 
-  // Returns false if the lease does not exist.
-  bool Attach(LeaseId id, std::string_view key);
-  void Detach(LeaseId id, std::string_view key);
+  // Both return the change in Lease::RevocationBytes, or nullopt if the lease does not exist.
+  std::optional<int64_t> Attach(LeaseId id, std::string_view key);
+  std::optional<int64_t> Detach(LeaseId id, std::string_view key);
 
   bool Contains(LeaseId id) const;
   // Returns the lease without its keys, or nullopt if it does not exist.

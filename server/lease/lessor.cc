@@ -47,6 +47,7 @@ Status Lessor::Recover(mvcc::Backend& backend) {
     RETURN_IF_ERROR(RecoverShards(backend, group, groups, &count, &digest));
   }
   digest_ = digest;
+  AddRevocationBytes(-revocation_bytes_);
   size_.store(count, std::memory_order_relaxed);
   return absl::OkStatus();
 }
@@ -100,6 +101,7 @@ LeaseRevokeResult Lessor::Revoke(LeaseId id, mvcc::Batch& batch) {
   if (!removed) return {.error = Error::kLeaseNotFound};
   size_.fetch_sub(1, std::memory_order_relaxed);
   digest_ -= Mix(id.value());
+  AddRevocationBytes(-removed->lease.RevocationBytes());
   batch.Delete(mvcc::Bucket::kLease, EncodeLeaseKey(id));
   return {.keys = std::move(removed->lease.keys), .waiting = std::move(removed->waiting)};
 }
@@ -112,11 +114,24 @@ void Lessor::Checkpoint(LeaseId id, int64_t remaining_seconds, mvcc::Batch& batc
 }
 
 void Lessor::Attach(LeaseId id, std::string_view key) {
-  if (ShardOf(id).Attach(id, key)) return;
+  const std::optional<int64_t> change = ShardOf(id).Attach(id, key);
+  if (change) return AddRevocationBytes(*change);
   LOG_WARN("a key is attached to a lease that does not exist", {"lease-id", HexId(id.value())});
 }
 
-void Lessor::Detach(LeaseId id, std::string_view key) { ShardOf(id).Detach(id, key); }
+void Lessor::Detach(LeaseId id, std::string_view key) {
+  AddRevocationBytes(ShardOf(id).Detach(id, key).value_or(0));
+}
+
+void Lessor::ReportRevocationBytes(std::function<void(int64_t)> listener) {
+  on_revocation_bytes_ = std::move(listener);
+  on_revocation_bytes_(revocation_bytes_);
+}
+
+void Lessor::AddRevocationBytes(int64_t change) {
+  revocation_bytes_ += change;
+  if (change != 0 && on_revocation_bytes_) on_revocation_bytes_(revocation_bytes_);
+}
 
 // ---- Role ---------------------------------------------------------------------------------------
 

@@ -89,6 +89,10 @@ class Lessor : public mvcc::LeaseAttacher {
   void Attach(LeaseId lease, std::string_view key) override;
   void Detach(LeaseId lease, std::string_view key) override;
 
+  // Calls `listener` with the sum of Lease::RevocationBytes, now and after each change. All leases
+  // count, because they can expire together. It may be called before the apply thread starts.
+  void ReportRevocationBytes(std::function<void(int64_t)> listener);
+
   // Makes this lessor the primary. Each lease then expires after its remaining TTL plus `extend`.
   // With 1000 or more leases, SettlePromotion spreads out the expiry times (spread.h).
   void Promote(Duration extend);
@@ -139,6 +143,7 @@ class Lessor : public mvcc::LeaseAttacher {
                        uint64_t* digest);
   static size_t ShardNumber(LeaseId id);
   LeaseShard& ShardOf(LeaseId id) const;
+  void AddRevocationBytes(int64_t change);
 
   // Constant after construction.
   const Clock* const clock_;
@@ -152,6 +157,10 @@ class Lessor : public mvcc::LeaseAttacher {
   std::atomic<size_t> size_ = 0;
   uint64_t digest_ = 0;               // Used only by the apply thread.
   size_t next_checkpoint_shard_ = 0;  // The shard at which TakeCheckpoints resumes.
+
+  // Used only by the apply thread.
+  int64_t revocation_bytes_ = 0;
+  std::function<void(int64_t)> on_revocation_bytes_;
 };
 
 }  // namespace kvorum::server

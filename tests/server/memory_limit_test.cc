@@ -52,6 +52,20 @@ TEST_F(MemoryLimitTest, AdmitsOnlyBytesThatFit) {
   EXPECT_TRUE(NoMemoryLimit().HasCapacityFor(int64_t{1} << 50));
 }
 
+TEST_F(MemoryLimitTest, KeepsAReservationWithinTheTolerance) {
+  limit_.Reserve(150);
+  Take(890);
+  EXPECT_FALSE(limit_.Reached());
+  limit_.Reserve(400);
+  Take(690);
+  EXPECT_FALSE(limit_.Reached());
+  Take(710);
+  EXPECT_TRUE(limit_.Reached());
+  limit_.Reserve(0);
+  Take(710);
+  EXPECT_FALSE(limit_.Reached());
+}
+
 TEST_F(MemoryLimitTest, SamplesTheProcessOncePerInterval) {
   for (int i = 0; i < 100; ++i) limit_.Reached();
   EXPECT_EQ(looks_, 1);

@@ -1,5 +1,6 @@
 // Counts the heap bytes of the phases that handle all keys, all leases or the whole WAL.
 
+#include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 #include <malloc.h>
 
@@ -10,6 +11,7 @@
 
 #include "base/strings.h"
 #include "mvcc/backend/checkpoint_dir.h"
+#include "server/apply/backend_applier.h"
 #include "server/snapshot/check_received_database.h"
 #include "tests/mvcc/store_fixture.h"
 #include "tests/server/member_harness.h"
@@ -96,12 +98,6 @@ TEST_F(StorePeakTest, OpenNeedsTheEstimatedIndexAndItsBatch) {
   EXPECT_LT(estimate, peak * 3 / 2);
 }
 
-TEST_F(StorePeakTest, DeletionCollectsOnlyAChangeAndATombstonePerKey) {
-  PutKeys(20);
-  mvcc::WriteTxn txn = store_->Begin();
-  EXPECT_LT(PeakOf([&] { EXPECT_OK(txn.DeleteRange({"/", "0"})); }), 20'000 * 400);
-}
-
 TEST_F(StorePeakTest, BufferOfALargeBatchIsFreed) {
   constexpr int kBytes = 9 << 20;
   const int64_t before = heap_bytes;
@@ -111,6 +107,13 @@ TEST_F(StorePeakTest, BufferOfALargeBatchIsFreed) {
   ASSERT_OK(store_->backend().Flush());
   WaitForRocksDbJobs();
   EXPECT_LT(heap_bytes - before, kBytes / 2);
+}
+
+TEST_F(StorePeakTest, LargeBatchIsFlushedWithoutAnotherWrite) {
+  store_->backend().batch().Put(mvcc::Bucket::kLocal, "large", std::string(9 << 20, 'v'));
+  Commit();
+  WaitForRocksDbJobs();
+  EXPECT_EQ(store_->backend().FlushedIndex().value(), index_);
 }
 
 TEST_F(StorePeakTest, LeasesAreReplacedWithoutASecondCopy) {
@@ -126,6 +129,127 @@ TEST_F(StorePeakTest, LeasesAreReplacedWithoutASecondCopy) {
   EXPECT_EQ(lessor.size(), writer.size());
   EXPECT_EQ(lessor.digest(), writer.digest());
   EXPECT_EQ(lessor.Leases(), writer.Leases());
+}
+
+// Applies entries as a member that has not proposed them, with the watch stage attached.
+class EntryPeakTest : public mvcc::StoreTest {
+ protected:
+  static constexpr int64_t kKeys = 50'000;
+  static constexpr int64_t kKeyBytes = 150;
+  static constexpr int kLeases = 500;
+
+  // Attaches the keys to `leases` leases, which have the IDs from 1.
+  void Fill(int leases) {
+    options_ = {.value_cache_bytes = 0, .leases = &lessor_, .events = watches_.get()};
+    CommitAndReopen();
+    const std::shared_ptr<mvcc::Store> borrowed(store_.get(), [](mvcc::Store*) {});
+    slot_.Set(borrowed);
+    watches_->Attach(mvcc::NewStoreWatchSource(borrowed));
+    lessor_.ReportRevocationBytes([this](int64_t bytes) { reserved_ = bytes; });
+    for (int id = 1; id <= leases; ++id) lessor_.Grant(LeaseId(id), 60, store_->backend().batch());
+    for (int64_t i = 0; i < kKeys;) {
+      mvcc::WriteTxn txn = store_->Begin();
+      for (const int64_t end = i + 1000; i < end; ++i) {
+        std::string key = StrCat("/", 100'000 + i);
+        key.resize(kKeyBytes, '.');
+        txn.Put(key, std::string(500, 'v'), LeaseId(leases == 0 ? 0 : 1 + i % leases));
+      }
+      txn.End();
+      Settle();
+    }
+    ASSERT_OK(store_->backend().Flush());
+  }
+  void TearDown() override { store_.reset(); }
+
+  ApplyResult Apply(const std::string& text) {
+    etcdserverpb::InternalRaftRequest request;
+    CHECK(google::protobuf::TextFormat::ParseFromString(text, &request)) << text;
+    return applier_.Apply(request, {.kind = KindOf(request)});
+  }
+  void Settle() {
+    Commit();
+    while (watches_->delivered_revision() < store_->current_revision()) {
+      CHECK_OK(watches_->Step(clock_.Now()).status());
+    }
+  }
+  int64_t PeakPerKey(const std::function<void()>& entries) {
+    return PeakOf([&] {
+             entries();
+             Settle();
+           }) /
+           kKeys;
+  }
+  // The batch has up to twice the capacity that it uses, and the test's files are on the heap.
+  static constexpr int64_t kDeletionBytes = 3 * kKeyBytes + 200;
+
+  ManualClock clock_;
+  const std::unique_ptr<Random> random_ = NewSeededRandom(1);
+  const std::unique_ptr<mvcc::WatchableStore> watches_ = mvcc::WatchableStore::New(random_.get());
+  Lessor lessor_{&clock_, {}};
+  AlarmStore alarms_;
+  StoreSlot slot_;
+  BackendApplier applier_{slot_, lessor_, alarms_};
+  int64_t reserved_ = -1;
+};
+
+TEST_F(EntryPeakTest, RevocationNeedsLittleMoreThanWasReserved) {
+  Fill(1);
+  const int64_t reserved = reserved_ / kKeys;
+  EXPECT_GT(reserved, 2 * kKeyBytes);
+  EXPECT_LT(PeakPerKey([&] { Apply("lease_revoke { ID: 1 }"); }), reserved * 3 / 2);
+  EXPECT_EQ(store_->key_count(), 0);
+  EXPECT_EQ(reserved_, 0);
+}
+
+TEST_F(EntryPeakTest, SmallRevocationsInOneBatchNeedNoMoreThanALargeOne) {
+  Fill(kLeases);
+  EXPECT_EQ(reserved_, 0);
+  const auto revoke = [&] {
+    for (int id = 1; id <= kLeases; ++id) Apply(StrCat("lease_revoke { ID: ", id, " }"));
+  };
+  EXPECT_LT(PeakPerKey(revoke), kDeletionBytes - kKeyBytes);
+  EXPECT_EQ(store_->key_count(), 0);
+}
+
+TEST_F(EntryPeakTest, DeletionReadsNoValuesForAnotherMembersClient) {
+  Fill(0);
+  EXPECT_LT(PeakPerKey([&] { Apply("delete_range { key: '/' range_end: '0' prev_kv: true }"); }),
+            kDeletionBytes);
+  EXPECT_EQ(store_->key_count(), 0);
+}
+
+TEST_F(EntryPeakTest, DeletionInATxnNeedsNoMore) {
+  Fill(0);
+  const std::string txn =
+      "txn { success { request_put { key: 'z' } } "
+      "success { request_delete_range { key: '/' range_end: '0' prev_kv: true } } }";
+  EXPECT_LT(PeakPerKey([&] { Apply(txn); }), kDeletionBytes);
+  EXPECT_EQ(store_->key_count(), 1);
+}
+
+TEST_F(EntryPeakTest, CompareReadsItsRangeInPages) {
+  Fill(0);
+  const auto holds = [&](const std::string& compare) {
+    const ApplyResult result = Apply("txn { compare { key: '/' range_end: '0' " + compare + " } }");
+    return std::get<etcdserverpb::TxnResponse>(result.response).succeeded();
+  };
+  const std::string same_value = "target: VALUE value: '" + std::string(500, 'v') + "'";
+  EXPECT_LT(PeakPerKey([&] { EXPECT_TRUE(holds(same_value)); }), 50);
+  Put("/999999", "the last key differs");
+  EXPECT_FALSE(holds(same_value));
+  Delete("/", StrCat("/", 100'000 + kKeys - 255));  // The rest fills two pages exactly.
+  EXPECT_TRUE(holds("target: VERSION version: 1"));
+}
+
+TEST_F(EntryPeakTest, ReservationFollowsTheKeysOfALease) {
+  Fill(2);
+  const int64_t all = reserved_;
+  Delete("/", StrCat("/", 100'000 + kKeys / 2));
+  EXPECT_EQ(reserved_, all / 2);
+  Apply("lease_revoke { ID: 1 }");
+  EXPECT_EQ(reserved_, all / 4);
+  ASSERT_OK(lessor_.Recover(store_->backend()));
+  EXPECT_EQ(reserved_, 0);
 }
 
 // The WAL was written under a higher memory limit, or by etcd.

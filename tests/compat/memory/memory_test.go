@@ -3,6 +3,8 @@
 package memory
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,6 +16,7 @@ import (
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"kvorum/tests/compat/peers"
@@ -219,6 +222,53 @@ func (m confined) runUtl(args ...string) {
 	}
 	usage := cmd.ProcessState.SysUsage().(*syscall.Rusage)
 	m.t.Logf("kvorumutl %s: at most %d MiB", args[0], usage.Maxrss>>10)
+}
+
+// The member accepts only as many keys on a lease as it can delete at once.
+func TestLeaseExpiry(t *testing.T) {
+	group := peers.NewMemoryCgroup(t, containerBytes)
+	m := confine(t, group, peers.StartKvorum(t, "--max-txn-ops=1000"))
+	m.Stop()
+	m.Start()
+	client := m.Client(t)
+	lease, err := client.Grant(t.Context(), 3)
+	m.must(lease, err)
+	renewing, stopRenewing := context.WithCancel(t.Context())
+	defer stopRenewing()
+	m.must(client.KeepAlive(renewing, lease.ID))
+	leased := 0
+	for ; ; leased += keysPerTxn {
+		var puts []clientv3.Op
+		for i := leased; i < leased+keysPerTxn; i++ {
+			puts = append(puts, clientv3.OpPut(fmt.Sprintf("/%0149d", i), "", clientv3.WithLease(lease.ID)))
+		}
+		_, err = client.Txn(peers.WithTimeout(t)).Then(puts...).Commit()
+		if err != nil {
+			break
+		}
+	}
+	if !errors.Is(err, rpctypes.ErrTooManyRequests) || leased < 120_000 {
+		t.Fatalf("after %d keys: %v", leased, err)
+	}
+	m.endPhase(fmt.Sprint("load of ", leased, " keys"))
+
+	expectNoKeys := func() {
+		peers.Eventually(t, func() string {
+			got, err := client.Get(peers.WithTimeout(t), "/", clientv3.WithPrefix(), clientv3.WithCountOnly())
+			if group.OOMKills() == 0 && (err != nil || got.Count != 0) {
+				return fmt.Sprint(got, err)
+			}
+			return ""
+		})
+	}
+	stopRenewing()
+	expectNoKeys()
+	write(t, client, clientv3.OpDelete("none")) // It follows the commit of the expiry.
+	m.endPhase("expiry")
+	m.Kill()
+	m.Start()
+	expectNoKeys()
+	m.endPhase("start after the expiry")
 }
 
 // etcd takes snapshots by the number of entries, so its WAL can exceed the container.
