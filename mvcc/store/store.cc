@@ -1,6 +1,7 @@
 #include "mvcc/store/store.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/check.h"
@@ -27,6 +28,13 @@ int64_t LastGrowth(const KeyIndex& key) {
     return key.entries()[i].tombstone ? 0 : key.RowBytes(key.entries()[i]);
   };
   return live_bytes(key.size() - 1) - (key.size() > 1 ? live_bytes(key.size() - 2) : 0);
+}
+
+void AddTombstones(const PendingRow& run, Batch& batch) {
+  for (RowRevision at = run.revision; at.sub < run.revision.sub + run.count; ++at.sub) {
+    batch.Put(Bucket::kKey, EncodeRowKey(at, /*tombstone=*/true),
+              EncodeTombstone(run.run->keys[at.sub]));
+  }
 }
 
 }  // namespace
@@ -99,7 +107,7 @@ void Store::AddToBatch(const WriteTxn& txn, Changes changes, bool keep_tombstone
     const std::string key = EncodeRowKey(txn.RevisionOf(change), change.tombstone);
     std::string tombstone = change.tombstone ? EncodeTombstone(change.key) : std::string();
     const std::string_view row = change.tombstone ? tombstone : change.row.view();
-    backend_->batch().Put(Bucket::kKey, key, row);
+    if (!change.tombstone || keep_tombstones) backend_->batch().Put(Bucket::kKey, key, row);
     size_in_use_.fetch_add(LogicalRowBytes(key.size(), row.size()), std::memory_order_relaxed);
     if (change.tombstone && keep_tombstones) change.row = SharedBytes(std::move(tombstone));
   }
@@ -205,6 +213,17 @@ void Store::PutDead(const RevisionSet& dead, const std::set<int64_t>& stale,
 
 Status Store::Commit(const CommitPosition& position) {
   NoteFinishedCompaction();
+  // A large deletion enters the batch only now that its changes and its lease have been freed. A
+  // retry finds it there.
+  if (std::exchange(deleted_bytes_, 0) >= kLargeDeletionBytes) {
+    std::vector<PendingRow> runs;
+    {
+      ShardedReaderLock lock(&mutex_);
+      std::ranges::copy_if(pending_.From({}), std::back_inserter(runs),
+                           [](const PendingRow& row) { return row.run != nullptr; });
+    }
+    for (const PendingRow& run : runs) AddTombstones(run, backend_->batch());
+  }
   const TimePoint begin = std::chrono::steady_clock::now();
   FAILPOINT(beforeCommit);
   RETURN_IF_ERROR(backend_->Commit(position, MakeCounters()));
@@ -217,7 +236,6 @@ Status Store::Commit(const CommitPosition& position) {
     ShardedWriterLock lock(&mutex_);
     written = pending_.TakeAll();
   }
-  deleted_bytes_ = 0;
   if (options_.events != nullptr) options_.events->Flush();
   return absl::OkStatus();
 }

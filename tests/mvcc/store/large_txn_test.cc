@@ -171,6 +171,17 @@ TEST_F(LargeDeletionTest, HistoryIsTheSameBeforeAndAfterTheCommit) {
   check();
 }
 
+TEST_F(LargeDeletionTest, EntersTheBatchOnlyWithTheCommit) {
+  ASSERT_OK(store_->backend().Flush());
+  Delete("key/", "key0");
+  EXPECT_TRUE(store_->backend().batch().empty());
+  Reopen();
+  EXPECT_EQ(store_->key_count(), kKeys);
+  Delete("key/", "key0");
+  CommitAndReopen();
+  EXPECT_EQ(store_->key_count(), 0);
+}
+
 TEST_F(LargeDeletionTest, CompactionKeepsTheKeysOfPendingTombstones) {
   Compactor compactor(*store_, SystemClock());
   const auto compact = [&] {
