@@ -20,6 +20,7 @@ using server::Error;
 enum class Check {
   kDirectoryLost,
   kDiskStalled,
+  kSheddingClients,
   kDataCorruption,
   kSerializableRead,
   kLinearizableRead,
@@ -28,11 +29,13 @@ enum class Check {
 
 constexpr Check kLivez[] = {Check::kSerializableRead};
 constexpr Check kReadyz[] = {Check::kDirectoryLost,    Check::kDiskStalled,
-                             Check::kDataCorruption,   Check::kSerializableRead,
-                             Check::kLinearizableRead, Check::kNonLearner};
+                             Check::kSheddingClients,  Check::kDataCorruption,
+                             Check::kSerializableRead, Check::kLinearizableRead,
+                             Check::kNonLearner};
 
 bool IsEtcdCheck(Check check) {
-  return check != Check::kDirectoryLost && check != Check::kDiskStalled;
+  return check != Check::kDirectoryLost && check != Check::kDiskStalled &&
+         check != Check::kSheddingClients;
 }
 
 std::string NameOf(Check check) {
@@ -41,6 +44,8 @@ std::string NameOf(Check check) {
       return server::ConditionName(server::ConditionType::kDirectoryLost);
     case Check::kDiskStalled:
       return server::ConditionName(server::ConditionType::kDiskStalled);
+    case Check::kSheddingClients:
+      return "shedding_clients";
     case Check::kDataCorruption:
       return "data_corruption";
     case Check::kSerializableRead:
@@ -78,6 +83,9 @@ Task<std::string> Run(Check check, bool liveness, server::Server& server, EventL
     case Check::kDiskStalled:
       co_await RefreshDiskConditions(server, loop);
       co_return AffectedParts(server, server::ConditionType::kDiskStalled);
+    case Check::kSheddingClients:
+      error = server.SheddingReason();
+      break;
     case Check::kDataCorruption:
       co_return IsCorrupt(server) ? std::string("alarm activated: CORRUPT") : std::string();
     case Check::kNonLearner:

@@ -55,7 +55,7 @@ class GrpcLoop final : public LocalCaller {
   ClientEvictor::Connections connections_;
   std::atomic<size_t> connection_count_ = 0;
   ClientEvictor evictor_;
-  RpcDeflector deflector_{context_.server};
+  RpcDeflector deflector_{context_.server, settings_.routes};
 };
 
 }  // namespace kvorum::api

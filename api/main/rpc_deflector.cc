@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "api/rpc/service.h"
+#include "api/wire/wire.h"
+#include "server/for_each_put.h"
 
 namespace kvorum::api {
 namespace {
@@ -21,15 +23,32 @@ bool IsPortable(const Route& route) {
          service == "v3lockpb.Lock" || service == "v3electionpb.Election";
 }
 
+bool NeedsSpace(const Routes& routes, const GrpcConnection::Begun& call) {
+  for (const char* path :
+       {"/etcdserverpb.KV/Put", "/etcdserverpb.Lease/LeaseGrant", "/v3lockpb.Lock/Lock",
+        "/v3electionpb.Election/Campaign", "/v3electionpb.Election/Proclaim"}) {
+    if (call.route == routes.Find(path)) return true;
+  }
+  if (call.route != routes.Find("/etcdserverpb.KV/Txn") || call.request.compressed) return false;
+  etcdserverpb::TxnRequest txn;
+  if (!Decode(call.request.bytes, &txn).ok()) return false;
+  bool has_put = false;
+  server::ForEachPut(txn, [&has_put](const auto&) { has_put = true; });
+  return has_put;
+}
+
 }  // namespace
 
 bool RpcDeflector::Deflects(const GrpcConnection::Begun& call) {
-  if (server_.SheddingReason() == server::Error::kOk) return false;
+  const server::Error reason = server_.SheddingReason();
+  if (reason == server::Error::kOk) return false;
   if (call.route == nullptr || !IsPortable(*call.route)) return false;
   if (!call.request.refusal.ok() || call.request.bytes.size() > kMaxRequestBytes) return false;
   const CallContext& context = call.stream->context();
   // Other libraries may report the reset instead of retrying, which would hide the reason.
   if (!IsGoClient(context)) return false;
+  // The retry fails if it is deflected too, so a request that this member can serve must stay.
+  if (reason == server::Error::kNoSpace && !NeedsSpace(routes_, call)) return false;
   using Identity = std::tuple<const void*, const void*, std::string>;
   return IsFirstAttempt(
       absl::Hash<Identity>()({context.client.get(), call.route, call.request.bytes.ToString()}));

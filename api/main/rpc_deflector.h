@@ -3,10 +3,10 @@
 // clients (Server::SheddingReason).
 //
 // GOAWAY does not help a client that has all endpoints, because it reconnects at once and keeps
-// sending a share of its RPCs. clientv3 does not repeat a write or a txn after an error. But grpc-go
-// repeats any RPC once, on the next endpoint, if its stream is reset with REFUSED_STREAM, which
-// promises that it was not processed. A client without another endpoint sends the same request
-// again. That one is handled as usual, so the client learns the reason.
+// sending a share of its RPCs. clientv3 does not repeat a write or a txn after an error. But
+// grpc-go repeats any RPC once, on the next endpoint, if its stream is reset with REFUSED_STREAM,
+// which promises that it was not processed. A client without another endpoint sends the same
+// request again. That one is handled as usual, so the client learns the reason.
 //
 // Each event loop has one for its own connections, and uses it only on its thread.
 
@@ -30,8 +30,9 @@ class RpcDeflector {
   // grpc-go keeps only 256 KiB of an RPC's messages for a retry.
   static constexpr size_t kMaxRequestBytes = 255 << 10;
 
-  // `server` must outlive this object.
-  explicit RpcDeflector(const server::Server* server) : server_(*server) {}
+  // Both arguments must outlive this object.
+  RpcDeflector(const server::Server* server, const Routes* routes)
+      : server_(*server), routes_(*routes) {}
 
   // Returns true if the RPC must be reset instead of started.
   bool Deflects(const GrpcConnection::Begun& call);
@@ -40,6 +41,7 @@ class RpcDeflector {
   bool IsFirstAttempt(size_t hash);
 
   const server::Server& server_;
+  const Routes& routes_;
   // The hashes of the requests that were deflected in the current and the previous interval.
   absl::flat_hash_set<size_t> current_;
   absl::flat_hash_set<size_t> previous_;

@@ -21,7 +21,7 @@ constexpr size_t kMaxCleanupBytes = 64 << 20;
 constexpr size_t kCleanupOverheadBytes = 8 << 10;
 constexpr size_t kKeyCopiesPerCleanup = 8;
 constexpr size_t kLoggedKeyBytes = 256;
-// A member that applies no entries cannot learn that its cleanup has worked, so it repeats it slowly.
+// A member that applies no entries cannot confirm its cleanup, so it repeats that only rarely.
 constexpr Duration kUnconfirmedCleanupInterval = std::chrono::seconds(10);
 
 // Alarms and concurrent auth changes delay a cleanup, too.

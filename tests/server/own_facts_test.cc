@@ -49,7 +49,9 @@ TEST(OwnFactsTest, TableOfCapabilities) {
        {.space_low = true, .others_serve = true},
        kOk, kOk, kOk, kNoSpace, true, true},
       // The closed wait list refuses the writes.
-      {"fenced with the only copy", {.fenced = true, .blocked = true}, kOk, kOk, kOk, kOk, true, true},
+      {"fenced with the only copy",
+       {.fenced = true, .blocked = true},
+       kOk, kOk, kOk, kOk, true, true},
       {"fenced and current",
        {.fenced = true, .others_serve = true},
        kOk, kOk, kOk, kStopped, true, true},

@@ -11,6 +11,7 @@
 #include "proto/rpc.grpc.pb.h"
 #include "tests/api/front_end_fixture.h"
 #include "tests/api/http/raw_client.h"
+#include "tests/api/http_get.h"
 #include "tests/api/raw_http2.h"
 
 namespace kvorum::api {
@@ -132,10 +133,23 @@ TEST_F(SheddingTest, DeflectsTheFirstAttemptOfAGoClient) {
 }
 
 TEST_F(SheddingTest, DeflectsNothingThatWouldNotBeRetriedElsewhere) {
-  server_.shedding = Error::kNoSpace;
+  server_.shedding = Error::kDiskExhausted;
   EXPECT_FALSE(Deflected(kPut, {PutOf("a")}, "grpc-python/1.70.0").front());
   EXPECT_FALSE(Deflected("/etcdserverpb.Maintenance/Status", {""}).front());
   EXPECT_FALSE(Deflected("/etcdserverpb.Lease/LeaseKeepAlive", {""}).front());
+}
+
+TEST_F(SheddingTest, DeflectsOnlyRequestsThatNeedSpaceFromALowDisk) {
+  constexpr char kTxn[] = "/etcdserverpb.KV/Txn";
+  etcdserverpb::TxnRequest txn;
+  txn.add_success()->mutable_request_delete_range()->set_key("a");
+  const std::string deletes = txn.SerializeAsString();
+  txn.add_failure()->mutable_request_put()->set_key("b");
+  server_.shedding = Error::kNoSpace;
+  EXPECT_THAT(Deflected(kTxn, {deletes, txn.SerializeAsString()}),
+              testing::ElementsAre(false, true));
+  server_.shedding = Error::kDiskExhausted;
+  EXPECT_TRUE(Deflected(kTxn, {deletes}).front());
 }
 
 TEST_F(SheddingTest, AGoClientWithoutAnotherEndpointDoesNotSpin) {
@@ -143,6 +157,14 @@ TEST_F(SheddingTest, AGoClientWithoutAnotherEndpointDoesNotSpin) {
   const TimePoint begin = SystemClock().Now();
   EXPECT_THAT(Deflected(kPut, {PutOf("a"), PutOf("a")}), testing::ElementsAre(true, false));
   EXPECT_GE(SystemClock().Now() - begin, std::chrono::milliseconds(500));
+}
+
+TEST_F(SheddingTest, IsUnreadyButAlive) {
+  server_.shedding = Error::kNoSpace;
+  EXPECT_THAT(HttpGet(address(), "/readyz"), testing::HasSubstr("[-]shedding_clients failed"));
+  for (const char* path : {"/readyz?exclude=shedding_clients", "/livez", "/health"}) {
+    EXPECT_THAT(HttpGet(address(), path), testing::StartsWith("HTTP/1.1 200")) << path;
+  }
 }
 
 TEST_F(SheddingTest, GatewayClosesItsConnectionAfterAResponse) {

@@ -74,7 +74,7 @@ TEST(FaultCatalogTest, TheAlertTestsHaveTheCurrentDescriptions) {
 }
 
 TEST(FaultCatalogTest, TheGeneratedTableIsCurrent) {
-  constexpr const char* kUnreadyTexts[] = {"no", "yes", "if reads time out"};
+  constexpr const char* kUnreadyTexts[] = {"no", "yes", "if it sheds clients or reads time out"};
   const auto code = [](std::string_view text) {
     return text.empty() ? "" : StrCat("`", text, "`");
   };

@@ -30,7 +30,7 @@ class EarlyApplyTest : public testing::TestWithParam<bool> {
   }
   EtcdServer& slow() { return cluster_.at(slow_); }
   mvcc::Backend& backend() { return slow().state().store()->backend(); }
-  bool blocked() { return slow().host().raft.facts().blocked; }
+  bool blocked() { return WaitRefusal(slow().host().raft.facts()) != Error::kOk; }
   void OverfillGap() {
     for (int i = 0; i < 8; ++i) {
       ASSERT_EQ(cluster_.Put(healthy_, "large", std::string(kGapBytes / 4, 'x')), Error::kOk);
