@@ -95,7 +95,7 @@ Status NoSpaceRecovery::ResumeExclusively(rocksdb::DB& db) {
   resuming_db = nullptr;
   if (!status.ok()) {
     tried_with_ = free;
-    if (kResumeNeedsItsOwnFlush) BackOff();
+    if (kResumeNeedsItsOwnFlush || IsAccessDenied(status)) BackOff();
     return WithContext(FromRocksDb(status), "failed to flush the RocksDB memtables");
   }
   tried_with_ = 0;

@@ -94,6 +94,7 @@ class ReservingFileSystem : public rocksdb::FileSystemWrapper {
  private:
   static IOStatus Wrap(const std::string& path, IOStatus opened,
                        std::unique_ptr<rocksdb::FSWritableFile>* file) {
+    if (IsTable(path) && IsAccessDenied(opened)) return IOStatus::NoSpace(opened.ToString());
     if (!opened.ok()) return WithQuota(std::move(opened));
     *file = std::make_unique<ReservingWritableFile>(std::move(*file), IsTable(path));
     return opened;
@@ -105,6 +106,11 @@ class ReservingFileSystem : public rocksdb::FileSystemWrapper {
 std::shared_ptr<rocksdb::FileSystem> NewReservingFileSystem(
     const std::shared_ptr<rocksdb::FileSystem>& target) {
   return std::make_shared<ReservingFileSystem>(target);
+}
+
+bool IsAccessDenied(const rocksdb::Status& status) {
+  const std::string text = status.ToString();
+  return text.ends_with(std::strerror(EACCES)) || text.ends_with(std::strerror(EPERM));
 }
 
 void RefuseTablesHere(bool refuse) { tables_refused_here = refuse; }

@@ -29,7 +29,7 @@ void ReportAccess(const HealthMonitor::Deps& deps, const DataPaths& paths) {
     return deps.conditions->Clear(ConditionType::kDiskFailing, kNoAccessSubject);
   }
   if (!was_denied) {
-    LOG_WARN("the member has lost access to a directory, and exits when it needs a new file there",
+    LOG_WARN("the member has lost access to a directory, and can serve only from its open files",
              {"error", access});
   }
   deps.conditions->Raise(

@@ -111,6 +111,31 @@ TEST_F(DiskFullTest, CompactionWaitsForSpaceAndReportsIt) {
   EXPECT_EQ(member_.Value("a"), "49");
 }
 
+TEST_F(DiskFullTest, BackendWithoutAccessToItsDirectoryWaitsForIt) {
+  member_.env.Inject({.op = FaultEnv::Op::kOpen,
+                      .and_all_after = true,
+                      .path_part = ".sst",
+                      .status = absl::InternalError("open: Permission denied")});
+  const int puts = PutUntilFailure();
+  EXPECT_EQ(member_.Value("before"), "1");
+  member_.env.ClearFaults();
+  ASSERT_TRUE(
+      StepUntilSpaceIsFound(member_, [&] { return member_.Put("after", "1") == Error::kOk; }));
+  for (int i = 0; i < puts; ++i) EXPECT_EQ(member_.Value(StrCat("k", i)), "1") << i;
+}
+
+TEST_F(DiskFullTest, MemberWithoutAccessStartsNoPeriodicFlush) {
+  member_.server->host().conditions.Raise(
+      {.type = ConditionType::kDiskFailing, .subject = kNoAccessSubject});
+  mvcc::Backend& backend = member_.server->state().store()->backend();
+  ASSERT_OK(backend.Flush());
+  const auto is_flushed = [&] { return *backend.FlushedIndex() == member_.server->applied(); };
+  ASSERT_EQ(member_.Put("a", "1"), Error::kOk);
+  EXPECT_FALSE(member_.StepUntil(is_flushed));
+  member_.server->host().conditions.Clear(ConditionType::kDiskFailing, kNoAccessSubject);
+  EXPECT_TRUE(StepUntilSpaceIsFound(member_, is_flushed));
+}
+
 // Compactions and deletions free space, but need some first.
 TEST_F(DiskFullTest, ReservesTheLastSpaceForCompactionsAndDeletions) {
   for (int i = 0; i < 50; ++i) ASSERT_EQ(member_.Put("a", StrCat(i)), Error::kOk);
