@@ -34,6 +34,7 @@ class MemoryLimit {
   // Sets the memory that work which cannot be refused, such as a lease expiry, may need at any
   // time. It may take the process to 110% of the limit, and any part beyond that counts as RSS.
   void Reserve(int64_t bytes) { reserved_.store(bytes, std::memory_order_relaxed); }
+  int64_t reserved() const { return reserved_.load(std::memory_order_relaxed); }
   // Returns true once the RSS reaches 90% of the limit, and until it falls below 87%.
   bool Reached();
   // Like Reached(), but also counts a rejection. The caller rejects its request if this is true.

@@ -271,7 +271,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects puts, because it has reached its memory limit"
-          description: "Run `kvorumctl status` for details. Raise --memory-limit-bytes and any limit of the container, and restart the members one at a time. Or delete unneeded keys, a few thousand per request, and run `etcdctl compaction` with the current revision. See docs/limits.md#memory."
+          description: "Run `kvorumctl status` for details. Raise --memory-limit-bytes and any limit of the container, and restart the members one at a time. Or revoke leases with very many keys, or delete unneeded keys, a few thousand per request, and run `etcdctl compaction` with the current revision. See docs/limits.md#memory."
       - alert: kvorumPeerRequestsFailing
         expr: kvorum_health_condition{condition="peer_requests_failing"} == 1
         for: 5m

@@ -67,8 +67,8 @@ constexpr Fault kFaults[] = {
   {.code = "memory-limit", .severity = kCritical, .page = "docs/limits.md#memory",
    .meaning = "The memory limit of {} is reached, so it rejects puts and large reads.",
    .remedy = "Raise --memory-limit-bytes and any limit of the container, and restart the members "
-             "one at a time. Or delete unneeded keys, a few thousand per request, and run `etcdctl "
-             "compaction` with the current revision.",
+             "one at a time. Or revoke leases with very many keys, or delete unneeded keys, a few "
+             "thousand per request, and run `etcdctl compaction` with the current revision.",
    .condition = "memory_limit",
    .alert = {"kvorumMemoryLimitReached", kPerMember, "== 1", "1m",
              "{{ $labels.instance }} rejects puts, because it has reached its memory limit"}},

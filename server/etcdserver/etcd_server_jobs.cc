@@ -214,16 +214,22 @@ TimePoint EtcdServer::ReportMemoryLimit(TimePoint now, TimePoint* below_at) {
     *below_at = now;
     conditions_.Clear(ConditionType::kMemoryLimit);
   } else if (now - *below_at >= kMemoryLimitGrace) {
+    std::string detail =
+        StrCat("The limit is ", HumanBytes(config_.memory_limit_bytes),
+               ", and the key index takes ", HumanBytes(state_->store()->index_bytes()), ".");
+    if (const int64_t reserved = deps_.memory->reserved(); reserved > 0) {
+      detail += StrCat(" The expiry of the largest lease needs ", HumanBytes(reserved), ".");
+    }
     conditions_.Raise({.type = ConditionType::kMemoryLimit,
                        .members = {identity_.member},
-                       .detail = StrCat("The limit is ", HumanBytes(config_.memory_limit_bytes),
-                                        ", and the key index takes ",
-                                        HumanBytes(state_->store()->index_bytes()), ".")});
+                       .detail = std::move(detail)});
   }
   return now + kMemoryCheckInterval;
 }
 
 TimePoint EtcdServer::FlushStore(TimePoint now) {
+  // The flush would fail and stop all writes, which can continue until the memtable is full.
+  if (conditions_.Has(ConditionType::kDiskFailing, kNoAccessSubject)) return now + kFlushInterval;
   const std::shared_ptr<mvcc::Store> store = state_->store().Get();
   mvcc::Backend& backend = store->backend();
   const StatusOr<Index> flushed = backend.FlushedIndex();

@@ -130,9 +130,8 @@ std::optional<int64_t> LeaseShard::Attach(LeaseId id, std::string_view key) {
   Entry* const entry = FindEntry(id);
   if (entry == nullptr) return std::nullopt;
   Lease& lease = entry->lease;
-  const int64_t before = lease.RevocationBytes();
   if (lease.keys.emplace(key).second) lease.key_bytes += std::ssize(key);
-  return lease.RevocationBytes() - before;
+  return lease.RevocationBytes();
 }
 
 std::optional<int64_t> LeaseShard::Detach(LeaseId id, std::string_view key) {
@@ -140,11 +139,10 @@ std::optional<int64_t> LeaseShard::Detach(LeaseId id, std::string_view key) {
   Entry* const entry = FindEntry(id);
   if (entry == nullptr) return std::nullopt;
   Lease& lease = entry->lease;
-  const int64_t before = lease.RevocationBytes();
   if (lease.keys.erase(absl::string_view(key.data(), key.size())) > 0) {
     lease.key_bytes -= std::ssize(key);
   }
-  return lease.RevocationBytes() - before;
+  return lease.RevocationBytes();
 }
 
 // ---- Look-ups -----------------------------------------------------------------------------------

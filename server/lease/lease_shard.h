@@ -63,7 +63,7 @@ class LeaseShard {
   // exist.
   std::optional<Lease> Checkpoint(LeaseId id, int64_t remaining_seconds, TimePoint now);
 
-  // Both return the change in Lease::RevocationBytes, or nullopt if the lease does not exist.
+  // Both return the new Lease::RevocationBytes, or nullopt if the lease does not exist.
   std::optional<int64_t> Attach(LeaseId id, std::string_view key);
   std::optional<int64_t> Detach(LeaseId id, std::string_view key);
 

@@ -47,7 +47,7 @@ Status Lessor::Recover(mvcc::Backend& backend) {
     RETURN_IF_ERROR(RecoverShards(backend, group, groups, &count, &digest));
   }
   digest_ = digest;
-  AddRevocationBytes(-revocation_bytes_);
+  while (!large_leases_.empty()) SetRevocationBytes(large_leases_.begin()->first, 0);
   size_.store(count, std::memory_order_relaxed);
   return absl::OkStatus();
 }
@@ -101,7 +101,7 @@ LeaseRevokeResult Lessor::Revoke(LeaseId id, mvcc::Batch& batch) {
   if (!removed) return {.error = Error::kLeaseNotFound};
   size_.fetch_sub(1, std::memory_order_relaxed);
   digest_ -= Mix(id.value());
-  AddRevocationBytes(-removed->lease.RevocationBytes());
+  SetRevocationBytes(id, 0);
   batch.Delete(mvcc::Bucket::kLease, EncodeLeaseKey(id));
   return {.keys = std::move(removed->lease.keys), .waiting = std::move(removed->waiting)};
 }
@@ -114,23 +114,37 @@ void Lessor::Checkpoint(LeaseId id, int64_t remaining_seconds, mvcc::Batch& batc
 }
 
 void Lessor::Attach(LeaseId id, std::string_view key) {
-  const std::optional<int64_t> change = ShardOf(id).Attach(id, key);
-  if (change) return AddRevocationBytes(*change);
+  const std::optional<int64_t> bytes = ShardOf(id).Attach(id, key);
+  if (bytes) return SetRevocationBytes(id, *bytes);
   LOG_WARN("a key is attached to a lease that does not exist", {"lease-id", HexId(id.value())});
 }
 
 void Lessor::Detach(LeaseId id, std::string_view key) {
-  AddRevocationBytes(ShardOf(id).Detach(id, key).value_or(0));
+  SetRevocationBytes(id, ShardOf(id).Detach(id, key).value_or(0));
 }
 
 void Lessor::ReportRevocationBytes(std::function<void(int64_t)> listener) {
   on_revocation_bytes_ = std::move(listener);
-  on_revocation_bytes_(revocation_bytes_);
+  ReportLargestLease();
 }
 
-void Lessor::AddRevocationBytes(int64_t change) {
-  revocation_bytes_ += change;
-  if (change != 0 && on_revocation_bytes_) on_revocation_bytes_(revocation_bytes_);
+void Lessor::SetRevocationBytes(LeaseId id, int64_t bytes) {
+  const auto found = large_leases_.find(id);
+  if (found == large_leases_.end() && bytes == 0) return;
+  if (found != large_leases_.end()) {
+    revocation_bytes_.erase(revocation_bytes_.find(found->second));
+    large_leases_.erase(found);
+  }
+  if (bytes > 0) {
+    large_leases_.emplace(id, bytes);
+    revocation_bytes_.insert(bytes);
+  }
+  ReportLargestLease();
+}
+
+void Lessor::ReportLargestLease() const {
+  if (!on_revocation_bytes_) return;
+  on_revocation_bytes_(revocation_bytes_.empty() ? 0 : *revocation_bytes_.rbegin());
 }
 
 // ---- Role ---------------------------------------------------------------------------------------

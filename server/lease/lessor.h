@@ -39,8 +39,10 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -89,8 +91,8 @@ class Lessor : public mvcc::LeaseAttacher {
   void Attach(LeaseId lease, std::string_view key) override;
   void Detach(LeaseId lease, std::string_view key) override;
 
-  // Calls `listener` with the sum of Lease::RevocationBytes, now and after each change. All leases
-  // count, because they can expire together. It may be called before the apply thread starts.
+  // Calls `listener` with the largest Lease::RevocationBytes, now and after each change. The apply
+  // stage commits between large revocations. It may be called before the apply thread starts.
   void ReportRevocationBytes(std::function<void(int64_t)> listener);
 
   // Makes this lessor the primary. Each lease then expires after its remaining TTL plus `extend`.
@@ -143,7 +145,8 @@ class Lessor : public mvcc::LeaseAttacher {
                        uint64_t* digest);
   static size_t ShardNumber(LeaseId id);
   LeaseShard& ShardOf(LeaseId id) const;
-  void AddRevocationBytes(int64_t change);
+  void SetRevocationBytes(LeaseId id, int64_t bytes);
+  void ReportLargestLease() const;
 
   // Constant after construction.
   const Clock* const clock_;
@@ -159,7 +162,8 @@ class Lessor : public mvcc::LeaseAttacher {
   size_t next_checkpoint_shard_ = 0;  // The shard at which TakeCheckpoints resumes.
 
   // Used only by the apply thread.
-  int64_t revocation_bytes_ = 0;
+  std::map<LeaseId, int64_t> large_leases_;  // The leases whose RevocationBytes are not 0.
+  std::multiset<int64_t> revocation_bytes_;  // The values of that map.
   std::function<void(int64_t)> on_revocation_bytes_;
 };
 

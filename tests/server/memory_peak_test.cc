@@ -241,13 +241,14 @@ TEST_F(EntryPeakTest, CompareReadsItsRangeInPages) {
   EXPECT_TRUE(holds("target: VERSION version: 1"));
 }
 
-TEST_F(EntryPeakTest, ReservationFollowsTheKeysOfALease) {
+TEST_F(EntryPeakTest, ReservationFollowsTheLargestLease) {
   Fill(2);
-  const int64_t all = reserved_;
+  const int64_t one = reserved_;
+  EXPECT_LT(one, kKeys / 2 * 3 * kKeyBytes) << "only one of the leases counts";
   Delete("/", StrCat("/", 100'000 + kKeys / 2));
-  EXPECT_EQ(reserved_, all / 2);
+  EXPECT_EQ(reserved_, one / 2);
   Apply("lease_revoke { ID: 1 }");
-  EXPECT_EQ(reserved_, all / 4);
+  EXPECT_EQ(reserved_, one / 2);
   ASSERT_OK(lessor_.Recover(store_->backend()));
   EXPECT_EQ(reserved_, 0);
 }
