@@ -80,6 +80,7 @@ kvorum_library(kvorum_mvcc
     watch/watch_delivery.cc
     watch/watch_event.cc
     watch/watch_inbox.cc
+    watch/watch_memory.cc
     watch/watch_requests.cc
     watch/watch_source.cc
     watch/watch_stage.cc

@@ -20,6 +20,10 @@ constexpr int64_t kScannedRowsPerLookup = 8;
 constexpr int64_t kCheapLookups = 64;
 // A filter applies after this many events of a revision. Small revisions are not worth its cost.
 constexpr size_t kUnfilteredEvents = 128;
+// The later events of a revision count with their memory, which far exceeds a short tombstone.
+constexpr int64_t kEventMemoryBytes = 128;
+// ReadEventsIn stops before the revision that takes these later events beyond this size.
+constexpr int64_t kLargeRevisionBytes = 4 << 20;
 
 bool IsRejected(std::string_view row, const KeyFilter& wanted) {
   if (wanted == nullptr) return false;
@@ -78,7 +82,10 @@ StatusOr<ReadEventsResult> Store::ReadEvents(Revision first, Revision last, int6
     }
     bytes += static_cast<int64_t>(rows->value().size());
     std::vector<Event>& events = result.batches.back().events;
-    if (events.size() >= kUnfilteredEvents && IsRejected(rows->value(), wanted)) continue;
+    if (events.size() >= kUnfilteredEvents) {
+      bytes += kEventMemoryBytes;
+      if (IsRejected(rows->value(), wanted)) continue;
+    }
     events.push_back({.type = rows->key().tombstone ? EventType::kDelete : EventType::kPut,
                       .revision = revision,
                       .row = SharedBytes(std::string(rows->value()))});
@@ -142,6 +149,8 @@ StatusOr<SharedBytes> Store::RowOf(const Event& event) const {
   return FetchRow(event.revision, event.type == EventType::kDelete);
 }
 
+// If the first revision is large, the result is empty and `next` is `first`. The caller then reads
+// it with ReadEvents, whose filter can bound the memory.
 StatusOr<ReadEventsResult> Store::ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
                                                Revision last, int64_t max_bytes) const {
   const ReadEpochs::Guard guard = epochs_.Enter();
@@ -149,16 +158,28 @@ StatusOr<ReadEventsResult> Store::ReadEventsIn(std::span<const KeyRange> ranges,
   last = std::min(last, current_revision());
   std::optional<std::vector<Event>> events;
   if (compacted <= first && first <= last) events = FindEvents(ranges, first, &last);
-  const KeyFilter wanted = [ranges](std::string_view key) {
-    return std::ranges::any_of(ranges, [key](const KeyRange& r) { return r.Contains(key); });
+  int64_t left = std::max(max_bytes, kLargeRevisionBytes);
+  const KeyFilter wanted = [&](std::string_view key) {
+    if (std::ranges::none_of(ranges, [key](const KeyRange& r) { return r.Contains(key); }))
+      return false;
+    left -= std::ssize(key) + kEventMemoryBytes;
+    return left >= 0;
   };
-  if (!events) return ReadEvents(first, last, max_bytes, std::nullopt, wanted);
+  const auto scan = [&](Revision from, Revision to) {
+    StatusOr<ReadEventsResult> read = ReadEvents(from, to, max_bytes, std::nullopt, wanted);
+    if (read.ok() && left < 0) {  // The scan has ended with the incomplete revision.
+      read->next = read->batches.back().revision;
+      read->batches.pop_back();
+    }
+    return read;
+  };
+  if (!events) return scan(first, last);
 
   ReadEventsResult result;
   // If a key changed twice in the compacted revision, the index may have only its last change.
   if (!events->empty() && events->front().revision.main == compacted) {
-    ASSIGN_OR_RETURN(result, ReadEvents(compacted, compacted, max_bytes, std::nullopt, wanted));
-    if (result.error != Error::kNone) return result;
+    ASSIGN_OR_RETURN(result, scan(compacted, compacted));
+    if (result.error != Error::kNone || left < 0) return result;
   }
   result.next = last + 1;
   int64_t bytes = 0;

@@ -36,6 +36,7 @@ Status WatchStage::Collect(EventBatch& batch, WatcherGroup& group) {
       if (status.ok()) status = CollectOne(prepared, watcher);
     });
     RETURN_IF_ERROR(status);
+    delivery_left_ -= static_cast<int64_t>(prepared.previous_bytes());
     event.row = SharedBytes();
   }
   return absl::OkStatus();
@@ -55,8 +56,17 @@ Status WatchStage::CollectOne(PreparedEvent& event, Watcher& watcher) {
     }
     ++watcher.collected_revisions;
     watcher.collected_last = revision;
+    watcher.earlier_events = watcher.collected.size();
+    watcher.earlier_bytes = watcher.collected_bytes;
+  } else if (delivery_left_ < 0 &&
+             watcher.collected_bytes - watcher.earlier_bytes > WatchMemory::kSmallShareBytes) {
+    watcher.collected.resize(watcher.earlier_events);
+    watcher.more_from = revision;
+    return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(WatchEvent made, event.Make(watcher.prev_kv));
+  delivery_left_ -=
+      int64_t{sizeof(WatchEvent)} + CopiedBytes(made.kv.size()) + CopiedBytes(made.prev_kv.size());
   watcher.collected_bytes += static_cast<int64_t>(made.kv.size() + made.prev_kv.size());
   watcher.collected.push_back(std::move(made));
   return absl::OkStatus();
@@ -109,7 +119,7 @@ void WatchStage::RetryVictims(WatchStreamCore& stream) {
 void WatchStage::Park(Watcher& watcher) {
   std::list<Watcher*>& victims = watcher.stream->victims;
   watcher.state = WatcherState::kVictim;
-  watcher.victim_position = victims.insert(victims.end(), &watcher);
+  watcher.list_position = victims.insert(victims.end(), &watcher);
   ++victims_;
 }
 
@@ -136,8 +146,11 @@ void WatchStage::RemoveFromGroups(Watcher& watcher) {
       unsynced_.erase(&watcher);
       break;
     case WatcherState::kVictim:
-      watcher.stream->victims.erase(watcher.victim_position);
+      watcher.stream->victims.erase(watcher.list_position);
       --victims_;
+      break;
+    case WatcherState::kDeferred:
+      deferred_.erase(watcher.list_position);
       break;
     case WatcherState::kGone:
       break;
@@ -159,15 +172,18 @@ Status WatchStage::CatchUp() {
   }
   ASSIGN_OR_RETURN(ReadEventsResult read,
                    source_->ReadEventsIn(DistinctRanges(chosen), first, last, kScanBytes));
-  // A compaction happened meanwhile. The next call cancels the affected watchers.
-  if (read.error != Error::kNone) return absl::OkStatus();
-
   WatcherGroup group;
   for (Watcher* watcher : chosen) group.Add(watcher);
+  if (read.error == Error::kNone && read.next == first) {  // The first revision is large.
+    std::vector<Watcher*> left_out;                        // FinishScan defers them.
+    ASSIGN_OR_RETURN(read, ReadFor(group, first, first, std::nullopt, &left_out));
+  }
+  delivery_left_ = memory_.delivery_bytes();
   for (EventBatch& batch : read.batches) RETURN_IF_ERROR(Collect(batch, group));
   for (Watcher* watcher : chosen) group.Remove(watcher);
   touched_.clear();
-  FinishScan(chosen, read.next - 1);
+  // After a compaction, nothing was read, and the next call cancels the affected watchers.
+  if (read.error == Error::kNone) FinishScan(chosen, read.next - 1);
   return absl::OkStatus();
 }
 
@@ -206,6 +222,10 @@ void WatchStage::FinishScan(const std::vector<Watcher*>& chosen, Revision scanne
     if (watcher->min_revision > scanned) continue;  // A later scan serves it.
     unsynced_.erase(watcher);
     const bool full = watcher->more_from != Revision(0);
+    if (full && watcher->collected.empty()) {
+      Defer(*watcher);
+      continue;
+    }
     watcher->full_span = full ? watcher->more_from - watcher->min_revision : 0;
     watcher->min_revision = full ? watcher->more_from : scanned + 1;
     if (!watcher->collected.empty()) SendCollected(*watcher, delivered_revision());

@@ -25,6 +25,8 @@ class PreparedEvent {
 
   // Returns the event as a watcher receives it. An error is a storage failure.
   StatusOr<WatchEvent> Make(bool with_previous);
+  // Returns the size of the previous value, if a call of Make has needed it.
+  size_t previous_bytes() const { return previous_ ? previous_->size() : 0; }
   // Returns true if Make must read the store for the previous value.
   bool lacks_previous() const {
     return !creates() && (!follows_earlier_revision() || event_.previous_row.empty());

@@ -8,9 +8,8 @@
 namespace kvorum::mvcc {
 namespace {
 
-// Limits per Step: the events delivered, and the bytes read from the store for a spill.
+// Limits the events that one Step delivers.
 constexpr int64_t kEventsPerStep = 2000;
-constexpr int64_t kSpillReadBytes = 1 << 20;
 // Limits of delivery on the store's thread: the events and their recipients together, and the
 // number of all watchers, which bounds the cost of counting the recipients.
 constexpr int64_t kInlineCost = 32;
@@ -30,8 +29,16 @@ std::unique_ptr<WatchableStore> WatchableStore::New(Random* random, const WatchO
   return std::make_unique<WatchStage>(random, options);
 }
 
-WatchStage::WatchStage(Random* random, const WatchOptions& options)
-    : random_(random), options_(options), inbox_(options.event_queue_bytes) {}
+WatchStage::WatchStage(Random* random, const WatchOptions& options, WatchMemory memory)
+    : random_(random),
+      options_(options),
+      memory_(std::move(memory)),
+      inbox_(options.event_queue_bytes) {}
+
+void WatchStage::Publish(EventBatch batch) {
+  if (batch.spilled) deletion_pending_.store(true);
+  inbox_.PushBatch(std::move(batch));
+}
 
 void WatchStage::Attach(std::shared_ptr<const WatchSource> source) {
   AttachSource attach{.source = std::move(source)};
@@ -39,6 +46,7 @@ void WatchStage::Attach(std::shared_ptr<const WatchSource> source) {
     attach.current = attach.source->current_revision();
     attach.compacted = attach.source->compacted_revision();
   }
+  deletion_pending_.store(false);
   inbox_.PushAttach(std::move(attach));
 }
 
@@ -47,6 +55,7 @@ std::unique_ptr<WatchStream> WatchStage::NewStream(WatchSink* sink) {
 }
 
 void WatchStage::Flush() {
+  deletion_pending_.store(false, std::memory_order_release);
   const bool watched = streams_count_.load() > 0;
   const bool few = watched && watchers_count_.load() <= kInlineWatchers;
   if (!few || !inbox_.RunInline([this] { return DeliverInline(); })) inbox_.Flush(watched);
@@ -60,8 +69,8 @@ bool WatchStage::DeliverInline() {
     CHECK_OK(Handle(std::get<EventBatch>(work_.inputs.front())).status());
     work_.inputs.pop_front();
   }
-  slow_count_.store(std::ssize(unsynced_) + victims_);
-  return !work_.empty();
+  CountSlow();
+  return !work_.empty() || !deferred_.empty();
 }
 
 bool WatchStage::IsCheap(const WatchInput& input, int64_t* budget) {
@@ -91,10 +100,12 @@ StatusOr<TimePoint> WatchStage::Step(TimePoint now) {
   // an acknowledged write reports at least that write's revision.
   if (work_.inputs.empty()) HandleRequests(now);
   RETURN_IF_ERROR(CatchUp());
+  RETURN_IF_ERROR(ServeDeferred(now));
   Tick(now);
-  slow_count_.store(static_cast<int64_t>(unsynced_.size()) + victims_);
+  CountSlow();
   if (!work_.empty() || !unsynced_.empty()) return now;
-  return ticks_.empty() ? TimePoint::max() : ticks_.begin()->first.first;
+  const TimePoint tick = ticks_.empty() ? TimePoint::max() : ticks_.begin()->first.first;
+  return deferred_.empty() ? tick : std::min(tick, serve_at_);
 }
 
 WatchStats WatchStage::stats() const {
@@ -139,17 +150,16 @@ StatusOr<int64_t> WatchStage::Handle(Spill& spill) {
     return 0;
   }
   spill.first = std::max(spill.first, delivered_revision() + 1);
-  const KeyFilter watched = [this](std::string_view key) {
-    bool matches = false;
-    synced_.ForEachMatching(key, [&matches](const Watcher&) { matches = true; });
-    return matches;
-  };
+  std::vector<Watcher*> left_out;
   // Compactions later in the queue do not apply yet, because their purge waits for this stage.
-  ASSIGN_OR_RETURN(
-      ReadEventsResult read,
-      source_->ReadEvents(spill.first, spill.last, kSpillReadBytes, compacted_revision(), watched));
+  ASSIGN_OR_RETURN(ReadEventsResult read,
+                   ReadFor(synced_, spill.first, spill.last, compacted_revision(), &left_out));
   CHECK(read.error == Error::kNone)
       << "undelivered events were compacted, starting at revision " << spill.first;
+  for (Watcher* watcher : left_out) {
+    synced_.Remove(watcher);
+    Defer(*watcher);
+  }
   for (EventBatch& batch : read.batches) RETURN_IF_ERROR(Notify(batch));
   set_delivered(read.next - 1);
   spill.first = read.next;
@@ -183,9 +193,15 @@ void WatchStage::UnsyncAllThatNeed(Revision last) {
 // Delivers one revision to the synced watchers.
 Status WatchStage::Notify(EventBatch& batch) {
   CHECK_GT(batch.revision, delivered_revision()) << "event batches out of order";
+  delivery_left_ = memory_.delivery_bytes();
   RETURN_IF_ERROR(Collect(batch, synced_));
   set_delivered(batch.revision);
   for (Watcher* watcher : std::exchange(touched_, {})) {
+    if (watcher->more_from != Revision(0)) {
+      synced_.Remove(watcher);
+      Defer(*watcher);
+      continue;
+    }
     watcher->min_revision = batch.revision + 1;
     SendCollected(*watcher, batch.revision);
     if (watcher->state == WatcherState::kVictim) synced_.Remove(watcher);

@@ -3,10 +3,12 @@
 //
 // watch_stage.cc contains Step and the input handling (batches, spills, stores and compactions).
 // watch_requests.cc handles stream requests and progress notifications. watch_delivery.cc collects
-// and sends events, retries victims and runs catch-up scans.
+// and sends events, retries victims and runs catch-up scans. watch_memory.cc delivers the
+// revisions that are large for the memory limit.
 
 #include <atomic>
 #include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <set>
@@ -15,6 +17,7 @@
 
 #include "mvcc/watch/watch_event.h"
 #include "mvcc/watch/watch_inbox.h"
+#include "mvcc/watch/watch_memory.h"
 #include "mvcc/watch/watch_stream.h"
 #include "mvcc/watch/watchable_store.h"
 #include "mvcc/watch/watcher.h"
@@ -24,9 +27,9 @@ namespace kvorum::mvcc {
 
 class WatchStage final : public WatchableStore {
  public:
-  WatchStage(Random* random, const WatchOptions& options);
+  WatchStage(Random* random, const WatchOptions& options, WatchMemory memory = {});
 
-  void Publish(EventBatch batch) override { inbox_.PushBatch(std::move(batch)); }
+  void Publish(EventBatch batch) override;
   void Flush() override;
   void Attach(std::shared_ptr<const WatchSource> source) override;
   std::unique_ptr<WatchStream> NewStream(WatchSink* sink) override;
@@ -94,12 +97,25 @@ class WatchStage final : public WatchableStore {
   std::vector<Watcher*> ChooseForScan();
   void FinishScan(const std::vector<Watcher*>& chosen, Revision scanned);
 
+  // Large revisions.
+  StatusOr<ReadEventsResult> ReadFor(WatcherGroup& group, Revision first, Revision last,
+                                     std::optional<Revision> as_of,
+                                     std::vector<Watcher*>* left_out);
+  void Defer(Watcher& watcher);
+  Status ServeDeferred(TimePoint now);
+  StatusOr<int64_t> Measure(const Watcher& watcher) const;
+  Status ServeAlone(Watcher& watcher);
+  void CountSlow() { slow_count_.store(std::ssize(unsynced_) + std::ssize(deferred_) + victims_); }
+
   // Constant after construction.
   Random* const random_;
   const WatchOptions options_;
+  const WatchMemory memory_;
 
   // Internally synchronized.
   WatchInbox inbox_;
+  // True from a large deletion until its commit, whose memory does not show as used before then.
+  std::atomic<bool> deletion_pending_{false};
 
   // Written by the stage's thread, read by any.
   std::atomic<int64_t> delivered_{0};
@@ -117,6 +133,9 @@ class WatchStage final : public WatchableStore {
   WatcherGroup synced_;
   std::set<Watcher*, ByNeed> unsynced_;
   int64_t victims_ = 0;
+  std::list<Watcher*> deferred_;
+  TimePoint serve_at_;             // The earliest time of the next ServeDeferred.
+  int64_t delivery_left_ = 0;      // The memory that the current delivery may still use.
   ByNeed::Place scan_cursor_;      // Where the next catch-up scan begins.
   std::vector<Watcher*> touched_;  // Watchers with collected events.
   uint64_t next_serial_ = 0;

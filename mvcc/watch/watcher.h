@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/types.h"
 #include "mvcc/mvcc.h"
 #include "mvcc/watch/watchable_store.h"
@@ -22,6 +23,7 @@ enum class WatcherState {
   kUnsynced,  // Missing revisions. Entered at creation, on a store switch or from kVictim.
   kVictim,    // A slow watcher. It waits for capacity in its stream's send queue, which rejected
               // its response or, while it was unsynced, that of another watcher.
+  kDeferred,  // Its next revision needs a delivery of its own (watch_memory.h).
   kGone,      // Cancelled by a compaction or CancelIf, and notified. Only its ID is still in use.
 };
 
@@ -49,7 +51,10 @@ struct Watcher {
   // The response that the send queue rejected. Null for a victim that only waits for queue
   // capacity.
   std::unique_ptr<WatchResponse> held;
-  std::list<Watcher*>::iterator victim_position;  // Valid in state kVictim.
+  std::list<Watcher*>::iterator list_position;  // Valid in the states kVictim and kDeferred.
+  // In state kDeferred, the memory for its next revision, or 0 until that has been measured.
+  int64_t needed_bytes = 0;
+  TimePoint waits_until;
   // The number of revisions that filled the last catch-up response, or 0 if it was not full.
   int64_t full_span = 0;
 
@@ -58,6 +63,9 @@ struct Watcher {
   int collected_revisions = 0;
   int64_t collected_bytes = 0;
   Revision collected_last;
+  // The number and the size of the events before those of `collected_last`.
+  size_t earlier_events = 0;
+  int64_t earlier_bytes = 0;
   // Set when the response is full, to the revision at which the next response starts.
   Revision more_from;
 

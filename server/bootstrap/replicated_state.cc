@@ -2,8 +2,11 @@
 
 #include <utility>
 
+#include "base/log/log.h"
 #include "base/release.h"
 #include "mvcc/store/placeholder_store.h"
+#include "mvcc/watch/watch_stage.h"
+#include "server/memory_limit.h"
 
 namespace kvorum::server {
 namespace {
@@ -20,6 +23,19 @@ LessorOptions TimesOf(const Config& config) {
 bool SupportsRemainingTtl(const std::string& cluster_version) {
   const std::optional<Release> release = ParseMajorMinor(cluster_version);
   return release && *release >= Release{.major = 3, .minor = 6};
+}
+
+// A watch's response is needed only briefly, so it may use the limit's tolerance of 10%.
+mvcc::WatchMemory WatchMemoryOf(int64_t limit) {
+  const auto on_cancel = [limit](Revision revision, int64_t bytes) {
+    NoMemoryLimit().CountRefusal();  // All instances share the counter.
+    LOG_WARN("cancelled a watch as compacted, because one revision's events do not fit in memory",
+             {"revision", revision.value()}, {"needed-bytes", bytes},
+             {"resident-bytes", ResidentBytes()}, {"memory-limit-bytes", limit});
+  };
+  return {.limit_bytes = limit,
+          .free_bytes = [limit] { return limit - ResidentBytes() + limit / 10; },
+          .on_cancel = on_cancel};
 }
 
 }  // namespace
@@ -54,10 +70,12 @@ StatusOr<std::unique_ptr<ReplicatedState>> ReplicatedState::Open(Recovered& reco
   std::unique_ptr<ReplicatedState> state(
       new ReplicatedState(config, clock, std::move(random), std::move(tokens)));
   state->membership_ = std::move(recovered.membership);
-  state->watches_ = mvcc::WatchableStore::New(
-      state->random_.get(), {.event_queue_bytes = config.store_bounds.watch_queue_bytes.value_or(
-                                 config.MemoryFor(mvcc::WatchOptions().event_queue_bytes, 16)),
-                             .progress_interval = config.watch_progress_notify_interval});
+  const mvcc::WatchOptions watch_options{
+      .event_queue_bytes = config.store_bounds.watch_queue_bytes.value_or(
+          config.MemoryFor(mvcc::WatchOptions().event_queue_bytes, 16)),
+      .progress_interval = config.watch_progress_notify_interval};
+  state->watches_ = std::make_unique<mvcc::WatchStage>(state->random_.get(), watch_options,
+                                                       WatchMemoryOf(config.memory_limit_bytes));
   RETURN_IF_ERROR(state->OpenStore(std::move(recovered.backend)));
   return state;
 }

@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include "base/strings.h"
+#include "mvcc/watch/watch_stage.h"
 #include "tests/mvcc/store_fixture.h"
 #include "tests/mvcc/watch/watch_fixture.h"
 
@@ -29,11 +31,10 @@ class WatchStoreTest : public StoreTest {
     stage_->Attach(NewStoreWatchSource(std::shared_ptr<const Store>(store_.get(), [](auto*) {})));
   }
   std::vector<WatchResponse> Take() {
-    const TimePoint now{std::chrono::hours(1)};
     for (int rests = 0; rests < 2;) {
-      StatusOr<TimePoint> next = stage_->Step(now);
+      StatusOr<TimePoint> next = stage_->Step(now_);
       CHECK_OK(next.status());
-      rests = *next > now ? rests + 1 : 0;
+      rests = *next > now_ ? rests + 1 : 0;
     }
     return sink_.TakeAll();
   }
@@ -48,6 +49,7 @@ class WatchStoreTest : public StoreTest {
 
   std::unique_ptr<Random> random_ = NewSeededRandom(1);
   std::unique_ptr<WatchableStore> stage_ = WatchableStore::New(random_.get());
+  TimePoint now_{std::chrono::hours(1)};
   FakeSink sink_;
   std::unique_ptr<WatchStream> stream_;
 };
@@ -146,6 +148,147 @@ TEST_F(WatchStoreTest, LargeDeletionIsOneResponseBetweenItsNeighbors) {
     EXPECT_THAT(events[2], ElementsAre("delete x" + at(3) + " was 1"));
     stream_.reset();
   }
+}
+
+// Revision 2 writes the keys, 3 is a put, 4 deletes the keys and 5 is another put.
+class WatchMemoryTest : public WatchStoreTest {
+ protected:
+  static constexpr int64_t kLimit = 32 << 20;
+  using Summaries = std::map<int64_t, std::string>;
+
+  WatchMemoryTest() { SetLimit(kLimit); }
+  void SetLimit(int64_t limit) {
+    stage_ = std::make_unique<WatchStage>(
+        random_.get(), WatchOptions(),
+        WatchMemory{.limit_bytes = limit,
+                    .free_bytes = [this] { return free_; },
+                    .on_cancel = [this](Revision, int64_t) { ++cancelled_; }});
+  }
+  void Fill(int keys, size_t key_bytes, size_t value_bytes) {
+    WriteTxn txn = store_->Begin();
+    for (int i = 0; i < keys; ++i) {
+      const std::string key = "k" + std::to_string(10000 + i) + std::string(key_bytes, '.');
+      txn.Put(key, std::string(value_bytes, 'v'), LeaseId(0));
+    }
+    txn.End();
+    Commit();
+  }
+  void Watch(int64_t id, WatchCreate create) {
+    if (create.key.empty()) create.key = "k";
+    create.range_end = "z";
+    create.watch_id = id;
+    stream_->Create(std::move(create));
+  }
+  void DeleteKeys(bool commit = true) {
+    Take();
+    Put("x", "1");
+    Delete("k", "l");
+    Put("x", "2");
+    if (commit) Commit();
+  }
+  // Returns what each watch has received after `wait`, as "events@revision" and "compacted@next".
+  Summaries After(Duration wait) {
+    now_ += wait;
+    Summaries summaries;
+    for (const WatchResponse& response : Take()) {
+      std::map<int64_t, int> events;
+      for (const WatchEvent& event : response.events) {
+        ++events[KeyValueView::Parse(event.kv.view())->mod_revision.value()];
+      }
+      for (const auto& [revision, count] : events) {
+        summaries[response.watch_id] += StrCat(count, "@", revision, " ");
+      }
+      if (!response.canceled) continue;
+      summaries[response.watch_id] += StrCat("compacted@", response.compact_revision.value());
+    }
+    return summaries;
+  }
+
+  int64_t free_ = kLimit;
+  int cancelled_ = 0;
+};
+
+TEST_F(WatchMemoryTest, OnlyTheWatchWhosePreviousValuesExceedTheLimitIsCancelled) {
+  Fill(400, 10, 100'000);
+  free_ = kLimit * 11 / 10;
+  Watch(1, {.prev_kv = true});
+  Watch(2, {});
+  Watch(3, {.key = "k10399", .prev_kv = true});
+  DeleteKeys();
+  EXPECT_EQ(After({}),
+            (Summaries{{1, "1@3 compacted@5"}, {2, "1@3 400@4 1@5 "}, {3, "1@3 1@4 1@5 "}}));
+  Watch(4, {.start_revision = Revision(3), .prev_kv = true});
+  Watch(5, {.start_revision = Revision(5), .prev_kv = true});
+  EXPECT_EQ(After({}), (Summaries{{4, "1@3 compacted@5"}, {5, "1@5 "}}));
+  EXPECT_EQ(cancelled_, 2);
+}
+
+TEST_F(WatchMemoryTest, LargeDeletionWaitsForItsCommitAndForFreeMemory) {
+  Fill(5000, 1000, 0);
+  Watch(1, {});
+  Watch(2, {.prev_kv = true});
+  Watch(3, {.key = "k14998"});
+  Watch(4, {.start_revision = Revision(5)});
+  DeleteKeys(/*commit=*/false);
+  EXPECT_EQ(After({}), (Summaries{{1, "1@3 "}, {2, "1@3 "}, {3, "1@3 2@4 1@5 "}, {4, "1@5 "}}));
+  Commit();
+  free_ = 1 << 20;
+  EXPECT_EQ(After(WatchMemory::kRetryInterval), Summaries());
+  EXPECT_EQ(stage_->stats().slow_watchers, 2);
+  free_ = 15 << 20;
+  EXPECT_EQ(After(WatchMemory::kPatience / 2), (Summaries{{1, "5000@4 1@5 "}}));
+  EXPECT_EQ(After(WatchMemory::kPatience / 2), (Summaries{{2, "compacted@5"}}));
+  EXPECT_EQ(stage_->stats().slow_watchers, 0);
+}
+
+TEST_F(WatchMemoryTest, ResumedWatchesOfALargeDeletionWaitForFreeMemory) {
+  Fill(5000, 1000, 0);
+  DeleteKeys();
+  free_ = 0;
+  for (const int id : {1, 2, 3}) Watch(id, {.start_revision = Revision(3)});
+  EXPECT_EQ(After({}), (Summaries{{1, "1@3 "}, {2, "1@3 "}, {3, "1@3 "}}));
+  stream_->Cancel(3);
+  Take();
+  free_ = kLimit;
+  EXPECT_EQ(After(WatchMemory::kRetryInterval),
+            (Summaries{{1, "5000@4 1@5 "}, {2, "5000@4 1@5 "}}));
+}
+
+TEST_F(WatchMemoryTest, ManyWatchersOfAMediumDeletionAreServedInTurn) {
+  Fill(1000, 200, 0);
+  for (int id = 1; id <= 30; ++id) Watch(id, {});
+  free_ = 0;
+  DeleteKeys();
+  EXPECT_EQ(After({}).at(30), "1@3 ");
+  free_ = 1 << 20;
+  const Summaries served = After(WatchMemory::kRetryInterval);
+  for (int id = 1; id <= 30; ++id) EXPECT_EQ(served.at(id), "1000@4 1@5 ");
+}
+
+TEST_F(WatchMemoryTest, CompactionCancelsAWaitingWatch) {
+  Fill(5000, 1000, 0);
+  Watch(1, {});
+  free_ = 0;
+  DeleteKeys();
+  Take();
+  ASSERT_EQ(store_->Compact(Revision(5)), Error::kNone);
+  free_ = kLimit;
+  EXPECT_EQ(After(WatchMemory::kRetryInterval), (Summaries{{1, "compacted@5"}}));
+  EXPECT_EQ(cancelled_, 0);
+}
+
+class UnlimitedWatchMemoryTest : public WatchMemoryTest {
+ protected:
+  UnlimitedWatchMemoryTest() { SetLimit(0); }
+};
+
+TEST_F(UnlimitedWatchMemoryTest, NoWatchWaits) {
+  Fill(5000, 1000, 0);
+  free_ = 0;
+  Watch(1, {.prev_kv = true});
+  DeleteKeys();
+  Watch(2, {.start_revision = Revision(3), .prev_kv = true});
+  EXPECT_EQ(After({}), (Summaries{{1, "1@3 5000@4 1@5 "}, {2, "1@3 5000@4 1@5 "}}));
 }
 
 }  // namespace
