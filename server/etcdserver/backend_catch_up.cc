@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/apply/batch_growth.h"
 #include "server/apply/entry_applier.h"
 #include "server/apply/uber_applier.h"
 #include "server/bootstrap/bootstrap.h"
@@ -29,15 +30,18 @@ Status CatchUpBackend(const Config& config, const Dependencies& deps, MemberId s
   // A compaction is only scheduled here. The member carries out the last one once it runs.
   const auto apply = [&](std::span<const LogEntry> batch) -> Status {
     AppliedBatch applied;
+    BatchGrowth growth(*store);
     for (const LogEntry& entry : batch) {
       applier.Apply(entry, store->backend().batch(), &applied);
       applied.results.clear();  // A response may hold many previous values.
+      if (&entry != &batch.back() && !growth.NeedsCommit(*store)) continue;
+      mvcc::CommitPosition position{.index = entry.index, .term = entry.term};
+      if (!applied.conf_changes.empty()) {
+        position.conf_state = EncodeConfStateJson(state->membership().conf_state());
+      }
+      RETURN_IF_ERROR(store->Commit(position));
     }
-    mvcc::CommitPosition position{.index = batch.back().index, .term = batch.back().term};
-    if (!applied.conf_changes.empty()) {
-      position.conf_state = EncodeConfStateJson(state->membership().conf_state());
-    }
-    return store->Commit(position);
+    return absl::OkStatus();
   };
   RETURN_IF_ERROR(wal::ReadRetainedEntries(*deps.env, DataPaths::Of(config).wal, entries, apply));
   return store->backend().Flush();

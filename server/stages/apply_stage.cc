@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/apply/batch_growth.h"
 #include "server/apply/slow_apply.h"
 #include "server/fatal.h"
 #include "server/stages/log_retention.h"
@@ -63,16 +64,19 @@ bool ApplyStage::Work(std::vector<Task> tasks) {
   }
   if (waiting_.empty()) return false;
   std::vector<Task> work = std::exchange(waiting_, {});
+  BatchGrowth growth(*options_.store->Get());
   for (size_t i = 0; i < work.size(); ++i) {
     // Commit the entries that precede a snapshot before installing it.
-    if (std::holds_alternative<raft::SnapshotPtr>(work[i]) && commit_wanted_) Commit();
+    const bool installs = std::holds_alternative<raft::SnapshotPtr>(work[i]);
+    if (commit_wanted_ && !held_up_ && (installs || growth.NeedsCommit(*options_.store->Get())))
+      Commit();
     if (held_up_) {
       std::move(work.begin() + static_cast<ptrdiff_t>(i), work.end(), std::back_inserter(waiting_));
       return true;
     }
     std::visit([this](auto& task) { Take(task); }, work[i]);
   }
-  if (commit_wanted_) Commit();
+  if (commit_wanted_ && !held_up_) Commit();
   return true;
 }
 
@@ -98,8 +102,21 @@ void ApplyStage::SkipToSnapshot() {
 
 void ApplyStage::Take(std::vector<LogEntry>& entries) {
   TimePoint begin = options_.clock->Now();
-  mvcc::Batch& rows = options_.store->Get()->backend().batch();
-  for (LogEntry& entry : entries) {
+  const std::shared_ptr<mvcc::Store> store = options_.store->Get();
+  mvcc::Batch& rows = store->backend().batch();
+  BatchGrowth growth(*store);
+  for (auto next = entries.begin(); next != entries.end(); ++next) {
+    if (next != entries.begin() && growth.NeedsCommit(*store)) {
+      commit_wanted_ = true;
+      Commit();
+      if (held_up_) {
+        entries.erase(entries.begin(), next);
+        waiting_.emplace_back(std::move(entries));
+        return;
+      }
+      begin = options_.clock->Now();
+    }
+    LogEntry& entry = *next;
     CHECK_EQ(entry.index, batch_index_ + 1);
     const size_t results = batch_.results.size();
     entries_.Apply(entry, rows, &batch_);

@@ -1,5 +1,6 @@
 #include "features/backup/restore/replica.h"
 
+#include <algorithm>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -163,11 +164,14 @@ Status Replica::KeepBackend(std::unique_ptr<Replica> replica) {
 Status Replica::Apply(const LogEntry& entry, const ApplySettings& settings) {
   RETURN_IF_ERROR(CheckEntryApplies(entry));
   minimum_ttl_.set_seconds(settings.min_lease_ttl_seconds);
+  const int64_t size = store_->size_in_use_bytes();
   if (!ExceedsLearnerLimit(entry, state_->membership(), settings.max_learners)) {
     entries_.Apply(entry, store_->backend().batch(), &batch_);
   }
   batch_.results.clear();  // A response may hold many previous values.
-  batch_bytes_ += LogBytes(entry);
+  // A short entry can delete many keys.
+  const int64_t grown = std::max<int64_t>(store_->size_in_use_bytes() - size, 0);
+  batch_bytes_ += std::max<uint64_t>(LogBytes(entry), grown);
   index_ = entry.index;
   term_ = entry.term;
   return absl::OkStatus();

@@ -195,5 +195,63 @@ TEST_F(ApplyStageTest, SnapshotSupersedesABatchThatLacksSpace) {
   EXPECT_EQ(backend_->commits, 0);
 }
 
+class ApplyDeletionsTest : public ApplyStageTest {
+ protected:
+  static constexpr int kDeletions = 6;
+  static constexpr int kKeysEach = 1100;  // Two deletions reach the size of an early commit.
+
+  // Stores the keys, and returns the entries that delete them.
+  std::vector<LogEntry> Deletions() {
+    std::vector<LogEntry> entries;
+    mvcc::WriteTxn txn = store_->Begin();
+    for (int n = 1; n <= kDeletions; ++n) {
+      const std::string prefix = std::to_string(n);
+      for (int i = 0; i < kKeysEach; ++i) {
+        txn.Put(prefix + "/" + std::to_string(i) + std::string(1000, '.'), "", LeaseId(0));
+      }
+      etcdserverpb::InternalRaftRequest request;
+      request.mutable_header()->set_id(n);
+      request.mutable_delete_range()->set_key(prefix + "/");
+      request.mutable_delete_range()->set_range_end(prefix + "0");
+      entries.push_back(
+          {.term = Term(1), .index = Index(n), .data = SharedBytes(request.SerializeAsString())});
+    }
+    txn.End();
+    return entries;
+  }
+};
+
+TEST_F(ApplyDeletionsTest, ManyDeletionsAreCommittedInParts) {
+  stage_->Push(Deletions());
+  StepUntilIdle();
+  EXPECT_EQ(backend_->commits, kDeletions / 2);
+  EXPECT_EQ(store_->key_count(), 0);
+}
+
+TEST_F(ApplyDeletionsTest, DeletionsThatArriveSeparatelyAreCommittedInParts) {
+  for (const LogEntry& entry : Deletions()) stage_->Push(std::vector{entry});
+  StepUntilIdle();
+  EXPECT_EQ(backend_->commits, kDeletions / 2);
+  EXPECT_EQ(store_->key_count(), 0);
+}
+
+TEST_F(ApplyDeletionsTest, EntriesAfterAnEarlyCommitWaitForSpace) {
+  std::vector<LogEntry> entries = Deletions();
+  const LogEntry last = entries.back();
+  entries.pop_back();
+  backend_->full = true;
+  stage_->Push(std::move(entries));
+  stage_->Push(std::vector{last});
+  StepUntilIdle();
+  StepLater();
+  EXPECT_TRUE(stage_->disk_full());
+  EXPECT_EQ(stage_->applied(), Index(0));
+  EXPECT_EQ(store_->key_count(), (kDeletions - 2) * kKeysEach);
+  backend_->full = false;
+  StepLater();
+  EXPECT_EQ(stage_->applied(), Index(kDeletions));
+  EXPECT_EQ(store_->key_count(), 0);
+}
+
 }  // namespace
 }  // namespace kvorum::server
