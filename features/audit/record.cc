@@ -94,24 +94,20 @@ std::string FormatRecordTime(WallTime time) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", absl::FromChrono(time), absl::UTCTimeZone());
 }
 
-std::vector<std::string> EncodeRecord(const Record& record) {
+RecordLine EncodeLine(const Record& record, size_t first_op) {
   const std::vector<KeyOp>& ops = record.subject.ops;
-  std::vector<std::string> lines;
-  size_t next = 0;
-  do {
-    std::string line = EncodeCommonFields(record);
-    if (!ops.empty()) {
-      line.append(R"(,"keys":[)");
-      do {
-        AppendOp(&line, ops[next++]);
-        line.push_back(',');
-      } while (next < ops.size() && line.size() < kLineTargetBytes);
-      line.back() = ']';
-    }
-    line.append(next < ops.size() ? ",\"more\":true}\n" : "}\n");
-    lines.push_back(std::move(line));
-  } while (next < ops.size());
-  return lines;
+  size_t next = first_op;
+  std::string line = EncodeCommonFields(record);
+  if (!ops.empty()) {
+    line.append(R"(,"keys":[)");
+    do {
+      AppendOp(&line, ops[next++]);
+      line.push_back(',');
+    } while (next < ops.size() && line.size() < kLineTargetBytes);
+    line.back() = ']';
+  }
+  line.append(next < ops.size() ? ",\"more\":true}\n" : "}\n");
+  return {.text = std::move(line), .next_op = next};
 }
 
 std::string EncodeGap(std::string_view reason, const Gap& gap) {

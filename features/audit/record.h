@@ -62,8 +62,13 @@ using Gaps = std::map<std::string_view, Gap>;
 // A record continues on another line once its line has reached this size.
 inline constexpr size_t kLineTargetBytes = 256 << 10;
 
+struct RecordLine {
+  std::string text;
+  size_t next_op = 0;  // The record continues on another line if it has this operation.
+};
+
 // These return lines without their beginning, `{"time":"..."`, which the writer adds.
-std::vector<std::string> EncodeRecord(const Record& record);
+RecordLine EncodeLine(const Record& record, size_t first_op = 0);
 std::string EncodeGap(std::string_view reason, const Gap& gap);
 
 // Returns true for the ASCII characters that a JSON string contains verbatim.

@@ -129,6 +129,7 @@ Subject RevokeSubject(const etcdserverpb::LeaseRevokeRequest& revoke,
   Subject subject{.method = "LeaseExpire"};
   AppendLeaseField(&subject.fields, revoke.id());
   if (applied == nullptr) return subject;
+  subject.ops.reserve(applied->revoked_keys.size());
   for (const std::string& key : applied->revoked_keys) {
     subject.ops.push_back({.kind = KeyOp::Kind::kDelete, .key = key});
   }

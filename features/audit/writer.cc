@@ -31,7 +31,7 @@ Writer::Writer(Env& env, const Clock& clock, const Options& options, size_t queu
 }
 
 void Writer::Append(const Record& record, Priority priority) {
-  const std::vector<std::string> lines = EncodeRecord(record);
+  RecordLine first = EncodeLine(record);
   absl::MutexLock lock(&mutex_);
   const WallTime now = clock_.WallNow();
   const Gap span{.from = now,
@@ -45,23 +45,24 @@ void Writer::Append(const Record& record, Priority priority) {
     return;
   }
   queued_.span.Merge(span);
-  Enqueue(lines, now, 0);
+  Enqueue(record, std::move(first), now, 0);
 }
 
 bool Writer::AppendDurably(const Record& record, size_t held_bytes, OnDurable done) {
-  const std::vector<std::string> lines = EncodeRecord(record);
+  RecordLine first = EncodeLine(record);
   absl::MutexLock lock(&mutex_);
   if (queued_.cost >= queue_bytes_ / 2) {
     ++rejected_total_;
     return false;
   }
   queued_.waiters.push_back(std::move(done));
-  Enqueue(lines, clock_.WallNow(), held_bytes);
+  Enqueue(record, std::move(first), clock_.WallNow(), held_bytes);
   WriteBy(TimePoint::min());
   return true;
 }
 
-void Writer::Enqueue(const std::vector<std::string>& lines, WallTime now, size_t held_bytes) {
+// Encodes the lines after the first one here, so that a huge record is in memory only once.
+void Writer::Enqueue(const Record& record, RecordLine line, WallTime now, size_t held_bytes) {
   const WallTime second = std::chrono::floor<std::chrono::seconds>(now);
   if (std::exchange(prefix_second_, second) != second) {
     time_prefix_ = StrCat(kLineStart, FormatRecordTime(second));
@@ -69,8 +70,17 @@ void Writer::Enqueue(const std::vector<std::string>& lines, WallTime now, size_t
   }
   const absl::Dec micros((now - second) / std::chrono::microseconds(1), absl::kZeroPad6);
   const size_t before = queued_.lines.size();
-  for (const std::string& line : lines)
-    StrAppend(&queued_.lines, time_prefix_, micros, "Z\"", line);
+  const size_t ops = record.subject.ops.size();
+  if (line.next_op < ops) {
+    constexpr size_t kOpBytes = 32;  // The JSON around a key.
+    size_t bytes = before + kLineTargetBytes;
+    for (const KeyOp& op : record.subject.ops) bytes += op.key.size() + kOpBytes;
+    queued_.lines.reserve(bytes);
+  }
+  for (;; line = EncodeLine(record, line.next_op)) {
+    StrAppend(&queued_.lines, time_prefix_, micros, "Z\"", line.text);
+    if (line.next_op == ops) break;
+  }
   // One huge record, such as a lease with a million keys, must not displace those that follow it.
   queued_.cost += std::min(queued_.lines.size() - before + held_bytes, queue_bytes_ / 8);
   if (before == 0) WriteBy(clock_.Now() + kBatchDelay);

@@ -77,7 +77,7 @@ class Writer final : public server::Stage {
     Gap overflow;
   };
 
-  void Enqueue(const std::vector<std::string>& lines, WallTime now, size_t held_bytes)
+  void Enqueue(const Record& record, RecordLine line, WallTime now, size_t held_bytes)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WriteBy(TimePoint due) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Writes the batch. On failure, sets `*lost` to the records that may be lost.

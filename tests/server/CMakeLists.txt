@@ -102,7 +102,7 @@ kvorum_test(directory_guard_test PROGRAM server_fault_tests
 # This test is a separate program because it replaces operator new.
 kvorum_test(memory_peak_test
   SOURCES memory_peak_test.cc
-  DEPS kvorum_server kvorum_testing)
+  DEPS kvorum_features kvorum_testing)
 kvorum_test(server_threads_test
   SOURCES shared_state_test.cc threads_test.cc
   DEPS kvorum_server kvorum_testing

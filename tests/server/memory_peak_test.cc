@@ -4,12 +4,14 @@
 #include <gtest/gtest.h>
 #include <malloc.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdlib>
 #include <functional>
 #include <new>
 
 #include "base/strings.h"
+#include "features/audit/writer.h"
 #include "mvcc/backend/checkpoint_dir.h"
 #include "server/apply/backend_applier.h"
 #include "server/snapshot/check_received_database.h"
@@ -251,6 +253,20 @@ TEST_F(EntryPeakTest, ReservationFollowsTheLargestLease) {
   EXPECT_EQ(reserved_, one / 2);
   ASSERT_OK(lessor_.Recover(store_->backend()));
   EXPECT_EQ(reserved_, 0);
+}
+
+TEST_F(StorePeakTest, AuditRecordOfManyKeysIsInMemoryOnce) {
+  constexpr int kKeys = 50'000;
+  const std::string key(150, 'k');
+  audit::Record record{.type = "change", .revision = Revision(2)};
+  record.subject.ops.resize(kKeys, {.kind = audit::KeyOp::Kind::kDelete, .key = key});
+  const ManualClock clock;
+  const audit::Options options{.path = "/audit.log"};
+  audit::Writer writer(env_, clock, options, 1 << 20);
+  EXPECT_LT(PeakOf([&] { writer.Append(record); }) / kKeys, 220);
+  ASSERT_OK(writer.WriteQueued(/*sync=*/false));
+  const std::string log = env_.ReadFile(options.path).value();
+  EXPECT_EQ(std::ranges::count(log, '{') - std::ranges::count(log, '\n'), kKeys);
 }
 
 // The WAL was written under a higher memory limit, or by etcd.

@@ -119,7 +119,7 @@ TEST_F(LostRecordsTest, AMissingFileOfAnEarlierReleaseIsAGap) {
   for (const int number : {1, 2, 4}) {
     ASSERT_OK(env_.WriteFile(RotatedPath(kLogPath, number),
                              StrCat(R"({"time":"2024-01-01T00:00:00.000000Z")",
-                                    EncodeRecord(PutRecord("k", number))[0])));
+                                    EncodeLine(PutRecord("k", number)).text)));
   }
   Reopen();
   revision_ = 4;

@@ -30,7 +30,7 @@ TEST(AuditRecordTest, NamesCannotForgeFieldsAndAreBounded) {
                               .certificate_name = std::string(1 << 20, 'c')};
   Record record = PutRecord("k", 42);
   record.caller = &caller;
-  const std::string line = R"({"time":"")" + EncodeRecord(record).at(0);
+  const std::string line = R"({"time":"")" + EncodeLine(record).text;
   EXPECT_EQ(PeekNumber(line, "revision"), 42);
   EXPECT_LT(line.size(), 2 * kMaxNameBytes);
   EXPECT_EQ(nlohmann::json::parse(line)["user"], caller.user);
@@ -41,14 +41,15 @@ TEST(AuditRecordTest, ALongRecordContinuesOnFurtherLines) {
   const std::string key(kLineTargetBytes / 2, 'k');
   Record record = PutRecord(key, 2);
   record.subject.ops.resize(5, {.key = key});
-  const std::vector<std::string> lines = EncodeRecord(record);
-  ASSERT_EQ(lines.size(), 3u);
-  for (size_t i = 0; i < lines.size(); ++i) {
-    auto parsed = nlohmann::json::parse(R"({"time":"")" + lines[i]);
+  RecordLine line;
+  for (size_t i = 0; i < 3; ++i) {
+    line = EncodeLine(record, line.next_op);
+    auto parsed = nlohmann::json::parse(R"({"time":"")" + line.text);
     EXPECT_EQ(parsed["keys"].size(), i < 2 ? 2u : 1u);
     EXPECT_EQ(parsed.contains("more"), i < 2);
     EXPECT_EQ(parsed["revision"], 2);
   }
+  EXPECT_EQ(line.next_op, 5u);
 }
 
 TEST(AuditKeyFilterTest, ARangeIsExcludedOnlyAsAWhole) {
