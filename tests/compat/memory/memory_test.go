@@ -37,12 +37,17 @@ type confined struct {
 	*peers.Server
 	t     *testing.T
 	group peers.MemoryCgroup
+	limit int64
 }
 
 func confine(t *testing.T, group peers.MemoryCgroup, server *peers.Server) confined {
+	return confineTo(t, group, server, limitBytes)
+}
+
+func confineTo(t *testing.T, group peers.MemoryCgroup, server *peers.Server, limit int64) confined {
 	server.Wrap(group.Enter()...)
-	server.AddFlags(fmt.Sprint("--memory-limit-bytes=", limitBytes))
-	return confined{Server: server, t: t, group: group}
+	server.AddFlags(fmt.Sprint("--memory-limit-bytes=", limit))
+	return confined{Server: server, t: t, group: group, limit: limit}
 }
 
 func (m confined) must(_ any, err error) {
@@ -60,7 +65,7 @@ func (m confined) endPhase(name string) {
 	}
 	peak := m.PeakMemory()
 	m.t.Logf("%s: %d MiB", name, peak>>20)
-	if peak > limitBytes*11/10 {
+	if peak > m.limit*11/10 {
 		m.t.Errorf("%s exceeds the limit by more than 10 %%", name)
 	}
 	m.must(nil, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", m.Pid()), []byte("5"), 0))
