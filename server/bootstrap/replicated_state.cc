@@ -25,7 +25,8 @@ bool SupportsRemainingTtl(const std::string& cluster_version) {
   return release && *release >= Release{.major = 3, .minor = 6};
 }
 
-// A watch's response is needed only briefly, so it may use the limit's tolerance of 10%.
+// A response may use half of the limit's tolerance. With the allocator's unused pages and the
+// caches that its reads fill, it takes about a third more than the watch stage counts.
 mvcc::WatchMemory WatchMemoryOf(int64_t limit) {
   const auto on_cancel = [limit](Revision revision, int64_t bytes) {
     NoMemoryLimit().CountRefusal();  // All instances share the counter.
@@ -34,7 +35,7 @@ mvcc::WatchMemory WatchMemoryOf(int64_t limit) {
              {"resident-bytes", ResidentBytes()}, {"memory-limit-bytes", limit});
   };
   return {.limit_bytes = limit,
-          .free_bytes = [limit] { return limit - ResidentBytes() + limit / 10; },
+          .free_bytes = [limit] { return (limit - ResidentBytes() + limit / 20) / 4 * 3; },
           .on_cancel = on_cancel};
 }
 
