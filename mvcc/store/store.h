@@ -140,7 +140,8 @@ class Store {
                                         std::optional<Revision> as_of = std::nullopt,
                                         const KeyFilter& wanted = nullptr) const;
   // Like ReadEvents, but may omit the events outside `ranges`, and may stop earlier. It finds the
-  // rows in the index, unless a scan is cheaper.
+  // rows in the index, unless a scan is cheaper. If the first revision is large, it returns nothing
+  // and `next` is `first`. ReadEvents, whose filter can bound the memory, then reads it.
   StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
                                           Revision last, int64_t max_bytes) const;
 

@@ -149,8 +149,6 @@ StatusOr<SharedBytes> Store::RowOf(const Event& event) const {
   return FetchRow(event.revision, event.type == EventType::kDelete);
 }
 
-// If the first revision is large, the result is empty and `next` is `first`. The caller then reads
-// it with ReadEvents, whose filter can bound the memory.
 StatusOr<ReadEventsResult> Store::ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
                                                Revision last, int64_t max_bytes) const {
   const ReadEpochs::Guard guard = epochs_.Enter();

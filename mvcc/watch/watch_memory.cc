@@ -76,7 +76,7 @@ Status WatchStage::ServeDeferred(TimePoint now) {
   if (watcher.needed_bytes == 0) {
     ASSIGN_OR_RETURN(watcher.needed_bytes, Measure(watcher));
     const bool may_fit = watcher.needed_bytes <= memory_.limit_bytes;
-    watcher.waits_until = may_fit ? now + WatchMemory::kPatience : now;
+    watcher.waits_until = may_fit ? now + WatchMemory::kMaxWait : now;
     return absl::OkStatus();
   }
   RemoveFromGroups(watcher);
@@ -86,7 +86,7 @@ Status WatchStage::ServeDeferred(TimePoint now) {
     // The responses that are no larger can fit too, once this one has been sent.
     for (Watcher* other : deferred_) {
       if (other->needed_bytes > watcher.needed_bytes) continue;
-      other->waits_until = now + WatchMemory::kPatience;
+      other->waits_until = now + WatchMemory::kMaxWait;
     }
     return ServeAlone(watcher);
   } else {

@@ -19,7 +19,7 @@ struct WatchMemory {
   // A watcher whose events in a revision are no larger than this is never left out.
   static constexpr int64_t kSmallShareBytes = 64 << 10;
   // A watch is cancelled once the free memory has been too small for its response for this long.
-  static constexpr Duration kPatience = std::chrono::seconds(10);
+  static constexpr Duration kMaxWait = std::chrono::seconds(10);
   static constexpr Duration kRetryInterval = std::chrono::milliseconds(100);
 
   int64_t delivery_bytes() const { return limit_bytes == 0 ? INT64_MAX : limit_bytes / 16; }

@@ -8,11 +8,12 @@
 //
 //   while (!stopping) watch.Wait(*watch.Step(clock.Now()));
 //
-// Every watch is in one of three groups, named as in etcd:
+// Every watch is in one of four groups, of which the first three are named as in etcd:
 //   synced    It has received every event up to the delivered revision and is fed from the batches.
 //   unsynced  It is behind, and catches up by reading from the store. Many watches share one scan.
 //   victim    Its sink was full. It holds at most one response, which is retried when the sink has
 //             capacity. It then becomes unsynced or synced.
+//   deferred  Its next revision is so large that it needs a delivery of its own (watch_memory.h).
 //
 // Invariants:
 //   1. A watch receives its events in revision order, without duplicates or gaps, until it is

@@ -236,8 +236,8 @@ TEST_F(WatchMemoryTest, LargeDeletionWaitsForItsCommitAndForFreeMemory) {
   EXPECT_EQ(After(WatchMemory::kRetryInterval), Summaries());
   EXPECT_EQ(stage_->stats().slow_watchers, 2);
   free_ = 15 << 20;
-  EXPECT_EQ(After(WatchMemory::kPatience / 2), (Summaries{{1, "5000@4 1@5 "}}));
-  EXPECT_EQ(After(WatchMemory::kPatience / 2), (Summaries{{2, "compacted@5"}}));
+  EXPECT_EQ(After(WatchMemory::kMaxWait / 2), (Summaries{{1, "5000@4 1@5 "}}));
+  EXPECT_EQ(After(WatchMemory::kMaxWait / 2), (Summaries{{2, "compacted@5"}}));
   EXPECT_EQ(stage_->stats().slow_watchers, 0);
 }
 
