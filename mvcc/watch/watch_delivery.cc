@@ -36,7 +36,7 @@ Status WatchStage::Collect(EventBatch& batch, WatcherGroup& group) {
       if (status.ok()) status = CollectOne(prepared, watcher);
     });
     RETURN_IF_ERROR(status);
-    delivery_left_ -= static_cast<int64_t>(prepared.previous_bytes());
+    delivery_.Use(static_cast<int64_t>(prepared.previous_bytes()));
     event.row = SharedBytes();
   }
   return absl::OkStatus();
@@ -58,15 +58,15 @@ Status WatchStage::CollectOne(PreparedEvent& event, Watcher& watcher) {
     watcher.collected_last = revision;
     watcher.earlier_events = watcher.collected.size();
     watcher.earlier_bytes = watcher.collected_bytes;
-  } else if (delivery_left_ < 0 &&
+  } else if (delivery_.Exhausted() &&
              watcher.collected_bytes - watcher.earlier_bytes > WatchMemory::kSmallShareBytes) {
     watcher.collected.resize(watcher.earlier_events);
     watcher.more_from = revision;
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(WatchEvent made, event.Make(watcher.prev_kv));
-  delivery_left_ -=
-      int64_t{sizeof(WatchEvent)} + CopiedBytes(made.kv.size()) + CopiedBytes(made.prev_kv.size());
+  delivery_.Use(int64_t{sizeof(WatchEvent)} + CopiedBytes(made.kv.size()) +
+                CopiedBytes(made.prev_kv.size()));
   watcher.collected_bytes += static_cast<int64_t>(made.kv.size() + made.prev_kv.size());
   watcher.collected.push_back(std::move(made));
   return absl::OkStatus();
@@ -178,7 +178,7 @@ Status WatchStage::CatchUp() {
     std::vector<Watcher*> left_out;                        // FinishScan defers them.
     ASSIGN_OR_RETURN(read, ReadFor(group, first, first, std::nullopt, &left_out));
   }
-  delivery_left_ = memory_.delivery_bytes();
+  delivery_ = DeliveryBudget(&memory_);
   for (EventBatch& batch : read.batches) RETURN_IF_ERROR(Collect(batch, group));
   for (Watcher* watcher : chosen) group.Remove(watcher);
   touched_.clear();

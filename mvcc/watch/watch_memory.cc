@@ -12,6 +12,9 @@ namespace {
 // Returns the memory of a row, including its reference count and the allocator's rounding.
 int64_t HeldBytes(size_t row_bytes) { return static_cast<int64_t>(48 + row_bytes * 9 / 8); }
 
+// Many small objects need about a third more, for the allocator's unused pages and the caches.
+int64_t WithMargin(int64_t bytes) { return bytes * 4 / 3; }
+
 }  // namespace
 
 // Reads the events of `group`. If they exceed the memory of one delivery, it leaves out the
@@ -21,21 +24,21 @@ StatusOr<ReadEventsResult> WatchStage::ReadFor(WatcherGroup& group, Revision fir
                                                std::vector<Watcher*>* left_out) {
   constexpr int64_t kReadBytes = 1 << 20;
   absl::flat_hash_map<const Watcher*, int64_t> shares;
-  int64_t total = 0;
+  DeliveryBudget budget(&memory_);
   const KeyFilter watched = [&](std::string_view key) {
     const int64_t bytes = HeldBytes(key.size()) + int64_t{sizeof(Event)};
     bool wanted = false;
     group.ForEachMatching(key, [&](Watcher& watcher) {
       if (watcher.more_from != Revision(0)) return;
       if (memory_.limit_bytes > 0 && (shares[&watcher] += bytes) > WatchMemory::kSmallShareBytes &&
-          total > memory_.delivery_bytes()) {
+          budget.Exhausted()) {
         watcher.more_from = std::max(watcher.min_revision, first);
         left_out->push_back(&watcher);
       } else {
         wanted = true;
       }
     });
-    if (wanted) total += bytes;
+    if (wanted) budget.Use(bytes);
     return wanted;
   };
   ASSIGN_OR_RETURN(ReadEventsResult read,
@@ -107,16 +110,17 @@ StatusOr<int64_t> WatchStage::Measure(const Watcher& watcher) const {
   Status status;
   const auto add = [&](std::string_view key, size_t row_bytes) {
     if (!watcher.range().Contains(key) || bytes > memory_.limit_bytes || !status.ok()) return;
-    bytes += int64_t{sizeof(Event)} + HeldBytes(row_bytes);
+    bytes += WithMargin(int64_t{sizeof(Event)} + HeldBytes(row_bytes));
     // The filter does not learn an event's type, but a key that no longer exists was deleted.
     if (watcher.no_delete && !source_->ReadKeyAt(key, revision).value_or(std::nullopt)) return;
-    bytes += int64_t{sizeof(WatchEvent)} + CopiedBytes(row_bytes);
+    bytes += WithMargin(int64_t{sizeof(WatchEvent)} + CopiedBytes(row_bytes));
     if (!watcher.prev_kv) return;
     const StatusOr<std::optional<Row>> previous = source_->ReadKeyAt(key, revision - 1);
     status = previous.status();
     if (!previous.ok() || !previous->has_value()) return;
     const size_t size = (*previous)->bytes.size();
-    bytes += HeldBytes(size) + CopiedBytes(size);
+    const int64_t copy = CopiedBytes(size);
+    bytes += copy > 0 ? WithMargin(HeldBytes(size) + copy) : HeldBytes(size);
   };
   const KeyFilter count = [&add](std::string_view key) {
     add(key, key.size());
@@ -144,7 +148,7 @@ Status WatchStage::ServeAlone(Watcher& watcher) {
   if (read.error == Error::kNone) {
     WatcherGroup group;
     group.Add(&watcher);
-    delivery_left_ = INT64_MAX;
+    delivery_ = DeliveryBudget();
     for (EventBatch& batch : read.batches) RETURN_IF_ERROR(Collect(batch, group));
     group.Remove(&watcher);
     touched_.clear();

@@ -2,13 +2,16 @@
 // WatchMemory is the watch stage's view of the process's memory limit.
 //
 // A revision is never split, so its events can need any amount of memory. One delivery, which
-// serves many watchers, may use a sixteenth of the limit. Beyond that, it leaves out the watchers
-// with a large share of the revision. The stage measures each of them, and serves it alone once its
-// response fits. If the response cannot fit, it cancels the watch as compacted at the next
-// revision, so that the client reads the keys again. Without a limit, none of this happens.
+// serves many watchers, may use half of the free memory, and at least a sixteenth of the limit.
+// Beyond that, it leaves out the watchers with a large share of the revision. The stage measures
+// each of them, and serves it alone once its response fits. If the response cannot fit, it cancels
+// the watch as compacted at the next revision, so that the client reads the keys again. Without a
+// limit, none of this happens.
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/types.h"
@@ -22,13 +25,37 @@ struct WatchMemory {
   static constexpr Duration kMaxWait = std::chrono::seconds(10);
   static constexpr Duration kRetryInterval = std::chrono::milliseconds(100);
 
-  int64_t delivery_bytes() const { return limit_bytes == 0 ? INT64_MAX : limit_bytes / 16; }
-
   // 0 means unlimited. Otherwise both functions must be set. They run on the stage's thread.
   int64_t limit_bytes = 0;
   std::function<int64_t()> free_bytes;
   // Reports a watch that is cancelled because `revision` needs at least `bytes`.
   std::function<void(Revision revision, int64_t bytes)> on_cancel;
+};
+
+// The memory of one delivery.
+class DeliveryBudget {
+ public:
+  DeliveryBudget() = default;  // Unlimited.
+  // `memory` must outlive this object.
+  explicit DeliveryBudget(const WatchMemory* memory) {
+    if (memory->limit_bytes == 0) return;
+    memory_ = memory;
+    bytes_ = memory->limit_bytes / 16;
+  }
+
+  void Use(int64_t bytes) { used_ += bytes; }
+  // Measuring the free memory costs a system call, so only a large delivery does that, and once.
+  bool Exhausted() {
+    if (used_ > bytes_ && memory_ != nullptr) {
+      bytes_ = std::max(bytes_, std::exchange(memory_, nullptr)->free_bytes() / 2);
+    }
+    return used_ > bytes_;
+  }
+
+ private:
+  const WatchMemory* memory_ = nullptr;  // Null if `bytes_` is final.
+  int64_t bytes_ = INT64_MAX;
+  int64_t used_ = 0;
 };
 
 // Returns the size of the copy that encoding a response makes of a row. api/ shares large rows.

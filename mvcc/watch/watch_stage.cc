@@ -193,7 +193,7 @@ void WatchStage::UnsyncAllThatNeed(Revision last) {
 // Delivers one revision to the synced watchers.
 Status WatchStage::Notify(EventBatch& batch) {
   CHECK_GT(batch.revision, delivered_revision()) << "event batches out of order";
-  delivery_left_ = memory_.delivery_bytes();
+  delivery_ = DeliveryBudget(&memory_);
   RETURN_IF_ERROR(Collect(batch, synced_));
   set_delivered(batch.revision);
   for (Watcher* watcher : std::exchange(touched_, {})) {

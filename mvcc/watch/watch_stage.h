@@ -134,8 +134,8 @@ class WatchStage final : public WatchableStore {
   std::set<Watcher*, ByNeed> unsynced_;
   int64_t victims_ = 0;
   std::list<Watcher*> deferred_;
-  TimePoint serve_at_;             // The earliest time of the next ServeDeferred.
-  int64_t delivery_left_ = 0;      // The memory that the current delivery may still use.
+  TimePoint serve_at_;  // The earliest time of the next ServeDeferred.
+  DeliveryBudget delivery_;
   ByNeed::Place scan_cursor_;      // Where the next catch-up scan begins.
   std::vector<Watcher*> touched_;  // Watchers with collected events.
   uint64_t next_serial_ = 0;

@@ -25,8 +25,7 @@ bool SupportsRemainingTtl(const std::string& cluster_version) {
   return release && *release >= Release{.major = 3, .minor = 6};
 }
 
-// A response may use half of the limit's tolerance. With the allocator's unused pages and the
-// caches that its reads fill, it takes about a third more than the watch stage counts.
+// A response may use half of the limit's tolerance.
 mvcc::WatchMemory WatchMemoryOf(int64_t limit) {
   const auto on_cancel = [limit](Revision revision, int64_t bytes) {
     NoMemoryLimit().CountRefusal();  // All instances share the counter.
@@ -35,7 +34,7 @@ mvcc::WatchMemory WatchMemoryOf(int64_t limit) {
              {"resident-bytes", ResidentBytes()}, {"memory-limit-bytes", limit});
   };
   return {.limit_bytes = limit,
-          .free_bytes = [limit] { return (limit - ResidentBytes() + limit / 20) / 4 * 3; },
+          .free_bytes = [limit] { return limit - ResidentBytes() + limit / 20; },
           .on_cancel = on_cancel};
 }
 

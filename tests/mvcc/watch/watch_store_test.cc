@@ -229,13 +229,13 @@ TEST_F(WatchMemoryTest, LargeDeletionWaitsForItsCommitAndForFreeMemory) {
   Watch(2, {.prev_kv = true});
   Watch(3, {.key = "k14998"});
   Watch(4, {.start_revision = Revision(5)});
+  free_ = 1 << 20;
   DeleteKeys(/*commit=*/false);
   EXPECT_EQ(After({}), (Summaries{{1, "1@3 "}, {2, "1@3 "}, {3, "1@3 2@4 1@5 "}, {4, "1@5 "}}));
   Commit();
-  free_ = 1 << 20;
   EXPECT_EQ(After(WatchMemory::kRetryInterval), Summaries());
   EXPECT_EQ(stage_->stats().slow_watchers, 2);
-  free_ = 15 << 20;
+  free_ = 20 << 20;
   EXPECT_EQ(After(WatchMemory::kMaxWait / 2), (Summaries{{1, "5000@4 1@5 "}}));
   EXPECT_EQ(After(WatchMemory::kMaxWait / 2), (Summaries{{2, "compacted@5"}}));
   EXPECT_EQ(stage_->stats().slow_watchers, 0);
@@ -263,6 +263,15 @@ TEST_F(WatchMemoryTest, ManyWatchersOfAMediumDeletionAreServedInTurn) {
   free_ = 1 << 20;
   const Summaries served = After(WatchMemory::kRetryInterval);
   for (int id = 1; id <= 30; ++id) EXPECT_EQ(served.at(id), "1000@4 1@5 ");
+}
+
+TEST_F(WatchMemoryTest, NoWatchWaitsWhileMemoryIsAmple) {
+  Fill(1000, 200, 0);
+  for (int id = 1; id <= 30; ++id) Watch(id, {});
+  DeleteKeys();
+  ASSERT_EQ(store_->Compact(Revision(5)), Error::kNone);
+  const Summaries served = After({});
+  for (int id = 1; id <= 30; ++id) EXPECT_EQ(served.at(id), "1@3 1000@4 1@5 ");
 }
 
 TEST_F(WatchMemoryTest, CompactionCancelsAWaitingWatch) {
