@@ -12,6 +12,7 @@
 #include "server/etcdserver/backend_catch_up.h"
 #include "server/exit_on_corruption.h"
 #include "server/fatal.h"
+#include "server/health/disk_probe.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/jobs/schedule_keeper.h"
 #include "server/wait/internal_call.h"
@@ -66,6 +67,12 @@ void ReserveTail(uint64_t segment_bytes, wal::Wal& wal) {
   if (wal.tail_bytes() + 1 >= segment_bytes) return;
   const Status reserved = wal.Reserve(segment_bytes - wal.tail_bytes() - 1);
   if (!reserved.ok()) LOG_WARN("not enough disk space to preallocate the WAL", {"error", reserved});
+}
+
+// A backend without access to its directory waits as if its disk were full. The WAL has then
+// probably lost access too, and would fail to remove its spare segment.
+void ReclaimSpace(const Config& config, Env& env, DiskSpaceGuard& guard) {
+  if (CheckDirectoryAccess(env, DataPaths::Of(config).wal).ok()) guard.ReclaimSpace();
 }
 
 // Returns true for a new or restored WAL that has seen no election. After an election, the peers
@@ -192,7 +199,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
             apply_.RequestCommit();
             return !apply_.disk_full();
           },
-          [this] { space_guard_.ReclaimSpace(); }),
+          [this] { ReclaimSpace(config_, *deps_.env, space_guard_); }),
       defragmenter_(DefragmenterOptions()),
       exchange_(StoreExchangeDeps()) {
   state_->wal_progress().SetSynced(raft_.node().stable_index());
@@ -324,7 +331,7 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
           },
       .on_compaction = [this] { compactions_.RunSoon(); },
       .install = [this](const raft::SnapshotPtr& snapshot) { return Install(*snapshot); },
-      .reclaim_space = [this] { space_guard_.ReclaimSpace(); },
+      .reclaim_space = [this] { ReclaimSpace(config_, *deps_.env, space_guard_); },
       .raise_no_space = [this](const std::vector<uint64_t>& ids) { proposer_.RaiseNoSpace(ids); },
   };
 }

@@ -114,6 +114,30 @@ std::vector<int> Sizes() {
 }
 INSTANTIATE_TEST_SUITE_P(MegabytesLeft, FullDiskTest, ::testing::ValuesIn(Sizes()));
 
+// Root ignores the owner and the mode, but not the attribute that makes a directory immutable.
+TEST(DirectoryAccessTest, MemberStopsWritingAndResumesWithoutARestart) {
+  const ScratchDir dir;
+  const SmallDisk disk(dir.path() + "/disk", 400 * kMegabyte);
+  if (!disk.mounted()) GTEST_SKIP() << "may not mount a tmpfs here: run it as root";
+  const std::string data_dir = dir.path() + "/disk/data";
+  Member member({.data_dir = data_dir});
+  ASSERT_TRUE(Comes([&] { return BytesBelow(data_dir, ".tmp") >= 60 * kMegabyte; },
+                    std::chrono::seconds(60)));
+  const auto set_attribute = [&](const char* change) {
+    return RunCommand({"find", data_dir, "-type", "d", "-exec", "chattr", change, "{}", "+"});
+  };
+  if (set_attribute("+i").exit_code != 0) GTEST_SKIP() << "this tmpfs has no attributes";
+  Client client(member.endpoint());
+  const auto put = [&] { return client.Write({{"key", {std::string(kValueBytes, 'v')}}}); };
+  int puts = 0;
+  while (puts < 100 && put()) ++puts;
+  EXPECT_GT(puts, 10);
+  EXPECT_LT(puts, 100);
+  ASSERT_EQ(set_attribute("-i").exit_code, 0);
+  EXPECT_TRUE(Comes([&] { return static_cast<bool>(put()); }, std::chrono::seconds(20)))
+      << member.process().output();
+}
+
 // The disk holds one WAL segment, but not the space that is reserved for a compaction.
 TEST(LowDiskTest, MemberThatRejectsWritesDeclinesTheLeadership) {
   const ScratchDir dir;
