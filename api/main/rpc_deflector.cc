@@ -4,7 +4,6 @@
 
 #include <string>
 #include <tuple>
-#include <utility>
 
 #include "api/rpc/service.h"
 #include "api/wire/wire.h"
@@ -56,13 +55,15 @@ bool RpcDeflector::Deflects(const GrpcConnection::Begun& call) {
 
 bool RpcDeflector::IsFirstAttempt(size_t hash) {
   const TimePoint now = SystemClock().Now();
-  if (now >= interval_end_) {
-    previous_ = std::exchange(current_, {});
-    if (now >= interval_end_ + kInterval) previous_.clear();
-    interval_end_ = now + kInterval;
+  if (now >= next_cleanup_) {
+    next_cleanup_ = now + kRetryTime;
+    absl::erase_if(retry_until_, [now](const auto& entry) { return entry.second <= now; });
   }
-  return !previous_.contains(hash) && current_.size() < kMaxRequests &&
-         current_.insert(hash).second;
+  if (retry_until_.size() >= kMaxRequests) return false;
+  TimePoint& until = retry_until_[hash];
+  if (now < until) return false;
+  until = now + kRetryTime;
+  return true;
 }
 
 }  // namespace kvorum::api

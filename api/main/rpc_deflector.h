@@ -10,7 +10,7 @@
 //
 // Each event loop has one for its own connections, and uses it only on its thread.
 
-#include <absl/container/flat_hash_set.h>
+#include <absl/container/flat_hash_map.h>
 
 #include <cstddef>
 
@@ -22,10 +22,10 @@ namespace kvorum::api {
 
 class RpcDeflector {
  public:
-  // A request is recognized for one to two of these intervals. They must exceed a round trip, but a
-  // client's next identical request is not deflected within them.
-  static constexpr Duration kInterval = std::chrono::milliseconds(250);
-  // Further requests within an interval are handled as usual.
+  // A request that returns within this time counts as the retry. It must exceed a round trip, but a
+  // client's next identical request is not deflected within it.
+  static constexpr Duration kRetryTime = std::chrono::milliseconds(250);
+  // While this many are remembered, further requests are handled as usual.
   static constexpr size_t kMaxRequests = 1 << 16;
   // grpc-go keeps only 256 KiB of an RPC's messages for a retry.
   static constexpr size_t kMaxRequestBytes = 255 << 10;
@@ -42,10 +42,8 @@ class RpcDeflector {
 
   const server::Server& server_;
   const Routes& routes_;
-  // The hashes of the requests that were deflected in the current and the previous interval.
-  absl::flat_hash_set<size_t> current_;
-  absl::flat_hash_set<size_t> previous_;
-  TimePoint interval_end_;
+  absl::flat_hash_map<size_t, TimePoint> retry_until_;  // By the hash of a deflected request.
+  TimePoint next_cleanup_;
 };
 
 }  // namespace kvorum::api
