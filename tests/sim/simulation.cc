@@ -68,6 +68,8 @@ class Simulation {
     if (!settings_.faults_during_bootstrap) AwaitAllServing();
     InjectFaults();
     checkers_.OnFaultsStopped();
+    // Each leader must itself observe a member's silence for ten election timeouts to replace it.
+    if (settings_.auto_join()) workload_.StopLeadershipTransfers();
     if (hosts_) {
       AwaitReplacements();
     } else if (settings_.auto_join()) {

@@ -46,6 +46,7 @@ struct ClientGroup {
   bool large_values = false;
 
   bool stopping = false;
+  bool transfers_leadership = true;
   int64_t latest_revision = 1;     // The highest revision in any response.
   int64_t compacted_revision = 0;  // The highest revision in any compaction request.
   int64_t last_serial = 0;         // Makes values and lease IDs unique.

@@ -80,7 +80,7 @@ void RunCompactor(Client& client) {
 void RunOperator(Client& client) {
   Draw& draw = client.draw();
   while (!client.stopping()) {
-    if (draw.OneIn(3)) {
+    if (draw.OneIn(3) && client.group().transfers_leadership) {
       TransferLeadership(client);
     } else if (draw.OneIn(8)) {
       TakeBackup(client);

@@ -106,6 +106,8 @@ void Workload::Start() {
 
 void Workload::Throttle() { state_->group.think_time = 3s; }
 
+void Workload::StopLeadershipTransfers() { state_->group.transfers_leadership = false; }
+
 void Workload::Stop() {
   state_->group.stopping = true;
   Runtime::Get()->UnparkAll(&state_->group.stopping);

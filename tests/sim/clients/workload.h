@@ -37,6 +37,7 @@ class Workload {
   ~Workload();
 
   void Start();
+  void StopLeadershipTransfers();
   // Lengthens the clients' pauses for the rest of the run.
   void Throttle();
   // Lets the clients finish. They wait for their RPCs, release their locks, and read their watches
