@@ -88,6 +88,7 @@ kvorum_library(kvorum_features
     traffic/history.cc
     traffic/traffic_service.cc
     recovery/comparison.cc
+    recovery/new_address.cc
     recovery/quorum_recovery.cc
     relay/member_environment.cc
     relay/methods.cc

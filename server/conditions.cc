@@ -26,6 +26,8 @@ const char* ConditionName(ConditionType type) {
       return "snapshot_failing";
     case ConditionType::kPeerRequestsFailing:
       return "peer_requests_failing";
+    case ConditionType::kPeerUrlOutdated:
+      return "peer_url_outdated";
     case ConditionType::kMemberSlow:
       return "member_slow";
     case ConditionType::kSettingIneffective:

@@ -44,6 +44,8 @@ enum class ConditionType {
   kSnapshotFailing,
   // Raft reaches a peer, but requests for /kvorum/* do not. The subject is the peer's ID in hex.
   kPeerRequestsFailing,
+  // An advertised peer URL reaches this member, but none of those in the membership does.
+  kPeerUrlOutdated,
   // This member has been much slower than a peer for some time. The subject is "cpu", "disk" or
   // "link", or "leadership" for the reason why a starved leader stays.
   kMemberSlow,

@@ -78,6 +78,8 @@ struct Config {
   std::vector<std::string> listen_client_http_urls;
   bool socket_reuse_port = false;
   std::vector<std::string> initial_advertise_peer_urls = {"http://localhost:2380"};
+  // True if the operator has set initial_advertise_peer_urls, instead of a default or a detection.
+  bool has_explicit_peer_urls = false;
   std::vector<std::string> advertise_client_urls = {"http://localhost:2379"};
   std::string initial_cluster = "default=http://localhost:2380";
   std::string initial_cluster_state = "new";  // or "existing"

@@ -52,7 +52,8 @@ enum class Error {
   kMemberExists,
   kPeerUrlExists,
   kMemberNotEnoughStarted,
-  kMemberOnLoopback,  // A second voter on another host could not reach the first.
+  kMemberOnLoopback,   // A second voter on another host could not reach the first.
+  kMemberUrlOutdated,  // Likewise, because the recorded peer URLs do not reach the first.
   kMemberBadUrls,
   kMemberNotFound,
   kMemberNotLearner,

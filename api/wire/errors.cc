@@ -114,6 +114,10 @@ ErrorEntry DescribeError(server::Error error) {
               "etcdserver: re-configuration failed: this member's peer URL is a loopback address, "
               "which a member on another host cannot reach; first change it with `etcdctl member "
               "update ID --peer-urls=http://ADDRESS:2380` and --listen-peer-urls"};
+    case Error::kMemberUrlOutdated:
+      return {StatusCode::FAILED_PRECONDITION,
+              "etcdserver: re-configuration failed: this member's recorded peer URL does not reach "
+              "it; first run the `etcdctl member update` command that `kvorumctl status` prints"};
     case Error::kMemberBadUrls:
       return {StatusCode::INVALID_ARGUMENT, "etcdserver: given member URLs are invalid"};
     case Error::kMemberNotFound:

@@ -279,6 +279,13 @@ groups:
         annotations:
           summary: "The requests of {{ $labels.instance }} for /kvorum/* do not reach a connected peer"
           description: "Run `kvorumctl status` for details. If a proxy is in front of that member's peer port, let it forward every path. Otherwise, check that the port accepts new connections. See docs/cluster.md#peers-behind-a-proxy."
+      - alert: kvorumPeerURLOutdated
+        expr: kvorum_health_condition{condition="peer_url_outdated"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The recorded peer URL of {{ $labels.instance }} does not reach it"
+          description: "Run `kvorumctl status` for details. If the advertised URL is right, run `etcdctl member update ID --peer-urls=URLS`. If the recorded URL is right, as during a move, restart the member at that address and with that URL in --initial-advertise-peer-urls. See docs/move-member.md#an-outdated-peer-url."
       - alert: kvorumSnapshotFailing
         expr: kvorum_health_condition{condition="snapshot_failing"} == 1
         for: 1m

@@ -90,6 +90,15 @@ constexpr Fault kFaults[] = {
    .condition = "peer_requests_failing",
    .alert = {"kvorumPeerRequestsFailing", kPerMember, "== 1", "5m",
              "The requests of {{ $labels.instance }} for /kvorum/* do not reach a connected peer"}},
+  {.code = "peer-url-outdated", .severity = kWarning,
+   .page = "docs/move-member.md#an-outdated-peer-url",
+   .meaning = "The recorded peer URL of {} does not reach it, but its advertised URL does.",
+   .remedy = "If the advertised URL is right, run `etcdctl member update ID --peer-urls=URLS`. If "
+             "the recorded URL is right, as during a move, restart the member at that address and "
+             "with that URL in --initial-advertise-peer-urls.",
+   .condition = "peer_url_outdated",
+   .alert = {"kvorumPeerURLOutdated", kPerMember, "== 1", "5m",
+             "The recorded peer URL of {{ $labels.instance }} does not reach it"}},
   {.code = "snapshot-failing", .severity = kWarning, .page = "docs/catch-up.md#failures",
    .meaning = "The leader cannot send a snapshot to {}, which therefore cannot catch up and "
               "provides no redundancy.",

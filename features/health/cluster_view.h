@@ -61,6 +61,7 @@ struct Condition {
   std::string type;  // Such as "disk_stalled".
   std::vector<MemberId> members;
   std::string detail;
+  std::string subject;
 };
 
 struct PrefixQuotaUse {

@@ -127,7 +127,8 @@ void AddDescription(const kvorumpb::DescribeResponse& response, MemberState* sta
     state->uptime_milliseconds = response.uptime_milliseconds();
   }
   for (const kvorumpb::Condition& reported : response.conditions()) {
-    Condition condition = {.type = reported.type(), .detail = reported.detail()};
+    Condition condition = {
+        .type = reported.type(), .detail = reported.detail(), .subject = reported.subject()};
     for (const uint64_t id : reported.members()) condition.members.emplace_back(id);
     std::ranges::sort(condition.members);
     state->conditions.push_back(std::move(condition));

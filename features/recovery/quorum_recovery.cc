@@ -9,6 +9,7 @@
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "base/threads/notification.h"
+#include "features/recovery/new_address.h"
 #include "raft/log.h"
 #include "server/bootstrap/forced_snapshot.h"
 #include "server/bootstrap/replicated_state.h"
@@ -196,6 +197,7 @@ StatusOr<Comparison> QuorumRecovery::Discuss(server::LocalRequest& request) {
                                        request.command().Number("bump-revision"));
   };
   RETURN_IF_ERROR(check_local());
+  new_peer_urls_ = AnnounceNewPeerUrls(peers_, config, members.front().info.peer_urls, request);
   request.Say(
       StrCat("\nThis member will continue alone, and all others will be removed.\n",
              "Acknowledged writes after revision ", revision.value(),
@@ -222,7 +224,8 @@ std::optional<ConfirmedRecovery> QuorumRecovery::Confirm(
   for (const ComparedMember& member : *members) lines.push_back(member.Describe());
   LOG_WARN("an operator has confirmed a recovery from quorum loss", {"members", lines});
   request->Say("Restarting the member. The recovery continues if this command is interrupted.");
-  return ConfirmedRecovery{.request = request, .members = *std::move(members)};
+  return ConfirmedRecovery{
+      .request = request, .members = *std::move(members), .peer_urls = new_peer_urls_};
 }
 
 // The peer port was closed during the restart. It now shows the claim until the member runs, and
@@ -243,11 +246,12 @@ Status QuorumRecovery::Execute(const ConfirmedRecovery& confirmed, const server:
       .identity = {.cluster = own.cluster, .member = own.id},
       .last = own.last,
       .bump_revision = confirmed.request->command().Number("bump-revision"),
+      .peer_urls = confirmed.peer_urls,
       .catch_up = std::bind_front(server::CatchUpBackend, std::cref(config), std::cref(deps)),
       .before_commit = last_checks};
   ASSIGN_OR_RETURN(const std::string copy, server::WriteForcedSnapshot(config, *deps.env, options));
   LOG_WARN("removed all other members to recover from quorum loss", {"copy", copy},
-           {"bump-revision", options.bump_revision});
+           {"bump-revision", options.bump_revision}, {"new-peer-urls", options.peer_urls});
   confirmed.request->Say("A copy of the former data is in " + copy);
   return absl::OkStatus();
 }

@@ -8,6 +8,8 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "features/recovery/comparison.h"
 #include "server/datadir/local_request.h"
@@ -19,6 +21,7 @@ namespace kvorum::recovery {
 struct ConfirmedRecovery {
   std::shared_ptr<server::LocalRequest> request;
   Comparison members;
+  std::vector<std::string> peer_urls;  // Empty unless the recorded ones are outdated.
 };
 
 class QuorumRecovery {
@@ -50,6 +53,7 @@ class QuorumRecovery {
   server::peer::Transport& peers_;
   const std::shared_ptr<Route> route_;
   std::optional<server::ExtensionHost> host_;
+  std::vector<std::string> new_peer_urls_;  // As the last Discuss has announced them.
 };
 
 }  // namespace kvorum::recovery

@@ -110,9 +110,16 @@ class ForcedSnapshotWriter {
     ASSIGN_OR_RETURN(const auto backend, OpenClone());
     Membership membership(options_.identity.member, config_.max_learners);
     RETURN_IF_ERROR(membership.Load(*backend));
-    ASSIGN_OR_RETURN(const auto changes,
-                     ChangesToSingleMember(membership.self(), membership.Table(),
-                                           config_.initial_advertise_peer_urls));
+    ASSIGN_OR_RETURN(auto changes, ChangesToSingleMember(membership.self(), membership.Table(),
+                                                         config_.initial_advertise_peer_urls));
+    // This follows the removals, because another member may have had one of the URLs.
+    if (!options_.peer_urls.empty()) {
+      raftpb::ConfChange& update = changes.emplace_back();
+      update.set_type(raftpb::ConfChangeUpdateNode);
+      update.set_node_id(membership.self().value());
+      update.set_context(
+          EncodeMemberJson({.id = membership.self(), .peer_urls = options_.peer_urls}));
+    }
     for (const raftpb::ConfChange& change : changes) {
       RETURN_IF_ERROR(membership.ApplyConfChange(change, backend->batch()).status());
     }

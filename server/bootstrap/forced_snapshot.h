@@ -1,6 +1,6 @@
 #pragma once
 // WriteForcedSnapshot has the effect of --force-new-cluster on a stopped member, and can bump the
-// revision in the same atomic step.
+// revision and change the member's peer URLs in the same atomic step.
 //
 // It applies the kept entries, the removals and then the bump to a clone of the backend, and
 // records it in the WAL like a checkpoint from a leader. The next start installs it (start_plan.h).
@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "server/bootstrap/bootstrap.h"
 
@@ -27,7 +28,8 @@ struct ForcedSnapshotOptions {
   // The member and the last entry that the WAL must have.
   mvcc::StoreIdentity identity;
   raft::EntryId last;
-  uint64_t bump_revision = 0;  // If positive, the earlier revisions are also compacted.
+  uint64_t bump_revision = 0;          // If positive, the earlier revisions are also compacted.
+  std::vector<std::string> peer_urls;  // If not empty, they replace the member's recorded URLs.
   CatchUp catch_up;
   std::function<Status()> before_commit;  // An error leaves the member unchanged.
 };

@@ -88,6 +88,13 @@ ReconfigView MemberCalls::View() const {
           .active = [active_since](MemberId id) { return active_since(id).has_value(); }};
 }
 
+bool MemberCalls::AddsSecondVoter(const MemberChange& change) const {
+  const Membership& members = *deps_.membership;
+  const bool promotes = change.kind == MemberChange::Kind::kPromote && members.IsLearner(change.id);
+  return (promotes || change.kind == MemberChange::Kind::kAdd) &&
+         members.conf_state().voters_size() == 1;
+}
+
 // Checks that the new member could reach this one. A new member fetches its identity from the
 // others' peer URLs. If this member's URLs are loopback addresses, as they are by default, a member
 // on another host can never start. A single voter that adds such a member loses its quorum
@@ -103,8 +110,7 @@ Error MemberCalls::MayBeReachedBy(const MemberChange& change) const {
   const std::optional<MemberInfo> self = members.Find(members.self());
   if (!self || !OnlyOnSameMachine(self->peer_urls)) return Error::kOk;
   if (LeadsTo(change.peer_urls, NamesOfThisMachine())) return Error::kOk;
-  const bool needed = !IsLearner(change) && members.conf_state().voters_size() == 1;
-  const bool refused = needed && deps_.config->strict_reconfig_check;
+  const bool refused = AddsSecondVoter(change) && deps_.config->strict_reconfig_check;
   LOG_WARN(refused
                ? "rejecting member add request; the new member could not reach this member, whose "
                  "peer URLs are loopback addresses"
@@ -218,7 +224,23 @@ void MemberCalls::PassOnPromotion(const MemberChange& change, ProposalWaiter* wa
   deps_.peers->PromoteMember(leader->peer_urls, change.id, change.token, finish);
 }
 
+// As in MayBeReachedBy, the second voter must be able to dial the first. A learner can catch up
+// without that, over the connections that the leader has opened, so a promotion is checked too.
 void MemberCalls::Change(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter) {
+  if (!deps_.config->strict_reconfig_check || !AddsSecondVoter(change)) {
+    return CheckAndPropose(change, deadline, waiter);
+  }
+  deps_.url_check->Check([this, change, deadline, waiter](bool outdated) {
+    // The check has logged the cause.
+    if (outdated) return ResumeOne(waiter, Error::kMemberUrlOutdated);
+    // The client has given up, and would not expect a voter that it must now start.
+    if (deps_.clock->Now() >= deadline) return ResumeOne(waiter, Error::kTimeout);
+    CheckAndPropose(change, deadline, waiter);
+  });
+}
+
+void MemberCalls::CheckAndPropose(const MemberChange& change, TimePoint deadline,
+                                  ProposalWaiter* waiter) {
   if (const Error refusal = WaitRefusal(deps_.raft->facts()); refusal != Error::kOk) {
     return ResumeOne(waiter, refusal);
   }

@@ -19,6 +19,7 @@
 #include "proto/raft.pb.h"
 #include "server/config.h"
 #include "server/extension/extensions.h"
+#include "server/health/peer_url_check.h"
 #include "server/health/peer_view.h"
 #include "server/membership/membership.h"
 #include "server/membership/strict_reconfig.h"
@@ -48,6 +49,7 @@ class MemberCalls {
     Peers* peers = nullptr;  // Null if there are no peers.
     const Extensions* extensions = nullptr;
     PeerView* peer_view = nullptr;
+    PeerUrlCheck* url_check = nullptr;
     DelayedCalls* delayed = nullptr;
   };
   explicit MemberCalls(Deps deps) : deps_(std::move(deps)) {}
@@ -71,6 +73,8 @@ class MemberCalls {
   };
 
   ReconfigView View() const;
+  bool AddsSecondVoter(const MemberChange& change) const;
+  void CheckAndPropose(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter);
   Error MayAdd(const MemberChange& change) const;
   Error MayBeReachedBy(const MemberChange& change) const;
   Error MayRemove(MemberId id) const;

@@ -316,6 +316,7 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
           [this](Index index, raftpb::ConfChange change) {
             peers_.OnConfChange(change);
             directory_ids_.RunSoon();
+            url_check_.RunSoon();
             raft_.OnConfChange(index, std::move(change));
           },
       .on_applied =

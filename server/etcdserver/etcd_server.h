@@ -31,6 +31,7 @@
 #include "server/etcdserver/store_exchange.h"
 #include "server/extension/host.h"
 #include "server/health/health_monitor.h"
+#include "server/health/peer_url_check.h"
 #include "server/health/peer_view.h"
 #include "server/jobs/compaction_runner.h"
 #include "server/jobs/defragmenter.h"
@@ -293,6 +294,7 @@ class EtcdServer final : public Server {
   // Request handlers and background jobs, which build on the stages.
   DiskSpaceGuard space_guard_;
   PeerView peer_view_{PeerViewDeps()};
+  PeerUrlCheck url_check_{config_, state_->membership(), deps_.peers, conditions_};
   HealthMonitor health_{HealthMonitorDeps()};  // It runs only after Start().
   Job* flush_job_ = nullptr;                   // Runs FlushStore. Owned by maintenance_.
   const AutoCompactor* compactor_ = nullptr;   // Owned by timers_. May be null.

@@ -137,6 +137,7 @@ MemberCalls::Deps EtcdServer::MemberCallsDeps() {
           .peers = deps_.peers,
           .extensions = &extensions_,
           .peer_view = &peer_view_,
+          .url_check = &url_check_,
           .delayed = &delayed_};
 }
 

@@ -45,6 +45,7 @@ metrics::Gauge& snapshot_in_progress =
 
 void EtcdServer::AddJobs() {
   timers_.Add(peer_view_);
+  timers_.Add(url_check_);
   timers_.Add(release_check_);
   timers_.Add(publisher_);
   timers_.Add(versions_);

@@ -27,6 +27,9 @@ inline constexpr char kIncompatibleVersion[] = "incompatible version";
 inline constexpr char kClusterIdMismatch[] = "cluster ID mismatch";
 inline constexpr char kIncarnationHeader[] = "X-Kvorum-Incarnation";
 inline constexpr char kDirectoryHeader[] = "X-Kvorum-Directory";
+// With this query, /raft/probing returns the incarnation as its body. That also passes a proxy that
+// forwards only etcd's paths and headers.
+inline constexpr char kIncarnationQuery[] = "incarnation";
 
 class Identity {
  public:

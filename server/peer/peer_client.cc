@@ -392,6 +392,17 @@ void PeerClient::PostJson(const std::string& url, JsonRequest json, Duration tim
   });
 }
 
+void PeerClient::GetIncarnation(const std::string& url, Duration timeout, JsonDone done) {
+  // A pooled connection may still lead to a host that no longer has the address.
+  const Request request = {.method = "GET",
+                           .path = StrCat("/raft/probing?", kIncarnationQuery),
+                           .max_reply_bytes = kMaxTopicBytes,
+                           .may_repeat = false};
+  QueryJson(url, request, timeout, [done = std::move(done)](StatusOr<http::Reply> reply) {
+    reply.ok() ? done(std::move(reply->body)) : done(reply.status());
+  });
+}
+
 void PeerClient::Fetch(const Urls& urls, Topic topic, ClusterId cluster, Duration timeout,
                        JsonDone done) {
   if (urls.empty()) return done(Unusable("no peer URL to query"));

@@ -106,6 +106,8 @@ class PeerClient {
   void PostJson(const std::string& url, JsonRequest json, Duration timeout, JsonDone done);
   // See PeerSource::Fetch.
   void Fetch(const Urls& urls, Topic topic, ClusterId cluster, Duration timeout, JsonDone done);
+  // Like PostJson. The body is the incarnation (identity.h), if this release responds at `url`.
+  void GetIncarnation(const std::string& url, Duration timeout, JsonDone done);
 
   // Fails all pending and future requests immediately with Cancelled or kStopped. Returns after the
   // last `done` has returned. Must not be called on the client's own thread.

@@ -39,6 +39,11 @@ class PeerSource {
   // Tries each URL for up to `timeout`. `done` is called as for the asynchronous requests of Peers.
   // The error is Unimplemented if the server lacks the topic, and DeadlineExceeded if it is silent.
   virtual void Fetch(const Urls& urls, peer::Topic topic, Duration timeout, Fetched done) = 0;
+  // Dials `url` as a peer would, and reports OK only if this very process responds within the dial
+  // timeout. `done` is called as for Fetch.
+  virtual void DialSelf(const std::string& /*url*/, const std::function<void(Status)>& done) {
+    done(absl::UnimplementedError("this transport cannot dial itself"));
+  }
 };
 
 class Peers : public PeerSource {

@@ -91,6 +91,9 @@ http::Reply WithClusterId(const PeerContext& context, http::Reply reply) {
 }
 
 void Routes::Probing(const Exchange& exchange) {
+  if (exchange->request().query == kIncarnationQuery) {
+    return exchange->Respond({.body = context_->identity.incarnation()});
+  }
   context_->duplicates->OnProbe(exchange->request());
   http::Reply reply = JsonReply(ProbeResponse(SystemClock().WallNow()));
   context_->identity.AddIncarnation(exchange->request(), &reply.headers);

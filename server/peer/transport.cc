@@ -401,6 +401,15 @@ void Transport::Fetch(const Urls& urls, Topic topic, Duration timeout, Fetched d
   client_.Fetch(urls, topic, context_.identity.cluster(), timeout, std::move(done));
 }
 
+void Transport::DialSelf(const std::string& url, const std::function<void(Status)>& done) {
+  client_.GetIncarnation(
+      url, dial_timeout(),
+      [own = context_.identity.incarnation(), done](const StatusOr<std::string>& found) {
+        if (!found.ok()) return done(found.status());
+        done(*found == own ? absl::OkStatus() : absl::NotFoundError("another process responds"));
+      });
+}
+
 void Transport::HashKv(const Urls& urls, Revision revision, Completion<HashKvResult> done) {
   const bool queued = query_threads_.Run([this, urls, revision, done] {
     done(QueryHashKv(urls, revision, context_.timing.query_timeout));

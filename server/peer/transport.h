@@ -146,6 +146,7 @@ class Transport final : public Peers, public UrlOrder, private PeerRegistry {
   LinkState LinkTo(MemberId id) const override;
 
   void Fetch(const Urls& urls, Topic topic, Duration timeout, Fetched done) override;
+  void DialSelf(const std::string& url, const std::function<void(Status)>& done) override;
   void PromoteMember(const Urls& urls, MemberId id, const std::string& token,
                      Completion<std::vector<MemberInfo>> done) override;
   void HashKv(const Urls& urls, Revision revision, Completion<HashKvResult> done) override;

@@ -47,6 +47,7 @@ tests:
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="snapshot_failing"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="memory_limit"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="peer_requests_failing"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="peer_url_outdated"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="member_slow"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="audit_failing"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="b", condition="state_diverged"}', values: 0x4 1x9}
@@ -71,6 +72,7 @@ tests:
           - {labels: '{alertname="kvorumSnapshotFailing", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumMemoryLimitReached", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumPeerRequestsFailing", instance="a"}', value: 1}
+          - {labels: '{alertname="kvorumPeerURLOutdated", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumMemberSlow", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumAuditFailing", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumAuditFailing", instance="b"}', value: 1}

@@ -335,7 +335,7 @@ TEST_F(HealthTest, ARestartBlamesNoLinkButAOneWayLinkIsReported) {
   ASSERT_EQ(cluster_->Etcdctl(other, {"member", "update", id, unused}).exit_code, 0);
   stop();
   cluster_->StartMember(i, "existing");
-  AwaitStatus("warning: link-down link-down");
+  AwaitStatus("warning: peer-url-outdated link-down link-down");
   EXPECT_TRUE(Passes(other, "/readyz"));
 }
 

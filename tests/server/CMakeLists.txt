@@ -136,6 +136,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     datadir/local_request_test.cc
     etcdserver/store_exchange_test.cc
     five_members_test.cc
+    health/peer_url_check_test.cc
     log_catch_up_test.cc
     stages/disk_stall_test.cc
     stages/early_apply_test.cc

@@ -59,7 +59,7 @@ class ClusterHarness {
   }
   Status Open(size_t i) {
     Node& node = *nodes[i];
-    node.peers = network.NewPeers({UrlOf(i)});
+    node.peers = network.NewPeers(node.config.initial_advertise_peer_urls);
     uint64_t seed = ++opened_ * 1000;
     const Dependencies deps{.env = &node.env,
                             .clock = &clock,

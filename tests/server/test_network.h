@@ -42,6 +42,8 @@ class TestNetwork {
   std::set<MemberId> without_digest;
   // The server versions that members report instead of their own, by peer URL.
   std::map<std::string, std::string> releases;
+  // For DialSelf, each of these URLs leads to the member that listens at the mapped one.
+  std::map<std::string, std::string> aliases;
   // Called for each message sent. Returning true drops the message.
   std::function<bool(const raft::Message&)> lose = [](const raft::Message&) { return false; };
   // Notifies member `at` that the process of member `ended` has exited.
@@ -155,6 +157,14 @@ class TestNetwork {
         done(topic == peer::Topic::kVersion ? peer::VersionsJson(other->ReportedVersions())
                                             : peer::EncodeTopic(topic, *other->handler_));
       });
+    }
+    void DialSelf(const std::string& url, const std::function<void(Status)>& done) override {
+      const auto alias = network_.aliases.find(url);
+      Query({alias == network_.aliases.end() ? url : alias->second},
+            [this, done, stopped = stopped_](const Link* other) {
+              if (*stopped) return;  // The requester no longer exists.
+              done(other == this ? absl::OkStatus() : absl::UnavailableError("not this member"));
+            });
     }
     void PromoteMember(const Urls& urls, MemberId id, const std::string& token,
                        peer::Completion<std::vector<MemberInfo>> done) override {

@@ -118,6 +118,7 @@ void ResolveLimits(const FlagValues& values, server::Config& config) {
 void ResolveConfig(const FlagValues& values, server::Config& config, std::vector<LogLine>* lines) {
   if (IsFound(values)) config.initial_cluster.clear();
   config.external_bootstrap = values.join.enabled;
+  config.has_explicit_peer_urls = values.FlagOf(&values.config.initial_advertise_peer_urls).is_set;
   config.heartbeat_interval_ms = static_cast<uint32_t>(values.heartbeat_interval_ms);
   config.election_timeout_ms = static_cast<uint32_t>(values.election_timeout_ms);
   config.raft_timeout = RaftTimeout(values, lines);
@@ -254,6 +255,7 @@ void DeriveDefaults(const std::string& default_host, server::Config* config,
   if (!default_host.empty() &&
       WantsDefaultHost(peers, defaults.initial_advertise_peer_urls[0], config->listen_peer_urls)) {
     UseHost(default_host, config->listen_peer_urls[0], &peers[0]);
+    config->has_explicit_peer_urls = false;
     used = true;
   }
   if (config->name != defaults.name && config->initial_cluster == defaults.initial_cluster) {

@@ -224,6 +224,18 @@ TEST_F(DiagnosisTest, AuditFailuresAreCriticalInStrictModeAndUnknownConditionsAr
   EXPECT_EQ(Codes(), "audit-failing!! disk-failing!! audit-failing! member-error!");
 }
 
+TEST_F(DiagnosisTest, AnOutdatedPeerUrlHasTheExactCommand) {
+  for (const auto& [urls, argument] :
+       std::map<std::string, std::string>{{"http://ID:1,https://b:2", "http://ID:1,https://b:2"},
+                                          {"http://[::1]:1", "'http://[::1]:1'"},
+                                          {"unix:a`b';$c", R"('unix:a'\''b'\'';$c')"}}) {
+    state(1).conditions = {{.type = "peer_url_outdated", .subject = urls}};
+    ASSERT_EQ(Codes(), "peer-url-outdated!");
+    EXPECT_THAT(findings_[0].remedy,
+                HasSubstr("`etcdctl member update a2 --peer-urls=" + argument + "`"));
+  }
+}
+
 TEST_F(DiagnosisTest, ALinkIsBlamedOnlyIfBothEndsHaveBeenRunning) {
   state(1).conditions = {{.type = "peer_unreachable", .members = {MemberId(0xa3)}}};
   EXPECT_EQ(Codes(), "link-down!");

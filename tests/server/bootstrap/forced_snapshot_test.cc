@@ -52,6 +52,7 @@ struct LostQuorum : ClusterHarness {
     return {.identity = {.cluster = wal.identity.cluster, .member = wal.identity.node},
             .last = wal.last,
             .bump_revision = bump,
+            .peer_urls = new_urls,
             .catch_up = std::bind_front(CatchUpBackend, config(), deps),
             .before_commit = absl::OkStatus};
   }
@@ -85,6 +86,7 @@ struct LostQuorum : ClusterHarness {
   }
 
   size_t survivor = 0;
+  std::vector<std::string> new_urls;
 };
 
 TEST(ForcedSnapshotTest, KeepsUncommittedEntriesAndTheHistory) {
@@ -92,6 +94,14 @@ TEST(ForcedSnapshotTest, KeepsUncommittedEntriesAndTheHistory) {
   ASSERT_NO_FATAL_FAILURE(c.Recover(0));
   c.ExpectAloneAt(4);
   EXPECT_EQ(c.ReadAt(2), Error::kOk);
+}
+
+TEST(ForcedSnapshotTest, RecordsANewPeerUrlEvenIfARemovedMemberHadIt) {
+  LostQuorum c;
+  c.new_urls = {c.UrlOf(c.others()[0])};
+  ASSERT_NO_FATAL_FAILURE(c.Recover(0));
+  c.ExpectAloneAt(4);
+  EXPECT_EQ(c.member().Members().at(0).peer_urls, c.new_urls);
 }
 
 TEST(ForcedSnapshotTest, BumpsAfterTheKeptEntriesAndALearnerCanRecoverAgain) {
@@ -180,6 +190,7 @@ TEST(ForcedSnapshotTest, ACrashAtAnyStepLeavesAllOrNothing) {
     SCOPED_TRACE(calls);
     ASSERT_LT(calls, 2000);
     LostQuorum c;
+    c.new_urls = {"http://10.0.1.1:2380"};
     const ForcedSnapshotOptions options = c.Options(1000);
     c.env().FailFromNthCall(FaultEnv::Op::kAny, calls, absl::InternalError("power cut"));
     const bool written = c.Write(options).ok();
@@ -192,6 +203,8 @@ TEST(ForcedSnapshotTest, ACrashAtAnyStepLeavesAllOrNothing) {
     EXPECT_THAT(*c.env().List("/data/member/snap"),
                 testing::Contains(testing::MatchesRegex("0+1e8480-.*snap"))
                     .Times(c.member().Members().size() == 1 ? 1 : 0));
+    EXPECT_EQ(c.member().state().membership().Find(c.IdOf(c.survivor))->peer_urls == c.new_urls,
+              c.member().Members().size() == 1);
     if (c.member().Members().size() == 1) {
       ++recovered;
       EXPECT_TRUE(c.env().Exists("/data/before-recovery/member/STORE"));

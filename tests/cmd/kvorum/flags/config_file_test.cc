@@ -87,6 +87,11 @@ TEST_F(ConfigFileTest, EachKeyAcceptsAndRejectsTheSameValuesAsEtcd) {
   }
 }
 
+TEST_F(ConfigFileTest, PeerUrlsInTheFileAreExplicit) {
+  EXPECT_TRUE(Load("initial-advertise-peer-urls: http://h:1").has_explicit_peer_urls);
+  EXPECT_FALSE(Load("initial-advertise-peer-urls: ''").has_explicit_peer_urls);
+}
+
 TEST_F(ConfigFileTest, TheSampleStartsAServer) {
   const Outcome outcome = Run(Sample());
   ASSERT_TRUE(outcome.config.has_value()) << ErrorOf(outcome);

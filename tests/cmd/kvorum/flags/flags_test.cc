@@ -271,6 +271,15 @@ TEST(FlagsTest, ListeningEverywhereAdvertisesTheDefaultRoute) {
   EXPECT_THAT(Messages(outcome.lines), ::testing::Contains("detected default host for advertise"));
 }
 
+TEST(FlagsTest, OnlyPeerUrlsFromTheOperatorAreExplicit) {
+  const std::string flag = "--initial-advertise-peer-urls=http://localhost:2380";
+  EXPECT_FALSE(Accept({}).has_explicit_peer_urls);
+  EXPECT_TRUE(Accept({flag}).has_explicit_peer_urls);
+  EXPECT_TRUE(Accept({}, {"ETCD_INITIAL_ADVERTISE_PEER_URLS=http://h:1"}).has_explicit_peer_urls);
+  const Outcome detected = Start({flag, "--listen-peer-urls=http://0.0.0.0:99"}, {}, "10.1.2.3");
+  EXPECT_FALSE(detected.config.value().has_explicit_peer_urls);
+}
+
 TEST(FlagsTest, VersionOutputStartsWithWhatToolsParse) {
   const Outcome outcome = Start({"--version", "--heartbeat-interval=0"}, {"ETCD_FOO=1"});
   EXPECT_EQ(outcome.exit_code, 0);
