@@ -86,4 +86,9 @@ bool AlarmStore::Any(AlarmType type) const {
   return it != alarms_.end() && it->first == type;
 }
 
+bool AlarmStore::Has(MemberId member, AlarmType type) const {
+  absl::MutexLock lock(&mutex_);
+  return alarms_.contains({type, member});
+}
+
 }  // namespace kvorum::server

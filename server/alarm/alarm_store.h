@@ -4,7 +4,7 @@
 // memory for readers and persisted in the `alarm` bucket.
 //
 // Threads: call Load before the stages start or on the apply stage, and Activate and Deactivate on
-// the apply stage. Get and Any are thread-safe.
+// the apply stage. Get, Any and Has are thread-safe.
 // Follows etcd server/etcdserver/api/v3alarm/alarms.go.
 
 #include <absl/base/thread_annotations.h>
@@ -39,6 +39,8 @@ class AlarmStore {
   std::vector<etcdserverpb::AlarmMember> Get(etcdserverpb::AlarmType type) const;
   // Returns true if an alarm of `type` is active for any member.
   bool Any(etcdserverpb::AlarmType type) const;
+  // Returns true if an alarm of `type` is active for `member`.
+  bool Has(MemberId member, etcdserverpb::AlarmType type) const;
 
  private:
   // The type comes first, so that alarms of one type are adjacent.

@@ -1,6 +1,5 @@
 // The dependencies that the EtcdServer constructor passes to each component.
 
-#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <optional>
@@ -45,24 +44,20 @@ DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
 }
 
 PeerView::Deps EtcdServer::PeerViewDeps() {
-  return {.self = identity_.member,
-          .election_timeout = std::chrono::milliseconds(config_.election_timeout_ms),
-          .clock = deps_.clock,
-          .conditions = &conditions_,
-          .source = deps_.peers,
-          .members = [this] { return state_->membership().Members(); },
-          .raft =
-              [this] {
-                return PeerView::RaftState{raft_.term(), raft_.leader(), raft_.committed()};
-              },
-          .on_step = [this] { extensions_.OnPeerViewStep(); },
-          .is_corrupt =
-              [this](MemberId id) {
-                return std::ranges::any_of(
-                    state_->alarms().Get(etcdserverpb::CORRUPT),
-                    [id](const auto& alarm) { return alarm.memberid() == id.value(); });
-              },
-          .rank = [this](const PeerFacts& voter) { return extensions_.RankSuccessor(voter); }};
+  return {
+      .self = identity_.member,
+      .election_timeout = std::chrono::milliseconds(config_.election_timeout_ms),
+      .clock = deps_.clock,
+      .conditions = &conditions_,
+      .source = deps_.peers,
+      .members = [this] { return state_->membership().Members(); },
+      .raft =
+          [this] {
+            return PeerView::RaftState{raft_.term(), raft_.leader(), raft_.committed()};
+          },
+      .on_step = [this] { extensions_.OnPeerViewStep(); },
+      .is_corrupt = [this](MemberId id) { return state_->alarms().Has(id, etcdserverpb::CORRUPT); },
+      .rank = [this](const PeerFacts& voter) { return extensions_.RankSuccessor(voter); }};
 }
 
 HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {

@@ -16,10 +16,10 @@ constexpr uint64_t kNearlyFullSegments = 2;
 }  // namespace
 
 std::string EtcdServer::OwnFault() const {
-  OwnHealth health{.self = identity_.member, .conditions = conditions_.Active(), .ready = ready()};
-  for (const auto& alarm : state_->alarms().Get(etcdserverpb::CORRUPT)) {
-    health.corrupt |= MemberId(alarm.memberid()) == identity_.member;
-  }
+  const OwnHealth health{.self = identity_.member,
+                         .conditions = conditions_.Active(),
+                         .corrupt = state_->alarms().Has(identity_.member, etcdserverpb::CORRUPT),
+                         .ready = ready()};
   const std::string fault = ReportedFault(raft_.facts(), health);
   const bool starved = conditions_.Has(ConditionType::kMemberSlow, "cpu");
   return fault.empty() && starved ? peer::kStarvedFault : fault;
