@@ -69,12 +69,6 @@ void ReserveTail(uint64_t segment_bytes, wal::Wal& wal) {
   if (!reserved.ok()) LOG_WARN("not enough disk space to preallocate the WAL", {"error", reserved});
 }
 
-// A backend without access to its directory waits as if its disk were full. The WAL has then
-// probably lost access too, and would fail to remove its spare segment.
-void ReclaimSpace(const Config& config, Env& env, DiskSpaceGuard& guard) {
-  if (CheckDirectoryAccess(env, DataPaths::Of(config).wal).ok()) guard.ReclaimSpace();
-}
-
 // Returns true for a new or restored WAL that has seen no election. After an election, the peers
 // may have recorded that the member has no ID. An empty member from an external bootstrap needs
 // none, because its member ID is random.
@@ -199,7 +193,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
             apply_.RequestCommit();
             return !apply_.disk_full();
           },
-          [this] { ReclaimSpace(config_, *deps_.env, space_guard_); }),
+          [this] { space_guard_.ReclaimSpace(); }),
       defragmenter_(DefragmenterOptions()),
       exchange_(StoreExchangeDeps()) {
   state_->wal_progress().SetSynced(raft_.node().stable_index());
@@ -253,7 +247,9 @@ void EtcdServer::EndCalls() {
 
 WalStage::Output EtcdServer::WalOutput() {
   return {.on_durable = [this](WalStage::Durable done) { raft_.OnDurable(std::move(done)); },
-          .on_segments_changed = [this] { wal_purger_.RunSoon(); }};
+          .on_segments_changed = [this] { wal_purger_.RunSoon(); },
+          .has_directory_access =
+              [this] { return CheckDirectoryAccess(*deps_.env, DataPaths::Of(config_).wal).ok(); }};
 }
 
 TimeoutReason::Deps EtcdServer::TimeoutDeps() {
@@ -332,7 +328,7 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
           },
       .on_compaction = [this] { compactions_.RunSoon(); },
       .install = [this](const raft::SnapshotPtr& snapshot) { return Install(*snapshot); },
-      .reclaim_space = [this] { ReclaimSpace(config_, *deps_.env, space_guard_); },
+      .reclaim_space = [this] { space_guard_.ReclaimSpace(); },
       .raise_no_space = [this](const std::vector<uint64_t>& ids) { proposer_.RaiseNoSpace(ids); },
   };
 }

@@ -178,20 +178,23 @@ void WalStage::ReportSpace(const Status& status) {
   }
 }
 
-void WalStage::ReleaseSpareSegment() {
+// A backend without access to its directory waits as if its disk were full, and requests this
+// space. The WAL has then probably lost access too, and a failed removal would be fatal.
+bool WalStage::ReleaseSpareSegment() {
   activity_.Begin();
+  if (!output_.has_directory_access()) return false;
   // On a copy-on-write file system even a removal can fail for lack of space.
   if (const Status removed = wal_->DiscardNext(); !absl::IsResourceExhausted(removed)) {
     OrDie(removed, "failed to remove a preallocated WAL segment");
   }
   prepare_at_ = clock_.Now() + kYieldInterval;
   PublishFreeBytes();
+  return true;
 }
 
 bool WalStage::WaitForSpace(const Status& error) {
   // The spare segment's space is enough to log a compaction, which frees more.
-  if (wal_->has_next() && wal_->reservation() != Reservation::kNone) {
-    ReleaseSpareSegment();
+  if (wal_->has_next() && wal_->reservation() != Reservation::kNone && ReleaseSpareSegment()) {
     return true;
   }
   ReportSpace(error);

@@ -82,6 +82,8 @@ class WalStage : public Stage {
     std::function<void(Durable)> on_durable;
     // Signals that segments were unlocked, or that a new one has taken or needs disk space.
     std::function<void()> on_segments_changed = [] {};
+    // Returns false if the member has lost its permission to change the WAL's directory.
+    std::function<bool()> has_directory_access = [] { return true; };
   };
 
   // `hard_state` is the last one in the WAL. `output` is called on the stage's thread. `timeline`
@@ -138,7 +140,8 @@ class WalStage : public Stage {
   void UnlockBefore(Index index);
   void PrepareNextSegment();
   void PublishFreeBytes();
-  void ReleaseSpareSegment();
+  // Returns false, and keeps the segment, if the stage has no access to its directory.
+  bool ReleaseSpareSegment();
   // Implements wal::WaitForSpace.
   bool WaitForSpace(const Status& error);
   // Updates waits_for_space_ and logs changes. `status` is OK if there is space.

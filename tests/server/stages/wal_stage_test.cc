@@ -29,7 +29,8 @@ class WalStageTest : public testing::Test {
     stage_ = std::make_unique<WalStage>(
         *std::move(wal), wal::snap::Snapshotter(env_, kSnapDir), HardState(),
         clock != nullptr ? *clock : clock_, &progress_,
-        WalStage::Output{.on_durable = [this](const WalStage::Durable&) { ++writes_; }});
+        WalStage::Output{.on_durable = [this](const WalStage::Durable&) { ++writes_; },
+                         .has_directory_access = [this] { return has_access_; }});
   }
   ~WalStageTest() override {
     if (!closed_) stage_->Close();
@@ -87,6 +88,7 @@ class WalStageTest : public testing::Test {
   std::atomic<int> writes_ = 0;
   std::vector<uint64_t> saved_;
   bool closed_ = false;
+  bool has_access_ = true;
   std::unique_ptr<WalStage> stage_;
 };
 
@@ -278,6 +280,18 @@ TEST_F(WalStageThreadTest, ShutdownAbandonsABlockedWriteWithoutAcknowledgingIt) 
   stage_->StopWaitingForSpace();
   thread.Stop();
   EXPECT_EQ(writes_, 0);
+}
+
+TEST_F(WalStageTest, KeepsTheNextSegmentWithoutAccessToItsDirectory) {
+  Write();
+  has_access_ = false;
+  stage_->YieldSpareBytes();
+  Write();
+  EXPECT_EQ(stage_->spare_bytes(), wal::kSegmentBytes);
+  has_access_ = true;
+  stage_->YieldSpareBytes();
+  Write();
+  EXPECT_EQ(stage_->spare_bytes(), 0u);
 }
 
 TEST_F(WalStageTest, LendsTheSpaceOfTheNextSegment) {
