@@ -23,6 +23,7 @@ bool IsOwnFault(const Condition& condition, MemberId self) {
 // All disks often fill together, and a member may reclaim space within moments. A request therefore
 // waits unless another member would serve it.
 Error WaitRefusal(const OwnFacts& facts) {
+  if (facts.removed) return Error::kStopped;
   if (IsStalled(facts)) return Error::kDiskStalled;
   if (!facts.blocked || !facts.others_serve) return Error::kOk;
   if (facts.fenced) return Error::kStopped;
@@ -32,6 +33,7 @@ Error WaitRefusal(const OwnFacts& facts) {
 // A cleanup takes effect on the other members, even if this one cannot apply it. On a full disk
 // without them, the WAL needs the remaining space.
 Error WriteRefusal(const OwnFacts& facts, bool is_cleanup) {
+  if (facts.removed) return Error::kStopped;
   if (IsStalled(facts) && !is_cleanup) return Error::kDiskStalled;
   if (facts.disk_full && !(is_cleanup && facts.others_serve)) return Error::kNoSpace;
   return Error::kOk;
@@ -39,7 +41,9 @@ Error WriteRefusal(const OwnFacts& facts, bool is_cleanup) {
 
 bool RefusesDiskReads(const OwnFacts& facts) { return IsStalled(facts) && facts.data_stalled; }
 
+// A removed member does not report kNoLeader, after which clientv3 would not resume its watches.
 Error SheddingReason(const OwnFacts& facts) {
+  if (facts.removed) return Error::kStopped;
   if (!facts.others_serve) return Error::kOk;
   if (const Error refusal = WaitRefusal(facts); refusal != Error::kOk) return refusal;
   if (facts.fenced) return Error::kStopped;
@@ -53,7 +57,7 @@ std::string ReportedFault(const OwnFacts& facts, const OwnHealth& health) {
   }
   if (health.corrupt) return "corrupt";
   if (facts.disk_full || facts.space_low) return "disk_full";
-  return !health.ready || facts.fenced ? "not_ready" : "";
+  return !health.ready || facts.fenced || facts.removed ? "not_ready" : "";
 }
 
 }  // namespace kvorum::server

@@ -16,6 +16,7 @@ namespace kvorum::server {
 struct OwnFacts {
   bool knows_leader : 1 = false;  // Or a transfer is electing the leader's successor.
   bool fenced : 1 = false;        // A directory is lost; see stages/raft_fence.h.
+  bool removed : 1 = false;       // A peer has reported that this member was removed.
 
   bool wal_stalled : 1 = false;      // Raft waits for a write to the WAL's stalled disk.
   bool backend_stalled : 1 = false;  // Another disk has stalled, and the WAL's disk works.

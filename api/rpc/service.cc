@@ -18,6 +18,18 @@ constexpr Duration kHeldWatchInterval = std::chrono::milliseconds(100);
 // clientv3 repeats a read 25 ms after Unavailable, up to 100 times.
 constexpr Duration kRefusalPause = std::chrono::milliseconds(500);
 
+// After this error, clientv3 repeats even a write. It is only for an RPC that has not run.
+constexpr char kRepeatableError[] = "there is no connection available";
+
+// Returns true if the RPC should get kRepeatableError, because the retry after RpcDeflector may
+// reach the same member. The error hides its cause, so it suits only a removed member, which is
+// about to exit. A fenced member sheds its clients with the same error, but has no leader.
+bool MustBeRepeated(const server::Server& server, const std::string& service,
+                    const CallContext& context) {
+  return server.SheddingReason() == server::Error::kStopped && server.has_leader() &&
+         IsGoClient(context) && (service == "etcdserverpb.KV" || service == "etcdserverpb.Lease");
+}
+
 // Returns whether clients of the method send any number of requests instead of exactly one.
 bool IsClientStreaming(const std::string& service, const std::string& method) {
   const google::protobuf::MethodDescriptor* const found =
@@ -125,6 +137,9 @@ Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& r
   const server::Error refused =
       context_.interceptors->Check(call.context, CallKind::kUnary, served.on_learner);
   if (refused != server::Error::kOk) co_return refused;
+  if (MustBeRepeated(server(), full_name_, call.context)) {
+    co_return grpc::Status(grpc::UNAVAILABLE, kRepeatableError);
+  }
   const MethodMetrics& counts = MetricsOf(served.name, &unary_metrics_[method]);
   const TimePoint began = counts.Begin();
   counts.OnReceived(call.request.size());

@@ -25,7 +25,7 @@ Error LeaseCalls::NotLeader() const {
 // ---- Forwarding to the leader -------------------------------------------------------------------
 
 void LeaseCalls::Retry(ClientRequest request) {
-  if (deps_.delayed->closed()) return ResumeOne(request.waiter, Error::kStopped);
+  if (HasStopped()) return ResumeOne(request.waiter, Error::kStopped);
   if (deps_.clock->Now() + kForwardInterval >= request.deadline) {
     const bool leaderless = deps_.raft->leader() == raft::kNone;
     return ResumeOne(request.waiter, leaderless ? Error::kNoLeader : Error::kTimeout);
@@ -35,7 +35,7 @@ void LeaseCalls::Retry(ClientRequest request) {
 
 template <typename T, typename Send, typename Take>
 void LeaseCalls::Forward(ClientRequest request, Send send, Take take) {
-  if (deps_.delayed->closed()) return ResumeOne(request.waiter, Error::kStopped);
+  if (HasStopped()) return ResumeOne(request.waiter, Error::kStopped);
   const std::optional<MemberInfo> leader = deps_.membership->Find(deps_.raft->leader());
   if (!leader) return Retry(std::move(request));
   const Duration timeout = request.deadline - deps_.clock->Now();
@@ -44,7 +44,7 @@ void LeaseCalls::Forward(ClientRequest request, Send send, Take take) {
     std::optional<ClientRequest> waiting = Untrack(attempt);
     if (!waiting) return;
     const bool gone = response.error == Error::kLeaseNotFound;
-    if (response.error != Error::kOk && !gone) return Retry(*std::move(waiting));
+    if ((response.error != Error::kOk && !gone) || IsRemoved()) return Retry(*std::move(waiting));
     if (!gone) take(response.value);
     ResumeOne(waiting->waiter, Error::kOk);
   });
@@ -168,6 +168,7 @@ void LeaseCalls::StartRenewal(const Renewal& renewal) {
 }
 
 void LeaseCalls::Finish(const Renewal& renewal, Error error, int64_t ttl_seconds) {
+  if (IsRemoved()) return ResumeOne(renewal.waiter, Error::kStopped);
   if (renewal.may_retry && IsLeadershipError(error)) {
     return Retry(RenewRequest(renewal.id, renewal.deadline, renewal.waiter));
   }
@@ -279,6 +280,7 @@ void LeaseCalls::FindLease(const Lookup& lookup) {
 }
 
 void LeaseCalls::Finish(const Lookup& lookup, Error error) {
+  if (IsRemoved()) return ResumeOne(lookup.waiter, Error::kStopped);
   if (!lookup.retry_until || !IsLeadershipError(error)) return ResumeOne(lookup.waiter, error);
   Retry(TimeToLiveRequest(lookup.id, lookup.with_keys, *lookup.retry_until, lookup.waiter));
 }

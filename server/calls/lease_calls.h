@@ -106,6 +106,9 @@ class LeaseCalls {
 
   bool ServesLocally() const { return deps_.raft->is_leader() || deps_.peers == nullptr; }
   bool ApplyIsBehind() const { return deps_.apply->applied() < deps_.raft->committed(); }
+  // A removed member confirms nothing, because its leader may be a former member too.
+  bool IsRemoved() const { return deps_.raft->facts().removed; }
+  bool HasStopped() const { return deps_.delayed->closed() || IsRemoved(); }
   Error NotLeader() const;
   ClientRequest RenewRequest(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter);
   ClientRequest TimeToLiveRequest(LeaseId id, bool with_keys, TimePoint deadline,

@@ -216,9 +216,11 @@ void MemberCalls::PassOnPromotion(const MemberChange& change, ProposalWaiter* wa
   if (ProposalGate* const gate = deps_.extensions->gate()) {
     gate->OnForward(ToConfChange(change), waiter->caller.get());
   }
-  const auto finish = [waiter](const auto& response) {
-    // A leader that stopped or lost the connection may already have proposed the change.
-    const bool unknown = response.error == Error::kNoLeader || response.error == Error::kStopped;
+  const auto finish = [this, waiter](const auto& response) {
+    // A leader that stopped or lost the connection may already have proposed the change. The leader
+    // of a removed member may be a former member too.
+    const bool unknown = response.error == Error::kNoLeader || response.error == Error::kStopped ||
+                         deps_.raft->facts().removed;
     ResumeOne(waiter, unknown ? Error::kTimeout : response.error);
   };
   deps_.peers->PromoteMember(leader->peer_urls, change.id, change.token, finish);
@@ -277,7 +279,10 @@ void MemberCalls::Propose(const MemberChange& change, TimePoint deadline, Propos
   }
   deadline = std::min(deadline, deps_.clock->Now() + deps_.config->request_timeout());
   const std::shared_ptr<const Caller> caller = waiter->caller;  // The waiter may be gone after Add.
-  if (!deps_.wait_list->Add(proposal.id(), deadline, waiter)) {
+  const WaitList::OwnRemoval own_removal{change.kind == MemberChange::Kind::kRemove &&
+                                         change.id == deps_.membership->self()};
+  if (!deps_.wait_list->Add(proposal.id(), deadline, waiter, Error::kOk, Operation::kOther,
+                            own_removal)) {
     return ResumeOne(waiter, Error::kStopped);
   }
   ProposalGate* const gate = deps_.extensions->gate();

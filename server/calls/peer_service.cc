@@ -187,7 +187,12 @@ void PeerService::Stop() {
 
 // ---- Outbound -----------------------------------------------------------------------------------
 
+bool PeerService::IsMuted() const {
+  return removed_.load() && !deps_.membership->IsRemoved(deps_.membership->self());
+}
+
 void PeerService::Send(std::vector<raft::Message> messages) {
+  if (IsMuted()) return;
   std::vector<raft::Message> plain;
   plain.reserve(messages.size());
   for (raft::Message& message : messages) {
@@ -338,7 +343,10 @@ void PeerService::OnProcessEnded(MemberId id) {
   });
 }
 
-void PeerService::OnRemovedFromCluster() { NoteRemoval(); }
+void PeerService::OnRemovedFromCluster() {
+  deps_.on_removal_reported();
+  NoteRemoval();
+}
 
 void PeerService::OnDuplicateMember(MemberId id, const std::string& detail) {
   deps_.conditions->Raise({.type = ConditionType::kDuplicateMember,

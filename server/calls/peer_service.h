@@ -67,6 +67,8 @@ class PeerService final : public peer::Handler {
     std::vector<MemberInfo> remotes;  // Peers to add besides the known members.
     // Called once when this member is permanently removed. The member exits a second later.
     std::function<void()> on_removed;
+    // Called whenever a peer reports the removal, and before `on_removed`.
+    std::function<void()> on_removal_reported;
     std::function<peer::Report()> report;
     std::function<std::string()> compaction_schedule;
     // Called when a snapshot from the leader is refused because it does not fit on the disk.
@@ -85,6 +87,10 @@ class PeerService final : public peer::Handler {
   void Start();
   void Stop();
 
+  // Returns true while this member knows of its removal only from a peer. After a forced recovery,
+  // the former members may still have a quorum among themselves, so it then sends no Raft message.
+  // A removal in its own log is an ordinary one, whose commit the others may have to learn from it.
+  bool IsMuted() const;
   void Send(std::vector<raft::Message> messages);
   // Updates the transport after `change` has been applied.
   void OnConfChange(const raftpb::ConfChange& change);

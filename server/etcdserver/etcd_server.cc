@@ -385,6 +385,7 @@ void EtcdServer::TransferLeadership() {
              {"local-member-id", self}, {"current-leader-member-id", current});
     return;
   }
+  if (peers_.IsMuted()) return;
   if (threads_.empty()) return;  // Without threads, waiting would block the stages.
   const std::optional<MemberId> target = FindSuccessor();
   Error error = target ? Error::kOk : Error::kUnhealthy;

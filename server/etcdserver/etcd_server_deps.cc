@@ -157,6 +157,9 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
           .delayed = &delayed_,
           .remotes = std::move(remotes),
           .on_removed = [this] { OnRemoved(); },
+          // The pending writes may still take effect, so their error must leave the outcome open.
+          .on_removal_reported =
+              [this] { wait_list_.Close(Error::kTimeout, WaitList::OwnRemoval::kYes); },
           .report = [this] { return OwnReport(); },
           .compaction_schedule = [this] { return schedule_ == nullptr ? "" : schedule_->Report(); },
           .on_snapshot_lacks_space = [this] { wal_purger_.OnSnapshotLacksSpace(); }};

@@ -159,8 +159,11 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
   return installed;
 }
 
-// Exits after a grace period, so that peers can learn that the change was applied here.
+// Exits after a grace period, so that peers can learn that the change was applied here. The
+// writes that were applied together with the removal are still confirmed.
 void EtcdServer::OnRemoved() {
+  raft_.SetRemoved();
+  read_index_.Close(Error::kStopped);
   LOG_WARN("server error", {"error", "the member has been permanently removed from the cluster"});
   LOG_WARN("data-dir used by this member must be removed",
            {"advice",

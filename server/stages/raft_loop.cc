@@ -179,13 +179,14 @@ OwnFacts RaftLoop::facts() const {
   OwnFacts facts = facts_.load();
   facts.knows_leader = leader() != raft::kNone || transferred_.load();
   facts.fenced = fenced();
+  facts.removed = removed_.load();
   facts.disk_full = output_.disk_full();
   return facts;
 }
 
 std::optional<Index> RaftLoop::sole_voter_read_point() const {
   const uint64_t point = read_point_.load(std::memory_order_acquire);
-  return point == 0 ? std::nullopt : std::optional(Index(point));
+  return point == 0 || removed_.load() ? std::nullopt : std::optional(Index(point));
 }
 
 // ---- The loop -----------------------------------------------------------------------------------
@@ -281,7 +282,7 @@ void RaftLoop::UpdateFacts() {
   now.space_low = output_.space_low();
   now = apply_stall_.Tick(node_, now, output_.voter_serves);
   const auto abandons_writes = [](const OwnFacts& facts) {
-    return facts.others_serve && WaitRefusal(facts) != Error::kOk;
+    return facts.others_serve && !facts.removed && WaitRefusal(facts) != Error::kOk;
   };
   const OwnFacts before = facts_.exchange(now);
   // The other members may have applied these writes, so the error must leave the outcome open.

@@ -128,6 +128,8 @@ class RaftLoop : public Stage {
   void OnSnapshotSent(MemberId to, bool ok);
   // Takes this member out of every quorum, or lets it return; see RaftFence.
   void SetFenced(bool fenced);
+  // Sets OwnFacts::removed, permanently.
+  void SetRemoved() { removed_.store(true); }
   // Signals that the ReadIndexQueue has new reads.
   void WakeForReads();
   // Reports completed WAL writes. The calling thread must be allowed to block, because it may apply
@@ -150,7 +152,7 @@ class RaftLoop : public Stage {
   MemberId leader() const { return MemberId(leader_.load(std::memory_order_acquire)); }
   bool is_leader() const { return leader() == id_; }
   bool fenced() const { return fence_.raised(); }
-  // The leader, the fence and a full disk are current, and the other facts are up to one tick old.
+  // The leader, the fence, a removal and a full disk are current. The rest is up to one tick old.
   OwnFacts facts() const;
   Index committed() const { return Index(committed_.load(std::memory_order_acquire)); }
   // Returns the first entry that may still be sent to a follower. Earlier ones may be purged.
@@ -232,6 +234,7 @@ class RaftLoop : public Stage {
   BoundedQueue<Event> inbox_;
   std::atomic<int64_t> received_bytes_{0};  // Size of the peer messages in `inbox_`.
   RaftFence fence_;
+  std::atomic<bool> removed_{false};
 
   // Accessed only by the loop.
   TimePoint next_tick_;

@@ -18,7 +18,7 @@ void WaitList::Insert(uint64_t id, const Entry& entry) {
 }
 
 bool WaitList::Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter, Error error_override,
-                   Operation operation) {
+                   Operation operation, OwnRemoval own_removal) {
   const TimePoint now = clock_.Now();
   absl::MutexLock lock(&mutex_);
   if (closed_) return false;
@@ -27,6 +27,7 @@ bool WaitList::Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter, Erro
               .deadline = deadline,
               .error_override = error_override,
               .operation = operation,
+              .own_removal = own_removal,
               .since = now});
   return true;
 }
@@ -196,23 +197,25 @@ void WaitList::Reopen() {
   closed_ = false;
 }
 
-void WaitList::Close(Error error) {
+void WaitList::Close(Error error, OwnRemoval keep) {
   {
     absl::MutexLock lock(&mutex_);
     closed_ = true;
   }
-  FailAll(error);
+  FailAll(error, keep);
 }
 
-void WaitList::FailAll(Error error) {
+void WaitList::FailAll(Error error, OwnRemoval keep) {
   std::vector<Waiter*> done;
   {
     absl::MutexLock lock(&mutex_);
-    for (auto& [id, entry] : entries_) {
+    std::erase_if(entries_, [&](const auto& item) {
+      const Entry& entry = item.second;
+      if (keep == OwnRemoval::kYes && entry.own_removal == OwnRemoval::kYes) return false;
       entry.waiter->error = error;
       done.push_back(entry.waiter);
-    }
-    entries_.clear();
+      return true;
+    });
   }
   ResumeAll(done);
 }

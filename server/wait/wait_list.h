@@ -3,8 +3,8 @@
 //
 // A request is added before its proposal is queued. Exactly one of these removes it: Complete (its
 // entry was applied), Expire (its deadline passed), Fail (its proposal could not enter the Raft
-// log), Abandon (the client cancelled), or FailAll and Close (the disk is full or the server
-// stops). All except Abandon resume the waiter.
+// log), Abandon (the client cancelled), or FailAll and Close (the disk is full, or the member was
+// removed or stops). All except Abandon resume the waiter.
 //
 // Several requests may share an ID. Writes rejected for lack of space all wait for the NOSPACE
 // alarm that they triggered, and then receive their original error, whatever the alarm's outcome.
@@ -62,12 +62,15 @@ class WaitList {
   // Returns the timeline that the stages fill in, or null if tracing is disabled.
   LogTimeline* timeline() const { return timeline_.get(); }
 
+  // Whether a request removes this member, or whether FailAll and Close keep such requests.
+  enum class OwnRemoval : bool { kNo, kYes };
+
   // Registers `waiter` under `id`. If `error_override` is not kOk, the waiter receives it instead
   // of the entry's result. `operation` labels the latency metric. Returns false and does nothing
   // after Close.
   [[nodiscard]] bool Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter,
-                         Error error_override = Error::kOk,
-                         Operation operation = Operation::kOther);
+                         Error error_override = Error::kOk, Operation operation = Operation::kOther,
+                         OwnRemoval own_removal = OwnRemoval::kNo);
   // Returns true if a waiter or a receipt is registered for `id`.
   bool Contains(uint64_t id) const;
 
@@ -86,9 +89,9 @@ class WaitList {
   // Returns true if `waiter` was removed and will not be resumed.
   bool Abandon(ProposalWaiter* waiter);
   // Fails all current waiters with `error`.
-  void FailAll(Error error);
+  void FailAll(Error error, OwnRemoval keep = OwnRemoval::kNo);
   // Like FailAll, and also rejects new waiters.
-  void Close(Error error);
+  void Close(Error error, OwnRemoval keep = OwnRemoval::kNo);
   // Accepts waiters again after Close.
   void Reopen();
 
@@ -100,6 +103,7 @@ class WaitList {
     TimePoint deadline;
     Error error_override;
     Operation operation;
+    OwnRemoval own_removal;
     TimePoint since;  // When it was added.
   };
   using Entries = std::unordered_multimap<uint64_t, Entry>;

@@ -3,14 +3,19 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <deque>
+
 #include "tests/server/cluster_harness.h"
 #include "tests/server/torn_wal.h"
 
 namespace kvorum::server {
 namespace {
 
+using ::testing::Each;
+using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::MatchesRegex;
+using ::testing::Ne;
 using Kind = MemberChange::Kind;
 
 // ---- Membership changes ----
@@ -219,7 +224,7 @@ TEST_F(RemovalTest, RemovedLeaderRejectsAPromotionUntilItExits) {
   };
   ASSERT_EQ(Remove(leader_, leader_), Error::kOk);
   EXPECT_EQ(cluster_.Change(leader_, {.kind = Kind::kPromote, .id = ids_[a_], .peer_urls = {}}),
-            Error::kNoLeader);
+            Error::kStopped);
   ExpectEnd(leader_);
 }
 
@@ -283,7 +288,136 @@ TEST_F(RemovalTest, RequestsToARemovedMemberFail) {
   cluster_.network.Heal(ids_[a_]);
   ExpectEnd(a_);
   ASSERT_TRUE(put->done());
-  EXPECT_EQ(put->error, Error::kStopped);
+  EXPECT_EQ(put->error, Error::kTimeout);
+}
+
+TEST_F(RemovalTest, WritesBeforeTheRemovalSucceedAndLaterOnesAreRefused) {
+  const auto before = cluster_.StartPut(a_, "a", "1");
+  ASSERT_EQ(Remove(a_, a_), Error::kOk);
+  ASSERT_TRUE(before->done());
+  EXPECT_EQ(before->error, Error::kOk);
+  EXPECT_EQ(cluster_.at(a_).SheddingReason(), Error::kStopped);
+  EXPECT_TRUE(cluster_.at(a_).has_leader()) << "clientv3 would not resume its watches";
+  EXPECT_EQ(cluster_.Put(a_, "a", "2"), Error::kStopped);
+  EXPECT_FALSE(cluster_.nodes[a_]->ended);
+}
+
+TEST_F(RemovalTest, OwnRemovalIsConfirmedIfAReportOvertakesItsApply) {
+  cluster_.StallDisk(a_);
+  TestCall removal;
+  cluster_.at(a_).ChangeMember({.kind = Kind::kRemove, .id = ids_[a_]}, TimePoint::max(), &removal);
+  ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.at(leader_).member_count() == 2; }));
+  cluster_.network.ReportRemoved(ids_[a_]);
+  EXPECT_FALSE(removal.done());
+  cluster_.RepairDisk(a_);
+  ASSERT_TRUE(cluster_.StepUntil([&] { return removal.done(); }));
+  EXPECT_EQ(removal.error, Error::kOk);
+}
+
+// The last voter needs the leader's vote until it learns of the commit.
+TEST_F(RemovalTest, ALeaderStillAnnouncesTheCommitOfItsOwnRemoval) {
+  ASSERT_EQ(Remove(leader_, b_), Error::kOk);
+  ExpectEnd(b_);
+  const Index before = cluster_.at(leader_).raft_node().last_index();
+  cluster_.network.lose = [before](const raft::Message& message) {
+    return message.type == raft::MessageType::kTimeoutNow || message.commit > before;
+  };
+  ASSERT_EQ(Remove(leader_, leader_), Error::kOk);
+  ASSERT_EQ(cluster_.at(a_).member_count(), 2u);
+  cluster_.network.ReportRemoved(ids_[leader_]);
+  cluster_.network.lose = [](const raft::Message&) { return false; };
+  ExpectEnd(leader_);
+  EXPECT_EQ(cluster_.at(a_).member_count(), 1u);
+}
+
+// ---- Former members after a forced recovery ----
+
+// Two members still form a quorum. The parameter is true if the leader learns of its removal, and
+// false if the follower does.
+class FormerMemberTest : public ::testing::TestWithParam<bool> {
+ protected:
+  static constexpr LeaseId kLease{7};
+  struct Requests {
+    std::unique_ptr<TestCall> put;
+    TestWait read;
+    TestRenew renewal;
+    TestTimeToLive lookup;
+
+    std::vector<Error> errors() const {
+      return {put->error, read.error, renewal.error, lookup.error};
+    }
+    bool done() const { return put->done() && read.done() && renewal.done() && lookup.done(); }
+  };
+
+  void SetUp() override {
+    cluster_.OpenAndWaitReady();
+    told_ = cluster_.leader();
+    untold_ = (told_ + 1) % 3;
+    cluster_.Crash((told_ + 2) % 3);
+    if (!GetParam()) std::swap(told_, untold_);
+    auto grant = std::make_unique<etcdserverpb::InternalRaftRequest>();
+    grant->mutable_lease_grant()->set_id(kLease.value());
+    grant->mutable_lease_grant()->set_ttl(60);
+    TestCall call;
+    cluster_.at(told_).Propose(std::move(grant), TimePoint::max(), &call);
+    ASSERT_TRUE(cluster_.StepUntil([&] { return call.done(); }));
+    // After this, the leader renews leases without a further round.
+    ASSERT_THAT(Await(Start(untold_)), Each(Error::kOk));
+  }
+  Requests& Start(size_t i) {
+    Requests& requests = requests_.emplace_back();
+    requests.put = cluster_.StartPut(i, "a", "1");
+    cluster_.at(i).ReadIndex(TimePoint::max(), &requests.read);
+    cluster_.at(i).LeaseRenew(kLease, TimePoint::max(), &requests.renewal);
+    cluster_.at(i).LeaseTimeToLive(kLease, false, TimePoint::max(), &requests.lookup);
+    return requests;
+  }
+  std::vector<Error> Await(const Requests& requests) {
+    EXPECT_TRUE(cluster_.StepUntil([&] { return requests.done(); }));
+    return requests.errors();
+  }
+  void Tell() { cluster_.network.ReportRemoved(cluster_.IdOf(told_)); }
+
+  std::deque<Requests> requests_;  // They must outlive the cluster.
+  ClusterHarness cluster_{3};
+  size_t told_ = 0;
+  size_t untold_ = 0;
+};
+
+TEST_P(FormerMemberTest, RefusesNewRequests) {
+  Tell();
+  EXPECT_THAT(Await(Start(told_)), Each(Error::kStopped));
+}
+
+TEST_P(FormerMemberTest, ConfirmsNoRequestInFlight) {
+  const Requests& requests = Start(told_);
+  const Error renewal = requests.renewal.done() ? Error::kOk : Error::kStopped;
+  Tell();
+  EXPECT_THAT(Await(requests),
+              ElementsAre(Error::kTimeout, Error::kStopped, renewal, Error::kStopped));
+}
+
+TEST_P(FormerMemberTest, DoesNotHelpTheOtherToConfirmRequests) {
+  Tell();
+  // A leader renews leases for a part of an election timeout after its last confirmed round.
+  if (!GetParam()) cluster_.StepFor(std::chrono::milliseconds(800));
+  const Revision before = cluster_.at(untold_).revision();
+  EXPECT_THAT(Await(Start(untold_)), Each(Ne(Error::kOk)));
+  EXPECT_EQ(cluster_.at(untold_).revision(), before);
+}
+
+INSTANTIATE_TEST_SUITE_P(LeaderOrFollower, FormerMemberTest, ::testing::Bool());
+
+// Its learner may have been recovered.
+TEST(FormerVoterTest, TheOnlyVoterConfirmsNothing) {
+  ClusterHarness cluster(1);
+  cluster.OpenAndWaitReady();
+  ASSERT_TRUE(cluster.at(0).ReadIndexNow());
+  const auto put = cluster.StartPut(0, "a", "1");
+  cluster.network.ReportRemoved(cluster.IdOf(0));
+  EXPECT_FALSE(cluster.at(0).ReadIndexNow());
+  ASSERT_TRUE(cluster.StepUntil([&] { return put->done(); }));
+  EXPECT_EQ(put->error, Error::kTimeout);
 }
 
 // ---- Adding and updating ----

@@ -58,6 +58,7 @@ TEST(OwnFactsTest, TableOfCapabilities) {
       {"fenced and left behind",
        {.fenced = true, .blocked = true, .others_serve = true},
        kOk, kOk, kStopped, kStopped, true, true},
+      {"removed", {.removed = true}, kStopped, kStopped, kStopped, kStopped, true, true},
       {"a lag without a known cause",
        {.blocked = true, .others_serve = true},
        kOk, kOk, kOk, kTimeoutWaitAppliedIndex, true, true},
@@ -97,6 +98,7 @@ TEST(OwnFactsTest, ReportsOnlyItsOwnFaults) {
   EXPECT_EQ(ReportedFault({.disk_full = true}, {.ready = true}), "disk_full");
   EXPECT_EQ(ReportedFault({.space_low = true}, {.ready = true}), "disk_full");
   EXPECT_EQ(ReportedFault({.fenced = true}, {.ready = true}), "not_ready");
+  EXPECT_EQ(ReportedFault({.removed = true}, {.ready = true}), "not_ready");
   EXPECT_EQ(ReportedFault({}, {.ready = false}), "not_ready");
 }
 

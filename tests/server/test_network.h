@@ -48,6 +48,8 @@ class TestNetwork {
   std::function<bool(const raft::Message&)> lose = [](const raft::Message&) { return false; };
   // Notifies member `at` that the process of member `ended` has exited.
   void ReportEnded(MemberId at, MemberId ended) { links_.at(at)->handler_->OnProcessEnded(ended); }
+  // Notifies member `at` that a peer has reported its removal.
+  void ReportRemoved(MemberId at) { links_.at(at)->handler_->OnRemovedFromCluster(); }
   void Cut(MemberId id) { cut_.insert(id); }
   void Heal(MemberId id) {
     cut_.erase(id);
