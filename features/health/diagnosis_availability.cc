@@ -189,6 +189,13 @@ Finding Unstarted(const Member& member) {
                            member.is_learner ? "." : ", and already counts towards the quorum."));
 }
 
+// REQUIRES: `findings` has those of DiagnoseConditions.
+bool HasLinkDown(const Member& member, const Findings& findings) {
+  return std::ranges::any_of(findings, [&](const Finding& finding) {
+    return finding.code == "link-down" && std::ranges::count(finding.members, member.id) > 0;
+  });
+}
+
 // REQUIRES: the member has responded, and the cluster has a quorum.
 void DiagnoseProgress(const ClusterView& view, const Member& member, Findings* findings) {
   const std::string subject = StrCat("Member ", NameOf(member));
@@ -218,6 +225,7 @@ void DiagnoseProgress(const ClusterView& view, const Member& member, Findings* f
       finding.remedy += " If it joined by itself, it is promoted automatically.";
     }
     if (state.auto_join) finding.remedy += " A fault or a nearly full disk postpones that.";
+    if (HasLinkDown(member, *findings)) finding.remedy = "Do not promote it until its links work.";
     findings->push_back(finding);
   }
 }

@@ -170,6 +170,15 @@ Error MemberCalls::MayPromote(const raft::NodeStatus& status, MemberId id) const
     return Error::kLearnerNotReady;
   }
   if (!deps_.config->strict_reconfig_check) return Error::kOk;
+  // It receives entries on connections that it opens. As the leader, it would get no keepalives.
+  const PeerFacts facts = deps_.peer_view->WithProgress(deps_.raft->node())[id];
+  if (facts.is_learner && UnfitToVote(facts, ElectionTimeout()) == Unfit::kLinkDown) {
+    LOG_WARN(
+        "rejecting promote learner: the leader cannot connect to its peer URLs",
+        {"learner-member-id", HexId(id)},
+        {"advice", "check that it runs, and the network, DNS and TLS between the two members"});
+    return Error::kLearnerNotReady;
+  }
   const Error error = CheckPromote(View());
   if (error != Error::kOk) {
     LOG_WARN("rejecting member promote request; not enough healthy members",

@@ -63,6 +63,9 @@ std::string Explain(Unfit reason, const PeerFacts& peer) {
       [[fallthrough]];
     case Unfit::kFaulty:
       return peer.corrupt ? "has a CORRUPT alarm" : "reports the fault " + peer.report->fault;
+    case Unfit::kLinkDown:
+      if (peer.responded) return "cannot be reached at its peer URLs";
+      [[fallthrough]];
     case Unfit::kSilent:
       return "does not respond to the leader";
   }
@@ -87,6 +90,7 @@ Unfit UnfitToLead(const PeerFacts& voter, const PeerMap& voters, Duration timeou
 }
 
 Unfit UnfitToVote(const PeerFacts& learner, Duration timeout) {
+  if (learner.link_down) return Unfit::kLinkDown;
   const Unfit unfit = UnfitForAnyRole(learner, timeout);
   return unfit == Unfit::kNo && learner.report->nearly_full ? Unfit::kNearlyFull : unfit;
 }

@@ -37,6 +37,8 @@ struct PeerFacts {
   Index match;
   Duration log_lag{0};
   bool corrupt = false;  // It has a CORRUPT alarm, which is replicated and so needs no report.
+  // ConditionType::kPeerUnreachable is raised for it, and it is still not connected.
+  bool link_down = false;
 
   // These must be fresh for every use, so only the result of PeerView::Refresh has them.
   std::optional<std::string> version;
@@ -59,7 +61,17 @@ PeerMap VotersAmong(PeerMap peers);
 bool ServesBeyond(const PeerFacts& peer, Index applied, Duration timeout);
 
 // The reasons to withhold a role from a peer, from the least to the most serious.
-enum class Unfit { kNo, kUnknown, kFewerLinks, kStarved, kNearlyFull, kLagging, kFaulty, kSilent };
+enum class Unfit {
+  kNo,
+  kUnknown,
+  kFewerLinks,
+  kStarved,
+  kNearlyFull,
+  kLagging,
+  kFaulty,
+  kSilent,
+  kLinkDown
+};
 // Returns the rest of a sentence about the peer, or an empty string for kNo.
 std::string Explain(Unfit reason, const PeerFacts& peer);
 
@@ -67,6 +79,7 @@ std::string Explain(Unfit reason, const PeerFacts& peer);
 enum class Reach { kSameVoters, kQuorum };
 Unfit UnfitToLead(const PeerFacts& voter, const PeerMap& voters, Duration timeout,
                   Reach reach = Reach::kSameVoters);
+// An operator's promotion is refused only for kLinkDown, and an automatic one for any reason.
 Unfit UnfitToVote(const PeerFacts& learner, Duration timeout);
 
 // Returns the voters that are best suited to follow this leader, and equally so. In order of

@@ -70,7 +70,12 @@ PeerMap PeerView::Current() {
 
 PeerMap PeerView::WithProgress(const raft::RawNode& node) {
   PeerMap peers = Current();
-  for (auto& [id, facts] : peers) facts.corrupt = deps_.is_corrupt(id);
+  for (auto& [id, facts] : peers) {
+    facts.corrupt = deps_.is_corrupt(id);
+    // The condition is raised before a new member starts, and outlasts that until the next sample.
+    facts.link_down =
+        !facts.connected() && deps_.conditions->Has(ConditionType::kPeerUnreachable, HexId(id));
+  }
   const TimePoint now = deps_.clock->Now();
   absl::MutexLock lock(&mutex_);
   for (const auto& [id, progress] : node.GetStatus().progress) {

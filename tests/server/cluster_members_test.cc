@@ -466,6 +466,42 @@ TEST_F(AddingTest, RejectsAThirdUnstartedMember) {
   EXPECT_EQ(cluster_.Put(0, "a", "1"), Error::kOk);
 }
 
+// A learner has caught up, and the leader has raised the condition for its link.
+class LinkDownTest : public ::testing::Test {
+ protected:
+  static constexpr MemberId kLearner{0x1001};
+
+  void Open(bool strict) {
+    cluster_.Configure([strict](Config* config) { config->strict_reconfig_check = strict; });
+    cluster_.OpenAndWaitReady();
+    const std::string url = ClusterHarness::UrlOf(1);
+    ASSERT_EQ(cluster_.Change(0, {.kind = Kind::kAddLearner, .id = kLearner, .peer_urls = {url}}),
+              Error::kOk);
+    cluster_.AddNode("m0=" + ClusterHarness::UrlOf(0) + ",m1=" + url, "existing");
+    ASSERT_OK(cluster_.Open(1));
+    ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+    cluster_.at(0).host().conditions.Raise(
+        {.type = ConditionType::kPeerUnreachable, .subject = HexId(kLearner)});
+  }
+  Error Promote() { return cluster_.Change(0, {.kind = Kind::kPromote, .id = kLearner}); }
+
+  ClusterHarness cluster_{1};
+};
+
+TEST_F(LinkDownTest, PromotionIsRefusedUntilTheLearnerIsConnected) {
+  Open(/*strict=*/true);
+  cluster_.network.Cut(kLearner);
+  ASSERT_EQ(Promote(), Error::kLearnerNotReady);
+  cluster_.network.Heal(kLearner);
+  EXPECT_EQ(Promote(), Error::kOk) << "it must not wait for the condition to end";
+}
+
+TEST_F(LinkDownTest, PromotionIsAcceptedWithoutTheStrictCheck) {
+  Open(/*strict=*/false);
+  cluster_.network.Cut(kLearner);
+  EXPECT_EQ(Promote(), Error::kOk);
+}
+
 // ---- A member that lost its data directory ----
 
 class WipedTest : public ::testing::Test {

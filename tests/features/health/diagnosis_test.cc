@@ -268,6 +268,17 @@ TEST_F(DiagnosisTest, LearnerNeedsNoAttention) {
   EXPECT_EQ(Codes(), "members-unknown! learner");
 }
 
+TEST_F(DiagnosisTest, PromotionIsNotAdvisedWhileALinkOfTheLearnerIsDown) {
+  view_ = HealthyView(4);
+  view_.members[3].is_learner = true;
+  state(0).conditions = {{.type = "peer_unreachable", .members = {MemberId(0xa2)}}};
+  ASSERT_EQ(Codes(), "link-down! learner");
+  EXPECT_THAT(findings_[1].remedy, HasSubstr("`etcdctl member promote a4`"));
+  state(0).conditions[0].members = {MemberId(0xa4)};
+  ASSERT_EQ(Codes(), "link-down! learner");
+  EXPECT_EQ(findings_[1].remedy, "Do not promote it until its links work.");
+}
+
 TEST_F(DiagnosisTest, EndpointsOutsideTheCluster) {
   view_.outsiders = {{.endpoint = "a:1", .cluster = view_.id, .id = MemberId(9)},
                      {.endpoint = "b:1", .cluster = ClusterId(0xc2), .id = MemberId(0xa1)}};
