@@ -59,6 +59,7 @@ kvorum_library(kvorum_server
     bootstrap/forced_snapshot.cc
     bootstrap/has_member.cc
     bootstrap/incomplete_backend.cc
+    bootstrap/join_advice.cc
     bootstrap/member_directories.cc
     bootstrap/member_history.cc
     bootstrap/nearby_data.cc

@@ -10,6 +10,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/cluster_exists.h"
+#include "server/bootstrap/join_advice.h"
 #include "server/membership/etcd_releases.h"
 #include "server/membership/initial_cluster.h"
 #include "server/version.h"
@@ -210,11 +211,31 @@ Status CheckPeerReleases(const ClusterPlan& plan, const Config& config, Peers& p
   return cluster_versions.empty() ? Incompatible("") : absl::OkStatus();
 }
 
+// Returns `error`, followed by the way to join a cluster that has the members `existing`.
+Status WithJoinAdvice(const Status& error, const Config& config, const InitialCluster& listed,
+                      const std::vector<MemberInfo>& existing, const PlanDeps& deps) {
+  const std::string advice = JoinAdvice(config, listed, existing, deps);
+  return {error.code(), StrCat(ToStd(error.message()), "; ", advice)};
+}
+
+// Returns the error for an --initial-cluster that is invalid or lacks this member.
+Status ExplainUnlisted(const Status& error, const Config& config, const PlanDeps& deps) {
+  const StatusOr<InitialCluster> listed = ParseInitialCluster(config.initial_cluster);
+  if (!listed.ok() || deps.peers == nullptr) return error;
+  for (const auto& [name, urls] : *listed) {
+    const StatusOr<Peers::Cluster> found =
+        deps.peers->QueryMembers(urls, kBootstrapTimeout, Peers::Silence::kExpected);
+    if (found.ok()) return WithJoinAdvice(error, config, *listed, found->members, deps);
+  }
+  return error;
+}
+
 StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanDeps& deps) {
-  ASSIGN_OR_RETURN(const InitialCluster cluster, ParseWithSelf(config));
+  const StatusOr<InitialCluster> cluster = ParseWithSelf(config);
+  if (!cluster.ok()) return ExplainUnlisted(cluster.status(), config, deps);
   ClusterPlan plan;
   plan.joins = true;
-  ASSIGN_OR_RETURN(plan.members, MembersOf(cluster, config.initial_cluster_token));
+  ASSIGN_OR_RETURN(plan.members, MembersOf(*cluster, config.initial_cluster_token));
   const Urls urls = UrlsOfOthers(plan.members, config.name);
   StatusOr<Peers::Cluster> existing =
       absl::UnavailableError("--initial-cluster lists no other member");
@@ -226,8 +247,11 @@ StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanDeps& deps) {
         "cannot fetch cluster info from peer urls: could not retrieve cluster information from the "
         "given URLs");
   }
-  RETURN_IF_ERROR(AssignExistingIds(existing->members, deps, &plan.members),
-                  "error validating peerURLs");
+  if (const Status paired = AssignExistingIds(existing->members, deps, &plan.members);
+      !paired.ok()) {
+    return WithJoinAdvice(WithContext(paired, "error validating peerURLs"), config, *cluster,
+                          existing->members, deps);
+  }
   plan.cluster = existing->id;
   for (const MemberInfo& member : plan.members) {
     if (member.name == config.name) plan.self = member.id;

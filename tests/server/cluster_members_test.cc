@@ -466,6 +466,58 @@ TEST_F(AddingTest, RejectsAThirdUnstartedMember) {
   EXPECT_EQ(cluster_.Put(0, "a", "1"), Error::kOk);
 }
 
+// The fourth member joins with a list that does not match the cluster.
+class JoinAdviceTest : public AddingTest {
+ protected:
+  static std::string Entry(size_t i) {
+    return ClusterHarness::NameOf(i) + "=" + ClusterHarness::UrlOf(i);
+  }
+  std::string Refusal(const std::string& list) {
+    if (cluster_.nodes.size() == 3) cluster_.AddNode(list, "existing");
+    config().initial_cluster = list;
+    return std::string(cluster_.Open(3).message());
+  }
+  void ExpectStartWithTheListIn(const std::string& error) {
+    const std::string flag = "--initial-cluster=";
+    ASSERT_THAT(error, HasSubstr(flag));
+    config().initial_cluster = error.substr(error.rfind(flag) + flag.size());
+    ASSERT_OK(cluster_.Open(3));
+    ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+    EXPECT_EQ(cluster_.IdOf(3), kNew);
+  }
+  Config& config() { return cluster_.nodes[3]->config; }
+};
+
+TEST_F(JoinAdviceTest, EveryMismatchGivesTheListAlsoWithOtherUnstartedMembers) {
+  ASSERT_EQ(Change(Kind::kAdd, MemberId(0x1002), ClusterHarness::UrlOf(8)), Error::kOk);
+  ASSERT_EQ(Change(Kind::kAddLearner, kNew, ClusterHarness::UrlOf(3)), Error::kOk);
+  const std::string founders = Entry(0) + "," + Entry(1) + "," + Entry(2);
+  const std::string advice =
+      "; start this member with --initial-cluster=1002=" + ClusterHarness::UrlOf(8) + "," +
+      founders + "," + Entry(3);
+  EXPECT_EQ(Refusal(founders),
+            "couldn't find local name \"m3\" in the initial cluster configuration" + advice);
+  const std::string unmatched = Refusal(founders + "," + Entry(8) + ",m3=http://10.0.0.4:1");
+  EXPECT_THAT(unmatched, ::testing::StartsWith("error validating peerURLs: PeerURLs: no match"));
+  EXPECT_THAT(unmatched, ::testing::EndsWith(advice));
+  // The default of the advertised URLs does not identify the member.
+  config().initial_advertise_peer_urls = {"http://localhost:2380"};
+  const std::string unequal = Refusal(Entry(0) + "," + Entry(3));
+  EXPECT_EQ(unequal, "error validating peerURLs: member count is unequal" + advice);
+  ExpectStartWithTheListIn(unequal);
+}
+
+TEST_F(JoinAdviceTest, ReplacesNamesThatTheListCannotHold) {
+  for (const size_t i : {0, 1, 2}) {
+    cluster_.Stop(i);
+    cluster_.nodes[i]->config.name = i == 0 ? "a,b=$(c)" : "m3";
+  }
+  cluster_.OpenAndWaitReady();
+  cluster_.StepFor(2 * kHealthInterval);
+  ASSERT_EQ(Change(Kind::kAddLearner, kNew, ClusterHarness::UrlOf(3)), Error::kOk);
+  ExpectStartWithTheListIn(Refusal(Entry(1) + "," + Entry(3)));
+}
+
 // A learner has caught up, and the leader has raised the condition for its link.
 class LinkDownTest : public ::testing::Test {
  protected:
