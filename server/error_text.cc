@@ -51,6 +51,7 @@ std::string_view TextOf(Error error) {
     case Error::kLeaderChanged:
       return "etcdserver: leader changed";
     case Error::kStopped:
+    case Error::kRemoved:
       return "etcdserver: server stopped";
     case Error::kTimeout:
       return "etcdserver: request timed out";

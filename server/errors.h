@@ -70,6 +70,7 @@ enum class Error {
   kLeaderChanged,
   kNotCapable,
   kStopped,
+  kRemoved,  // Why a removed member sheds its clients. It has the status of kStopped.
   kTimeout,
   kTimeoutDueToLeaderFail,
   kTimeoutDueToConnectionLost,

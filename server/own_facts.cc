@@ -43,7 +43,7 @@ bool RefusesDiskReads(const OwnFacts& facts) { return IsStalled(facts) && facts.
 
 // A removed member does not report kNoLeader, after which clientv3 would not resume its watches.
 Error SheddingReason(const OwnFacts& facts) {
-  if (facts.removed) return Error::kStopped;
+  if (facts.removed) return Error::kRemoved;
   if (!facts.others_serve) return Error::kOk;
   if (const Error refusal = WaitRefusal(facts); refusal != Error::kOk) return refusal;
   if (facts.fenced) return Error::kStopped;

@@ -302,8 +302,8 @@ class Server {
   virtual size_t member_count() const = 0;
   // Proposes the change and completes `waiter`, with an empty response, when this member has
   // applied it. Fails with kMemberNotFound, kMemberNotEnoughStarted, kMemberOnLoopback, kUnhealthy,
-  // kMemberExists, kTooManyLearners, kMemberNotLearner, kLearnerNotReady, kPeerUrlExists, kTimeout*
-  // or kStopped.
+  // kMemberUrlOutdated, kMemberExists, kTooManyLearners, kMemberNotLearner, kLearnerNotReady,
+  // kPeerUrlExists, kTimeout* or kStopped.
   virtual void ChangeMember(const MemberChange& change, TimePoint deadline,
                             ProposalWaiter* waiter) = 0;
   virtual std::vector<etcdserverpb::AlarmMember> Alarms() = 0;

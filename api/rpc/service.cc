@@ -23,11 +23,11 @@ constexpr char kRepeatableError[] = "there is no connection available";
 
 // Returns true if the RPC should get kRepeatableError, because the retry after RpcDeflector may
 // reach the same member. The error hides its cause, so it suits only a removed member, which is
-// about to exit. A fenced member sheds its clients with the same error, but has no leader.
+// about to exit.
 bool MustBeRepeated(const server::Server& server, const std::string& service,
                     const CallContext& context) {
-  return server.SheddingReason() == server::Error::kStopped && server.has_leader() &&
-         IsGoClient(context) && (service == "etcdserverpb.KV" || service == "etcdserverpb.Lease");
+  return server.SheddingReason() == server::Error::kRemoved && IsGoClient(context) &&
+         (service == "etcdserverpb.KV" || service == "etcdserverpb.Lease");
 }
 
 // Returns whether clients of the method send any number of requests instead of exactly one.

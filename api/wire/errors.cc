@@ -148,6 +148,7 @@ ErrorEntry DescribeError(server::Error error) {
     case Error::kNotCapable:
       return {StatusCode::FAILED_PRECONDITION, "etcdserver: not capable"};
     case Error::kStopped:
+    case Error::kRemoved:
       return {StatusCode::UNAVAILABLE, "etcdserver: server stopped"};
     case Error::kTimeout:
       return {StatusCode::UNAVAILABLE, "etcdserver: request timed out"};

@@ -296,7 +296,7 @@ TEST_F(RemovalTest, WritesBeforeTheRemovalSucceedAndLaterOnesAreRefused) {
   ASSERT_EQ(Remove(a_, a_), Error::kOk);
   ASSERT_TRUE(before->done());
   EXPECT_EQ(before->error, Error::kOk);
-  EXPECT_EQ(cluster_.at(a_).SheddingReason(), Error::kStopped);
+  EXPECT_EQ(cluster_.at(a_).SheddingReason(), Error::kRemoved);
   EXPECT_TRUE(cluster_.at(a_).has_leader()) << "clientv3 would not resume its watches";
   EXPECT_EQ(cluster_.Put(a_, "a", "2"), Error::kStopped);
   EXPECT_FALSE(cluster_.nodes[a_]->ended);

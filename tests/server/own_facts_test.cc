@@ -58,7 +58,7 @@ TEST(OwnFactsTest, TableOfCapabilities) {
       {"fenced and left behind",
        {.fenced = true, .blocked = true, .others_serve = true},
        kOk, kOk, kStopped, kStopped, true, true},
-      {"removed", {.removed = true}, kStopped, kStopped, kStopped, kStopped, true, true},
+      {"removed", {.removed = true}, kStopped, kStopped, kStopped, kRemoved, true, true},
       {"a lag without a known cause",
        {.blocked = true, .others_serve = true},
        kOk, kOk, kOk, kTimeoutWaitAppliedIndex, true, true},
