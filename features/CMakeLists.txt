@@ -87,6 +87,7 @@ kvorum_library(kvorum_features
     lease_keys/lease_keys_service.cc
     traffic/history.cc
     traffic/traffic_service.cc
+    recovery/advice.cc
     recovery/comparison.cc
     recovery/new_address.cc
     recovery/quorum_recovery.cc

@@ -94,6 +94,7 @@ kvorum_library(kvorum_server
     corruption/value_scanner.cc
     data_file.cc
     datadir/local_request.cc
+    datadir/recovery_evidence.cc
     datadir/state_file.cc
     etcdserver/backend_catch_up.cc
     etcdserver/etcd_server.cc

@@ -18,6 +18,7 @@ kvorum_library(kvorum_startup COLD
     release_pages.cc
     restart.cc
     signals.cc
+    survivor_backup.cc
     upgrade_guard.cc
   DEPS kvorum_backup_restore kvorum_features kvorum_flags kvorum_server_discovery)
 kvorum_library(kvorum_thread_limit SOURCES thread_limit.cc DEPS kvorum_base)

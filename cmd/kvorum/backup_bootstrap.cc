@@ -198,12 +198,12 @@ std::unique_ptr<join::BackupSource> BackupBootstrap::ForCommand(
   return source;
 }
 
-StatusOr<std::string> BackupBootstrap::DescribeTimelines() {
+StatusOr<std::map<std::string, std::string>> BackupBootstrap::DescribeTimelines() {
   backup::ObjectStore& store = *target_.store;
   ASSIGN_OR_RETURN(const auto timelines, backup::ListTimelines(store));
-  std::string text = StrCat("Timelines in the backup: ", timelines.size());
+  std::map<std::string, std::string> texts;
   for (const std::string& timeline : timelines) {
-    StrAppend(&text, "\n  ", timeline);
+    std::string& text = texts[timeline] = timeline;
     ASSIGN_OR_RETURN(const auto newest,
                      backup::ListNewestSegments(store, timeline, Index(0), /*limit=*/1));
     for (const backup::SegmentName& end : newest) {
@@ -211,7 +211,7 @@ StatusOr<std::string> BackupBootstrap::DescribeTimelines() {
                 ", revision ", end.revision.value());
     }
   }
-  return text;
+  return texts;
 }
 
 }  // namespace kvorum

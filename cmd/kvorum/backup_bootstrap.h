@@ -3,6 +3,7 @@
 // target, for a member that is about to found a cluster.
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -32,7 +33,8 @@ class BackupBootstrap final : public join::BackupSource {
   StatusOr<join::RestoredFile> Restore(const std::string& dir,
                                        const OnProgress& on_progress) override;
   std::unique_ptr<BackupSource> ForCommand(const server::LocalCommand& command) const override;
-  StatusOr<std::string> DescribeTimelines() override;
+  StatusOr<std::map<std::string, std::string>> DescribeTimelines() override;
+  std::string timeline() const override { return timeline_; }
 
  private:
   const backup::Options::Bootstrap options_;

@@ -9,6 +9,7 @@
 #include "cmd/kvorum/check_config.h"
 #include "cmd/kvorum/init_daemon.h"
 #include "cmd/kvorum/recovery_inbox.h"
+#include "cmd/kvorum/survivor_backup.h"
 #include "cmd/kvorum/upgrade_guard.h"
 #include "features/activity/activity_service.h"
 #include "features/audit/attach.h"
@@ -73,7 +74,10 @@ bool IsFinalRemoval(const Status& status) { return join::IsRemovalByOperator(sta
 
 Features::Features(const flags::Outcome& flags, server::peer::Transport* peers,
                    health::CertificateSource certificates)
-    : flags_(flags), certificates_(std::move(certificates)), relay_(peers), recovery_(peers) {
+    : flags_(flags),
+      certificates_(std::move(certificates)),
+      relay_(peers),
+      recovery_(peers, NewBackupWitness(flags)) {
   if (flags.join.enabled) join_port_.emplace(peers);
 }
 

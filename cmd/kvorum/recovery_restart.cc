@@ -5,6 +5,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "base/threads/notification.h"
+#include "features/recovery/advice.h"
 
 namespace kvorum {
 namespace {
@@ -34,8 +35,12 @@ void RecoveryRestart::OnReady(server::Server& member) {
   if (probes != nullptr) AwaitAcceptedProbes();
   probes.reset();
   if (!confirmed) return;
-  confirmed->request->Say(StrCat("The member serves alone, at revision ", member.revision().value(),
-                                 ". Add members with empty data directories."));
+  confirmed->request->Say(
+      StrCat("The member serves alone, at revision ", member.revision().value(), "."));
+  for (const server::MemberInfo& self : member.Members()) {
+    if (self.id != member.member_id()) continue;
+    confirmed->request->Say(recovery::HowToRegrow(member.config(), self, confirmed->members));
+  }
   std::exchange(confirmed, {})->request->Finish(absl::OkStatus());
 }
 

@@ -3,6 +3,7 @@
 // cmd/kvorum/backup_bootstrap.h implements it. Its methods block on the network.
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,8 +41,10 @@ class BackupSource {
   // Returns a source that restores what the flags of `kvorumutl recover-from-backup` select. It
   // never chooses an empty start.
   virtual std::unique_ptr<BackupSource> ForCommand(const server::LocalCommand& command) const = 0;
-  // Returns a text for the operator, which changes whenever a timeline begins or grows.
-  virtual StatusOr<std::string> DescribeTimelines() = 0;
+  // Returns a text for the operator about each timeline, which changes whenever that grows.
+  virtual StatusOr<std::map<std::string, std::string>> DescribeTimelines() = 0;
+  // Returns the timeline of the point that ChoosePoint has returned last.
+  virtual std::string timeline() const = 0;
 };
 
 }  // namespace kvorum::join

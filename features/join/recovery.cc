@@ -1,6 +1,9 @@
 #include "features/join/recovery.h"
 
+#include <vector>
+
 #include "base/strings.h"
+#include "server/datadir/recovery_evidence.h"
 
 namespace kvorum::join {
 namespace {
@@ -21,6 +24,12 @@ Status CheckPeerAllowsRecovery(const std::string& url, const State& peer) {
   return absl::OkStatus();
 }
 
+std::string TimelinesText(const std::map<std::string, std::string>& timelines) {
+  std::string text = StrCat("Timelines in the backup: ", timelines.size());
+  for (const auto& [name, description] : timelines) StrAppend(&text, "\n  ", description);
+  return text;
+}
+
 }  // namespace
 
 StatusOr<Recovery::Action> Recovery::Next(const Responses& peers, bool is_listed,
@@ -36,18 +45,31 @@ StatusOr<Recovery::Action> Recovery::Next(const Responses& peers, bool is_listed
     }
   }
   const TimePoint now = clock.Now();
-  ASSIGN_OR_RETURN(const std::string timelines, backup_->DescribeTimelines());
+  ASSIGN_OR_RETURN(const auto timelines, backup_->DescribeTimelines());
   if (point_.empty()) {
     timelines_ = timelines;
     quiet_until_ = clock.Now() + kQuietTime;
-    request_->Say(timelines);
+    request_->Say(TimelinesText(timelines));
     ASSIGN_OR_RETURN(point_, backup_->ChoosePoint());
-  } else if (timelines != timelines_) {
-    request_->Say(timelines);
-    return absl::FailedPreconditionError(
-        "the backup is still being written, so a cluster is running. Let this host reach that "
-        "cluster, or stop it");
   }
+  server::RecoveryEvidence evidence;
+  for (const auto& [url, response] : peers) {
+    if (!response.ok()) evidence.unreached[url] = response.status();
+  }
+  std::vector<std::string> others_growing;
+  for (const auto& [name, description] : timelines) {
+    const auto before = timelines_.find(name);
+    if (before != timelines_.end() && before->second == description) continue;
+    // A timeline that begins now may be that of a rival recovery.
+    if (before == timelines_.end() || name == backup_->timeline()) {
+      evidence.latest.uploads[description] = MemberId(0);
+    } else {
+      others_growing.push_back(name);
+    }
+  }
+  const auto losses = server::WeighEvidence(evidence, request_->command());
+  if (!losses.ok() && timelines != timelines_) request_->Say(TimelinesText(timelines));
+  RETURN_IF_ERROR(losses.status());
 
   const size_t confirmed = reported_.size();
   const auto report = [this](const std::string& risk, std::string_view detail = "") {
@@ -57,6 +79,10 @@ StatusOr<Recovery::Action> Recovery::Next(const Responses& peers, bool is_listed
   for (const auto& [url, response] : peers) {
     if (!response.ok())
       report(StrCat("Not reached: ", url, ": "), ToStd(response.status().message()));
+  }
+  for (const std::string& loss : *losses) report(loss);
+  for (const std::string& name : others_growing) {
+    report(StrCat("Warning: a running cluster writes to the other timeline ", name, "."));
   }
   if (!is_listed) {
     report(

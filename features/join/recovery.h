@@ -3,6 +3,7 @@
 // found a cluster alone, from the backup and despite --cluster-exists. Joiner carries that out.
 // docs/design/auto-join.md explains why two runs exclude each other.
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -17,7 +18,7 @@ namespace kvorum::join {
 
 class Recovery {
  public:
-  // The backup must stay unchanged for this long. A busy cluster uploads every second.
+  // The timeline must stay unchanged for this long. A busy cluster uploads every second.
   static constexpr Duration kQuietTime = std::chrono::seconds(10);
 
   enum class Action { kSurvey, kRestore, kWait, kFound };
@@ -39,7 +40,8 @@ class Recovery {
   std::shared_ptr<server::LocalRequest> request_;
   std::unique_ptr<BackupSource> backup_;
   std::string point_;
-  std::string timelines_;  // The first result of BackupSource::DescribeTimelines.
+  // The first result of BackupSource::DescribeTimelines.
+  std::map<std::string, std::string> timelines_;
   TimePoint quiet_until_;
   std::set<std::string> reported_;  // The risks that the operator has seen.
 };

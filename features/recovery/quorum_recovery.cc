@@ -2,6 +2,7 @@
 
 #include <absl/synchronization/mutex.h>
 
+#include <algorithm>
 #include <future>
 #include <utility>
 
@@ -9,11 +10,14 @@
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "base/threads/notification.h"
+#include "features/recovery/advice.h"
 #include "features/recovery/new_address.h"
+#include "net/tls/session/certificate_failure.h"
 #include "raft/log.h"
 #include "server/bootstrap/forced_snapshot.h"
 #include "server/bootstrap/replicated_state.h"
 #include "server/etcdserver/backend_catch_up.h"
+#include "server/stages/apply_stage.h"
 #include "server/stages/raft_loop.h"
 
 namespace kvorum::recovery {
@@ -22,6 +26,9 @@ namespace {
 constexpr char kPositionPath[] = "/kvorum/position";
 // A leader notices a lost quorum within two election timeouts, and its followers one later.
 constexpr int kComparisonAttempts = 5;
+// A leader uploads each write within a second, and retries within three. Earlier writes of a hidden
+// majority make the backup newer, so a longer observation would find little more.
+constexpr Duration kObservationTime = std::chrono::seconds(3);
 
 Position WithRaftState(Position position, const server::RaftLoop& loop) {
   position.last = loop.node().log().LastEntryId();
@@ -31,10 +38,9 @@ Position WithRaftState(Position position, const server::RaftLoop& loop) {
 }
 
 // Returns the members that the uncommitted entries add, as learners. They may be running.
-std::vector<server::MemberInfo> PendingMembers(const raft::RawNode& node) {
+std::vector<server::MemberInfo> PendingMembers(const std::vector<LogEntry>& uncommitted) {
   std::vector<server::MemberInfo> members;
-  const auto entries = node.log().Entries(node.committed() + 1, raft::Config::kNoLimit);
-  for (const LogEntry& entry : entries.value_or(std::vector<LogEntry>())) {
+  for (const LogEntry& entry : uncommitted) {
     raftpb::ConfChange change;
     if (entry.type != EntryType::kConfChange || !ParseMessage(entry.data.view(), &change)) continue;
     const StatusOr<server::ConfChangeContext> context = server::ContextOf(change);
@@ -42,6 +48,35 @@ std::vector<server::MemberInfo> PendingMembers(const raft::RawNode& node) {
     members.emplace_back(context->member).is_learner = true;
   }
   return members;
+}
+
+// Adds the result of ListBackup to the evidence. A target that has failed is not listed again.
+void AwaitListing(std::future<StatusOr<server::BackupListing>> pending, ConfirmedRecovery* run) {
+  if (!pending.valid()) return;
+  const StatusOr<server::BackupListing> listing = pending.get();
+  const bool is_first = run->query->timeline.empty();
+  if (!listing.ok()) {
+    run->request->Say(StrCat("Backup:       NOT COMPARED",
+                             is_first ? ": " : " again: ", listing.status().message()));
+    run->query.reset();
+    return;
+  }
+  run->evidence.latest = *listing;
+  if (!is_first) return;
+  run->evidence.first = *listing;
+  run->query->timeline = listing->timeline;
+  run->request->Say("Backup:       " + listing->description);
+}
+
+// Returns the refusal, or prints what the operator gives up and has not seen yet.
+Status WeighAndReport(ConfirmedRecovery* run) {
+  ASSIGN_OR_RETURN(const auto losses,
+                   server::WeighEvidence(run->evidence, run->request->command()));
+  for (const std::string& loss : losses) {
+    if (std::ranges::count(run->losses, loss) == 0) run->request->Say(loss);
+  }
+  run->losses = losses;
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -70,8 +105,8 @@ struct QuorumRecovery::Route {
   std::shared_ptr<http::IoLoop> accept_loop ABSL_GUARDED_BY(mutex);
 };
 
-QuorumRecovery::QuorumRecovery(server::peer::Transport* peers)
-    : peers_(*peers), route_(std::make_shared<Route>()) {
+QuorumRecovery::QuorumRecovery(server::peer::Transport* peers, BackupWitness backup)
+    : peers_(*peers), backup_(std::move(backup)), route_(std::make_shared<Route>()) {
   peers->Mount(kPositionPath, std::bind_front(&Route::Handle, route_));
 }
 
@@ -84,18 +119,21 @@ void QuorumRecovery::Attach(const server::ExtensionHost& host) {
   route_->accept_loop = accept_loop;
 }
 
-StatusOr<Comparison> QuorumRecovery::ReadLocalState() {
+StatusOr<Comparison> QuorumRecovery::ReadLocalState(server::SurvivorLog* log) {
   if (host_->raft.fenced()) {
     return absl::FailedPreconditionError(
         "this member has lost a directory. Keep it running, and see docs/lost-directory.md");
   }
   Position own{.cluster = host_->server.cluster_id(), .id = host_->server.member_id()};
-  std::vector<server::MemberInfo> pending;
+  std::vector<LogEntry> uncommitted;
   bool settled = false;
   Notification done;
   const auto read = [&](raft::RawNode& node) {
     own = WithRaftState(own, host_->raft);
-    pending = PendingMembers(node);
+    *log = {.committed = node.committed()};
+    uncommitted = node.log()
+                      .Entries(node.committed() + 1, raft::Config::kNoLimit)
+                      .value_or(std::vector<LogEntry>());
     settled = node.stable_index() == node.last_index() && node.applied() == node.committed();
     done.Notify();
   };
@@ -106,8 +144,12 @@ StatusOr<Comparison> QuorumRecovery::ReadLocalState() {
         "this member has yet to write or apply some entries. Keep it running, check that its disks "
         "work and have space, and repeat the command");
   }
+  for (const LogEntry& entry : uncommitted) {
+    log->uncommitted.push_back(backup_.request_id ? backup_.request_id(entry) : 0);
+  }
   auto known = host_->state.membership().Table().members;
-  for (const server::MemberInfo& member : pending) known.emplace(member.id, member);
+  for (const server::MemberInfo& member : PendingMembers(uncommitted))
+    known.emplace(member.id, member);
   // A running member whose addition this one has missed keeps dialing it.
   for (const auto& [id, urls] : peers_.RemoteUrls()) {
     if (host_->state.membership().IsRemoved(id)) continue;
@@ -143,25 +185,38 @@ StatusOr<Position> QuorumRecovery::Query(const std::string& url, ClusterId clust
   return absl::NotFoundError("a member of another cluster has its URL");
 }
 
-Status QuorumRecovery::Compare(const server::Config& config, Comparison* members) {
+Status QuorumRecovery::Compare(const server::Config& config, ConfirmedRecovery* run) {
+  Comparison* const members = &run->members;
+  server::RecoveryEvidence& evidence = run->evidence;
   const auto attempt = [&]() -> Status {
     if (host_) {
-      ASSIGN_OR_RETURN(*members, ReadLocalState());
+      ASSIGN_OR_RETURN(*members, ReadLocalState(&evidence.survivor.emplace()));
     }
     const Position own = *members->front().position;
     const auto query = [&](ComparedMember* member) {
+      Status rejected;
       for (const std::string& url : member->info.peer_urls) {
         StatusOr<Position>& found = member->position =
             Query(url, own.cluster, config.request_timeout());
         if (found.ok() && found->id == own.id)
           found = absl::NotFoundError("this member has its URL");
         if (found.ok() || absl::IsUnimplemented(found.status())) return;
+        if (tls::IsCertificateFailure(found.status())) rejected = found.status();
       }
+      if (!rejected.ok()) member->position = rejected;
     };
     std::vector<std::future<void>> queries;
     for (size_t i = 1; i < members->size(); ++i)
       queries.push_back(std::async(query, &(*members)[i]));
     for (const std::future<void>& one : queries) one.wait();
+    evidence.unreached.clear();
+    for (const ComparedMember& member : *members) {
+      if (member.position.ok()) {
+        evidence.compared.insert(member.info.id);
+      } else {
+        evidence.unreached[member.Name()] = member.position.status();
+      }
+    }
     return Judge(*members);
   };
   for (int attempts = 1;; ++attempts) {
@@ -171,61 +226,94 @@ Status QuorumRecovery::Compare(const server::Config& config, Comparison* members
   }
 }
 
-Status QuorumRecovery::CompareAgain(const server::Config& config, const Comparison& confirmed) {
-  Comparison now = confirmed;
-  RETURN_IF_ERROR(Compare(config, &now));
-  return CheckStillConfirmed(confirmed, now);
+std::future<StatusOr<server::BackupListing>> QuorumRecovery::ListBackup(
+    const ConfirmedRecovery& run, TimePoint when) const {
+  if (!run.query) return {};
+  return std::async(std::launch::async, [this, when, query = *run.query] {
+    Notification().WaitUntil(when);
+    return backup_.list(query);
+  });
 }
 
-StatusOr<Comparison> QuorumRecovery::Discuss(server::LocalRequest& request) {
+Status QuorumRecovery::CompareAgain(const server::Config& config, TimePoint observe_until,
+                                    ConfirmedRecovery* run) {
+  const Comparison confirmed = run->members;
+  auto listing = ListBackup(*run, observe_until);
+  RETURN_IF_ERROR(Compare(config, run));
+  RETURN_IF_ERROR(CheckStillConfirmed(confirmed, run->members));
+  AwaitListing(std::move(listing), run);
+  return WeighAndReport(run);
+}
+
+Status QuorumRecovery::Discuss(ConfirmedRecovery* run) {
+  server::LocalRequest& request = *run->request;
   if (request.command().name != "recover-quorum") {
     return absl::FailedPreconditionError(
         "this host runs a member with data. If its cluster has lost the quorum, use `kvorumutl "
         "recover-quorum`");
   }
   const server::Config& config = host_->server.config();
-  Comparison members;
-  const Status verdict = Compare(config, &members);
-  for (const ComparedMember& member : members) {
-    request.Say((&member == members.data() ? "This member:  " : "Other member: ") +
+  const uint64_t bump = request.command().Number("bump-revision");
+  if (backup_.list) {
+    run->query = {.applied = host_->apply.applied(), .revision = host_->server.revision()};
+    for (const auto& member : host_->server.Members()) run->query->members.insert(member.id);
+  }
+  auto listing = ListBackup(*run, TimePoint());
+  const Status verdict = Compare(config, run);
+  for (const ComparedMember& member : run->members) {
+    request.Say((&member == run->members.data() ? "This member:  " : "Other member: ") +
                 member.Describe());
   }
   RETURN_IF_ERROR(verdict);
+  AwaitListing(std::move(listing), run);
+  const TimePoint observe_until = SystemClock().Now() + kObservationTime;
+  if (run->query) {
+    run->evidence.how_to_restore =
+        HowToRestore(config, run->members.front().info, backup_, run->query->timeline, bump);
+  }
+  if (!WeighAndReport(run).ok()) {
+    // The remedy depends on whether the other members are running.
+    AwaitListing(ListBackup(*run, observe_until), run);
+    RETURN_IF_ERROR(WeighAndReport(run));
+  }
   const Revision revision = host_->server.revision();
   const auto check_local = [&] {
     return server::CheckForcedSnapshot(*host_->deps.env, server::DataPaths::Of(config), revision,
-                                       request.command().Number("bump-revision"));
+                                       bump);
   };
   RETURN_IF_ERROR(check_local());
-  new_peer_urls_ = AnnounceNewPeerUrls(peers_, config, members.front().info.peer_urls, request);
+  run->peer_urls =
+      AnnounceNewPeerUrls(peers_, config, run->members.front().info.peer_urls, request);
   request.Say(
       StrCat("\nThis member will continue alone, and all others will be removed.\n",
              "Acknowledged writes after revision ", revision.value(),
              " may be LOST. If this member has crashed since\n",
              "it last had a quorum, they can include writes that it acknowledged itself.\n"));
   RETURN_IF_ERROR(request.Confirm("Are the members that were not compared permanently gone?"));
-  route_->Publish(*members.front().position, /*recovering=*/true);
-  Status still = CompareAgain(config, members);
+  const Position own = *run->members.front().position;
+  const size_t accepted = run->losses.size();
+  route_->Publish(own, /*recovering=*/true);
+  Status still = CompareAgain(config, observe_until, run);
+  if (still.ok() && run->losses.size() > accepted) still = request.Confirm("Give that up too?");
   still.Update(check_local());
-  if (still.ok()) return members;
-  route_->Publish(*members.front().position, /*recovering=*/false);
+  if (!still.ok()) route_->Publish(own, /*recovering=*/false);
   return still;
 }
 
 std::optional<ConfirmedRecovery> QuorumRecovery::Confirm(
     const std::shared_ptr<server::LocalRequest>& request) {
-  StatusOr<Comparison> members = Discuss(*request);
-  if (!members.ok()) {
-    LOG_WARN("refused a recovery", {"error", members.status()});
-    request->Finish(members.status());
+  ConfirmedRecovery run{.request = request};
+  if (const Status refusal = Discuss(&run); !refusal.ok()) {
+    LOG_WARN("refused a recovery", {"error", refusal});
+    request->Finish(refusal);
     return std::nullopt;
   }
   std::vector<std::string> lines;
-  for (const ComparedMember& member : *members) lines.push_back(member.Describe());
-  LOG_WARN("an operator has confirmed a recovery from quorum loss", {"members", lines});
+  for (const ComparedMember& member : run.members) lines.push_back(member.Describe());
+  LOG_WARN("an operator has confirmed a recovery from quorum loss", {"members", lines},
+           {"given-up", run.losses});
   request->Say("Restarting the member. The recovery continues if this command is interrupted.");
-  return ConfirmedRecovery{
-      .request = request, .members = *std::move(members), .peer_urls = new_peer_urls_};
+  return run;
 }
 
 // The peer port was closed during the restart. It now shows the claim until the member runs, and
@@ -239,7 +327,8 @@ Status QuorumRecovery::Execute(const ConfirmedRecovery& confirmed, const server:
     exchange->Respond(http::TextReply(503, "this member is restarting"));
   });
   const auto last_checks = [&]() -> Status {
-    RETURN_IF_ERROR(CompareAgain(config, confirmed.members));
+    ConfirmedRecovery run = confirmed;
+    RETURN_IF_ERROR(CompareAgain(config, TimePoint(), &run));
     return before_commit();
   };
   const server::ForcedSnapshotOptions options{

@@ -6,11 +6,13 @@
 // reports the member's position.
 
 #include <functional>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "features/recovery/backup_witness.h"
 #include "features/recovery/comparison.h"
 #include "server/datadir/local_request.h"
 #include "server/extension/host.h"
@@ -21,13 +23,16 @@ namespace kvorum::recovery {
 struct ConfirmedRecovery {
   std::shared_ptr<server::LocalRequest> request;
   Comparison members;
+  server::RecoveryEvidence evidence;
+  std::optional<BackupQuery> query;    // Empty unless the backup is being compared.
+  std::vector<std::string> losses;     // The lines that the operator has seen.
   std::vector<std::string> peer_urls;  // Empty unless the recorded ones are outdated.
 };
 
 class QuorumRecovery {
  public:
   // Mounts the route. `peers` must outlive this object, and must not serve yet.
-  explicit QuorumRecovery(server::peer::Transport* peers);
+  QuorumRecovery(server::peer::Transport* peers, BackupWitness backup);
 
   // Call it immediately before the member starts.
   void Attach(const server::ExtensionHost& host);
@@ -42,18 +47,24 @@ class QuorumRecovery {
  private:
   struct Route;
 
-  StatusOr<Comparison> Discuss(server::LocalRequest& request);
+  // Fills in `run`, which has only its request.
+  Status Discuss(ConfirmedRecovery* run);
   // Returns the members, with the position of only the local one.
-  StatusOr<Comparison> ReadLocalState();
+  StatusOr<Comparison> ReadLocalState(server::SurvivorLog* log);
   StatusOr<Position> Query(const std::string& url, ClusterId cluster, Duration timeout);
-  // Updates the positions, and returns the verdict.
-  Status Compare(const server::Config& config, Comparison* members);
-  Status CompareAgain(const server::Config& config, const Comparison& confirmed);
+  // Updates the positions and the evidence from them, and returns the verdict of Judge.
+  Status Compare(const server::Config& config, ConfirmedRecovery* run);
+  // Repeats all comparisons, and that of the backup no earlier than `observe_until`.
+  Status CompareAgain(const server::Config& config, TimePoint observe_until,
+                      ConfirmedRecovery* run);
+  // Lists the backup at the given time, if it is being compared.
+  std::future<StatusOr<server::BackupListing>> ListBackup(const ConfirmedRecovery& run,
+                                                          TimePoint when) const;
 
   server::peer::Transport& peers_;
+  const BackupWitness backup_;
   const std::shared_ptr<Route> route_;
   std::optional<server::ExtensionHost> host_;
-  std::vector<std::string> new_peer_urls_;  // As the last Discuss has announced them.
 };
 
 }  // namespace kvorum::recovery

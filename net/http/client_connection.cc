@@ -17,6 +17,7 @@
 #include "net/http/message_stream.h"
 #include "net/http/proxy_selector.h"
 #include "net/http/socket.h"
+#include "net/tls/session/certificate_failure.h"
 
 namespace kvorum::http {
 
@@ -110,7 +111,10 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   Status Failed(error_code error) {
     if (error && closed_) error = asio::error::operation_aborted;
     if (error) Close();
-    return http_.StatusOf(error);
+    Status status = http_.StatusOf(error);
+    const tls::Session* const session = absl::IsUnavailable(status) ? http_.session() : nullptr;
+    if (session == nullptr || !tls::FailedOnCertificate(*session)) return status;
+    return tls::AsCertificateFailure(std::move(status));
   }
 
   void Dial(const Url& url, Duration timeout) {
@@ -260,7 +264,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     StatusOr<std::unique_ptr<tls::Session>> session = NewSession();
     if (!session.ok()) {
       Close();
-      std::exchange(done_, nullptr)(session.status());
+      std::exchange(done_, nullptr)(tls::AsCertificateFailure(session.status()));
       return;
     }
     http_.Handshake(std::move(*session), options_.handshake_timeout,

@@ -170,6 +170,9 @@ kvorum_test(server_io_error_sweep_test PROGRAM server_fault_tests SLOW
   DEPS kvorum_server kvorum_testing
   TIMEOUT 2400
   LABELS unit crash)
+kvorum_test(recovery_evidence_test
+  SOURCES datadir/recovery_evidence_test.cc
+  DEPS kvorum_server)
 
 foreach(part auth discovery lease peer)
   add_subdirectory(${part})

@@ -8,6 +8,7 @@
 #include "base/url_credentials.h"
 #include "cmd/cli/confirm.h"
 #include "server/datadir/local_request.h"
+#include "server/datadir/recovery_evidence.h"
 
 namespace kvorum::utl {
 namespace {
@@ -25,7 +26,8 @@ cli::Ending RunInServer(const cli::Invocation& invocation, const cli::CommandCon
   server::LocalCommand command{.name = invocation.path.back()->name};
   for (const cli::FlagSpec& flag : invocation.path.back()->flags) {
     std::string& text = command.flags[flag.name] = flags.Text(flag.name);
-    // The server reads only decimal numbers.
+    // The server reads only decimal numbers, "true" and "false".
+    if (flag.kind == cli::FlagKind::kBool) text = flags.Bool(flag.name) ? "true" : "false";
     if (flag.kind == cli::FlagKind::kUint) text = std::to_string(flags.Uint(flag.name));
     if (flag.kind == cli::FlagKind::kInt) text = std::to_string(flags.Int(flag.name));
   }
@@ -68,6 +70,9 @@ cli::Command RecoveryCommand(const std::string& name, const std::string& summary
                    .initial = "0",
                    .help = "How much to increase the latest revision, as Kubernetes requires"});
   toggle("mark-compacted", "Compact at the bumped revision (required with --bump-revision)");
+  toggle(server::kDiscardFlag,
+         "Recover although the backup is newer or still being written, or a peer fails the TLS "
+         "handshake");
   toggle("yes", "Confirm that the unreachable members are gone; required without a terminal");
   return {.name = name,
           .use = name + " --data-dir DIR",

@@ -8,7 +8,7 @@
 
 namespace kvorum::utl {
 
-// Adds --data-dir, --yes, --bump-revision and --mark-compacted to `flags`.
+// Adds the flags that both commands have, such as --data-dir and --yes, to `flags`.
 cli::Command RecoveryCommand(const std::string& name, const std::string& summary,
                              std::vector<cli::FlagSpec> flags = {});
 

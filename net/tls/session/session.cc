@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "net/tls/go_errors.h"
+#include "net/tls/session/certificate_failure.h"
 #include "net/tls/session/session_impl.h"
 #include "net/tls/x509/names.h"
 
@@ -119,6 +120,7 @@ Progress SessionImpl::Handshake() {
 
 void SessionImpl::FinishHandshake() {
   phase_ = Phase::kOpen;
+  awaits_data_ = true;
   socket_.short_read = false;
   ciphers_offered_ = {};
   const unsigned char* name = nullptr;
@@ -144,6 +146,7 @@ Progress SessionImpl::Read(char* bytes, size_t size, size_t* n) {
     ClearErrorQueue();
     const int result = SSL_read(ssl_.get(), bytes + *n, Length(size - *n));
     if (result > 0) {
+      awaits_data_ = false;
       *n += static_cast<size_t>(result);
       continue;
     }
@@ -194,6 +197,34 @@ void SessionImpl::SendEnd() {
 
 std::string SessionImpl::TimeoutError() const {
   return SocketText("read", socket_.fd) + ": i/o timeout";
+}
+
+bool FailedOnCertificate(const Session& session) {
+  return static_cast<const SessionImpl&>(session).FailedOnCertificate();
+}
+
+bool SessionImpl::FailedOnCertificate() const {
+  if (material_->server || (phase_ != Phase::kFailed && !read_ended_)) return false;
+  // A client has no SSL object if its files are unusable, and only OnVerify sets its refusal.
+  if (ssl_ == nullptr || !refusal_.empty() || awaits_data_) return true;
+  switch (alert_received_.value_or(SSL_AD_CLOSE_NOTIFY)) {
+    case SSL_AD_BAD_CERTIFICATE:
+    case SSL_AD_UNSUPPORTED_CERTIFICATE:
+    case SSL_AD_CERTIFICATE_REVOKED:
+    case SSL_AD_CERTIFICATE_EXPIRED:
+    case SSL_AD_CERTIFICATE_UNKNOWN:
+    case SSL_AD_UNKNOWN_CA:
+    case SSL_AD_ACCESS_DENIED:
+    case SSL_AD_DECRYPT_ERROR:  // A signature is invalid.
+    case SSL_AD_CERTIFICATE_REQUIRED:
+      return true;
+    case SSL_AD_HANDSHAKE_FAILURE:
+      // TLS 1.2 reports a missing client certificate so. The parameters have been agreed on by the
+      // time that the server sends its own.
+      return SSL_get_peer_cert_chain(ssl_.get()) != nullptr;
+    default:
+      return false;
+  }
 }
 
 Progress SessionImpl::Outcome(int result) {

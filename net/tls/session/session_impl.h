@@ -38,6 +38,7 @@ class SessionImpl : public Session {
   std::string_view alpn() const override { return alpn_; }
   const PeerIdentity& peer() const override { return peer_; }
   std::string_view server_name() const override { return server_name_; }
+  bool FailedOnCertificate() const;  // See certificate_failure.h.
 
  private:
   friend struct SessionHooks;
@@ -73,7 +74,8 @@ class SessionImpl : public Session {
   SslPtr ssl_;
   Phase phase_ = Phase::kHandshake;
   bool read_ended_ = false;
-  bool drained_ = false;     // The last Read needed more data from the socket.
+  bool awaits_data_ = false;  // The handshake is complete, and no Read has returned data yet.
+  bool drained_ = false;      // The last Read needed more data from the socket.
   bool unreported_ = false;  // The last Read returned data, and has an end or error left to report.
   bool end_sent_ = false;
   std::optional<int> alert_sent_;

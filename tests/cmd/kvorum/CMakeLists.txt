@@ -1,5 +1,5 @@
 kvorum_test(backup_bootstrap_test
-  SOURCES backup_bootstrap_test.cc
+  SOURCES backup_bootstrap_test.cc survivor_backup_test.cc
   DEPS kvorum_startup)
 kvorum_test(auto_tls_test PROGRAM server_tests
   SOURCES

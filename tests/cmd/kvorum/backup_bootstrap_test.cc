@@ -143,10 +143,10 @@ TEST_F(BackupBootstrapTest, ACommandRefusesARevisionThatNoChainCanHave) {
 TEST_F(BackupBootstrapTest, TheDescriptionChangesWhenAnyTimelineBeginsOrGrows) {
   BackupBootstrap source({}, &target_, &PosixEnv(), &SystemClock());
   AddSegment(kOlder, 5, 9);
-  const std::string first = source.DescribeTimelines().value();
+  const auto first = source.DescribeTimelines().value();
   EXPECT_EQ(source.DescribeTimelines().value(), first);
   AddBase(kNewer, 4);
-  const std::string second = source.DescribeTimelines().value();
+  const auto second = source.DescribeTimelines().value();
   EXPECT_NE(second, first);
   AddSegment(kOlder, 10, 10);
   EXPECT_NE(source.DescribeTimelines().value(), second);

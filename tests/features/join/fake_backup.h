@@ -29,9 +29,16 @@ class FakeBackup final : public BackupSource {
   std::unique_ptr<BackupSource> ForCommand(const server::LocalCommand&) const override {
     return std::make_unique<FakeBackup>(*this);
   }
-  StatusOr<std::string> DescribeTimelines() override { return *timelines; }
+  StatusOr<std::map<std::string, std::string>> DescribeTimelines() override {
+    std::map<std::string, std::string> all = *other_timelines;
+    all[timeline()] = *timelines;
+    return all;
+  }
+  std::string timeline() const override { return "own"; }
 
   std::shared_ptr<std::string> timelines = std::make_shared<std::string>("one timeline");
+  std::shared_ptr<std::map<std::string, std::string>> other_timelines =
+      std::make_shared<std::map<std::string, std::string>>();
   std::vector<std::string> warnings;
   StatusOr<std::string> point = "point 1";
   std::function<void()> during_restore = [] {};

@@ -133,6 +133,36 @@ TEST_F(TotalLossTest, RefusesIfTheBackupGrowsSecondsAfterAQuickRestore) {
   ExpectRefusal(tool, "still being written");
 }
 
+TEST_F(TotalLossTest, RefusesATimelineThatBeginsButOnlyWarnsOfAnotherThatGrows) {
+  FakeBackup& backup = backups_.at(1);
+  backup.during_restore = [&] { (*backup.other_timelines)["other"] += "+"; };
+  ExpectRefusal(Recover(1), "still being written");
+  const auto tool = Recover(1);
+  tool->agreements = 2;
+  Complete(tool);
+  EXPECT_EQ(tool->result, "OK");
+  EXPECT_THAT(tool->output, HasSubstr("writes to the other timeline other"));
+}
+
+TEST_F(TotalLossTest, TheOverrideCoversAGrowingBackupButNoMemberWithData) {
+  const auto recover = [this] {
+    const auto tool = Recover(1);
+    tool->given.flags["discard-newer-data"] = "true";
+    tool->agreements = 2;
+    return tool;
+  };
+  running_[4] = {.has_token = false};
+  ExpectRefusal(recover(), "has data");
+  running_.erase(4);
+  StartFromTemplate();
+  backups_.at(1).during_restore = [this] { *backups_.at(1).timelines += "+"; };
+  const auto tool = recover();
+  Complete(tool);
+  EXPECT_EQ(tool->result, "OK");
+  EXPECT_EQ(tool->questions, 2);
+  EXPECT_THAT(tool->output, HasSubstr("GIVES UP all further writes"));
+}
+
 TEST_F(TotalLossTest, RefusesWithoutABackup) {
   backups_.at(1).point = absl::NotFoundError("no backup");
   ExpectRefusal(Recover(1), "no backup");

@@ -1,0 +1,118 @@
+#include "features/recovery/advice.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_replace.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <system_error>
+#include <vector>
+
+#include "base/go/escape_controls.h"
+#include "base/strings.h"
+#include "server/bootstrap/data_paths.h"
+
+namespace kvorum::recovery {
+namespace {
+
+// Quotes `text` for a shell if necessary. Names and URLs come from other hosts.
+std::string AsWord(const std::string& text) {
+  const auto is_plain = [](unsigned char c) {
+    return absl::ascii_isalnum(c) || std::string_view("%+,-./:=@_").find(c) != std::string::npos;
+  };
+  if (!text.empty() && std::ranges::all_of(text, is_plain)) return text;
+  return StrCat("'", absl::StrReplaceAll(EscapeControls(text), {{"'", "'\\''"}}), "'");
+}
+
+// The operator's working directory is not the server's.
+std::string AsPathWord(const std::string& path) {
+  std::error_code error;
+  std::string whole = std::filesystem::absolute(path, error);
+  while (whole.ends_with('/')) whole.pop_back();
+  return AsWord(error ? path : whole);
+}
+
+void AppendToClusterList(const std::string& name, const std::vector<std::string>& urls,
+                         std::string* list) {
+  for (const std::string& url : urls) StrAppend(list, list->empty() ? "" : ",", name, "=", url);
+}
+
+}  // namespace
+
+std::string HowToRestore(const server::Config& config, const server::MemberInfo& self,
+                         const BackupWitness& backup, const std::string& timeline,
+                         uint64_t bump_revision) {
+  // The data directory itself may be a mount point, so only its contents move.
+  const std::string data = AsPathWord(server::DataPaths::Of(config).data);
+  const std::string aside = StrCat(data, "/before-recovery-", timeline);
+  const std::string bump =
+      bump_revision == 0 ? "" : StrCat(" --bump-revision ", bump_revision, " --mark-compacted");
+  std::string move = StrCat("  mkdir ", aside, " &&\n  mv ", data, "/member ", aside, "/");
+  const std::string wal = config.wal_dir.empty() ? "" : AsPathWord(config.wal_dir);
+  if (!wal.empty()) {
+    StrAppend(&move, " &&\n  mkdir -p ", aside, "/member/wal &&\n  mv ", wal, "/*.wal ", aside,
+              "/member/wal/");
+  }
+  const std::string stop =
+      "If the other members are permanently gone, restore the backup instead. Stop this server and "
+      "all other survivors, and run this as the server's user";
+  if (config.external_bootstrap) {
+    return StrCat(stop, ":\n", move, "\nStart this server, and run:\n",
+                  "  kvorumutl recover-from-backup --data-dir ", data, " --timeline ", timeline,
+                  bump, "\nHosts with empty data directories then join by themselves.");
+  }
+  const auto& urls =
+      config.has_explicit_peer_urls ? config.initial_advertise_peer_urls : self.peer_urls;
+  std::string list;
+  AppendToClusterList(config.name, urls, &list);
+  const std::string file = data + "/restored.db";
+  const std::string restored = data + "/restored";
+  return StrCat(stop, ", with its credentials for the backup:\n  kvorumutl backup restore ",
+                AsWord(backup.url), " --timeline ", timeline,
+                backup.key_file.empty() ? "" : " --key-file " + AsPathWord(backup.key_file),
+                " --output ", file, " &&\n  kvorumutl snapshot restore ", file, " --data-dir ",
+                restored, " --name ", AsWord(config.name), " --initial-advertise-peer-urls ",
+                AsWord(absl::StrJoin(urls, ",")), " --initial-cluster ", AsWord(list),
+                " --initial-cluster-token ", timeline, bump, " &&\n", move,
+                wal.empty() ? "" : StrCat(" &&\n  mv ", restored, "/member/wal/*.wal ", wal, "/"),
+                " &&\n  mv ", restored, "/member ", data, "/ &&\n  rm -r ", file, " ", restored,
+                "\nStart this server, and add learners with empty data directories; see "
+                "docs/cluster.md#add-a-learner.");
+}
+
+std::string HowToRegrow(const server::Config& config, const server::MemberInfo& self,
+                        const Comparison& former) {
+  if (config.external_bootstrap) {
+    return "Hosts with --auto-join and empty data directories now join by themselves, so do not "
+           "run `member add`. On other survivors, move the data aside, and start them again.";
+  }
+  std::vector<server::MemberInfo> others;
+  for (const ComparedMember& member : former) {
+    if (member.info.id != self.id && !member.info.name.empty()) others.push_back(member.info);
+  }
+  // A learner that stays one could use up --max-learners.
+  std::ranges::stable_sort(others, {}, &server::MemberInfo::is_learner);
+  if (others.empty()) return "Add members as learners; see docs/cluster.md#add-a-learner.";
+  std::string text = StrCat(
+      "Add the former members one at a time, as learners, which cannot cost the quorum. Use your "
+      "usual client credentials, and repeat a command that fails in the first seconds.\n",
+      "  export ETCDCTL_ENDPOINTS=", AsWord(absl::StrJoin(config.advertise_client_urls, ",")));
+  std::string list;
+  AppendToClusterList(config.name, self.peer_urls, &list);
+  for (const server::MemberInfo& member : others) {
+    const std::string name = AsWord(member.name);
+    const std::string urls = absl::StrJoin(member.peer_urls, ",");
+    AppendToClusterList(member.name, member.peer_urls, &list);
+    StrAppend(&text, "\n\n  etcdctl member add ", name, " --learner --peer-urls=", AsWord(urls),
+              "\nStart ", name,
+              " with an empty data directory and --initial-cluster=", AsWord(list),
+              " --initial-cluster-state=existing");
+    if (member.is_learner) continue;
+    StrAppend(&text, "\n  etcdctl member promote \"$(etcdctl member list | grep -F ",
+              AsWord(StrCat(", ", urls, ", ")), " | cut -d, -f1)\"");
+  }
+  return text;
+}
+
+}  // namespace kvorum::recovery

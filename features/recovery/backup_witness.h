@@ -1,0 +1,33 @@
+#pragma once
+// BackupWitness shows the continuous backup to `kvorumutl recover-quorum`.
+// cmd/kvorum/survivor_backup.h provides it.
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+
+#include "base/raft_entry.h"
+#include "base/status.h"
+#include "server/datadir/recovery_evidence.h"
+
+namespace kvorum::recovery {
+
+struct BackupQuery {
+  std::string timeline;        // Empty in the first query, which determines it.
+  std::set<MemberId> members;  // They identify the timeline if the survivor has not recorded it.
+  // The survivor's state at the beginning of the recovery.
+  Index applied;
+  Revision revision;
+};
+
+struct BackupWitness {
+  std::string url;  // Empty if there is no backup. The functions are then unset.
+  std::string key_file;
+  // Blocks on the target. Fails within a few seconds if that does not respond.
+  std::function<StatusOr<server::BackupListing>(const BackupQuery&)> list;
+  // Returns the request ID by which the backup identifies an entry.
+  std::function<uint64_t(const LogEntry&)> request_id;
+};
+
+}  // namespace kvorum::recovery

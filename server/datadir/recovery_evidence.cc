@@ -1,0 +1,85 @@
+#include "server/datadir/recovery_evidence.h"
+
+#include <algorithm>
+
+#include "base/strings.h"
+#include "net/tls/session/certificate_failure.h"
+
+namespace kvorum::server {
+namespace {
+
+struct Objection {
+  std::string cause;
+  std::string loss;
+  std::string remedy;
+};
+
+// A survivor may upload its backlog at any time, which reveals no hidden member.
+bool HasNewUpload(const RecoveryEvidence& evidence) {
+  return std::ranges::any_of(evidence.latest.uploads, [&](const auto& upload) {
+    return !evidence.first.uploads.contains(upload.first) &&
+           !evidence.compared.contains(upload.second);
+  });
+}
+
+// A deposed leader's log can be longer than the backup, and still lack the committed entries.
+bool LogHasEntry(const SurvivorLog& log, const BackupListing::End& entry) {
+  if (entry.index <= log.committed) return true;
+  const uint64_t offset = entry.index - log.committed - 1;
+  return offset < log.uncommitted.size() &&
+         (entry.request == 0 || log.uncommitted[offset] == entry.request);
+}
+
+// The remedy of an earlier objection also removes the later ones. Above all, nobody may be advised
+// to restore the backup beside a running cluster.
+std::vector<Objection> ObjectionsOf(const RecoveryEvidence& evidence) {
+  std::vector<Objection> objections;
+  for (const auto& [peer, error] : evidence.unreached) {
+    if (!tls::IsCertificateFailure(error)) continue;
+    objections.push_back(
+        {StrCat("a server runs at ", peer, ", but the TLS handshake fails on a certificate (",
+                error.message(), ")"),
+         StrCat("any data of the server at ", peer, ", whose TLS handshake fails"),
+         "The server logs of both hosts give the reason. Correct the peer certificate, the CA "
+         "bundle or the CRL (docs/tls.md), and this host rejoins any running cluster. If that "
+         "server has no useful data, stop it, and repeat the command."});
+  }
+  if (HasNewUpload(evidence)) {
+    objections.push_back(
+        {"the backup is still being written, so members that this host cannot reach are running",
+         "all further writes of the running members that still write the backup",
+         "Repair the network, and this host rejoins them without any loss. To recover in spite of "
+         "them, stop them, and repeat the command."});
+  }
+  const std::optional<BackupListing::End>& end = evidence.latest.end;
+  if (end && evidence.survivor && !LogHasEntry(*evidence.survivor, *end)) {
+    const std::string point =
+        StrCat("entry ", end->index.value(), " (revision ", end->revision.value(), ") of timeline ",
+               evidence.latest.timeline);
+    objections.push_back({"the backup is newer than this member, which lacks " + point,
+                          "the acknowledged writes that only the backup has, up to " + point,
+                          evidence.how_to_restore});
+  }
+  return objections;
+}
+
+}  // namespace
+
+StatusOr<std::vector<std::string>> WeighEvidence(const RecoveryEvidence& evidence,
+                                                 const LocalCommand& command) {
+  const std::vector<Objection> objections = ObjectionsOf(evidence);
+  std::vector<std::string> losses;
+  std::string causes;
+  for (const Objection& objection : objections) {
+    losses.push_back(StrCat("--", kDiscardFlag, " GIVES UP ", objection.loss, "."));
+    StrAppend(&causes, causes.empty() ? "" : ".\nAlso, ", objection.cause);
+  }
+  // The tool sends every flag that it knows.
+  const std::string flag = command.Text(kDiscardFlag);
+  if (objections.empty() || flag == "true") return losses;
+  return absl::FailedPreconditionError(StrCat(
+      causes, ".\n", objections.front().remedy, "\nTo give up that data instead, add --",
+      kDiscardFlag, flag.empty() ? ", which requires a kvorumutl of the server's release" : ""));
+}
+
+}  // namespace kvorum::server
