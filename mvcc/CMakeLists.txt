@@ -39,6 +39,7 @@ kvorum_library(kvorum_mvcc
     backend/row_summaries.cc
     backend/schema.cc
     backend/small_files.cc
+    backend/sst_salvage.cc
     backend/status_convert.cc
     backend/store_dir.cc
     backend/store_rollback.cc

@@ -11,7 +11,8 @@ namespace kvorum::server {
 namespace {
 
 constexpr char kDamageNextStep[] =
-    "check the disk, then replace this member or restore a backup; see docs/corruption.md";
+    "check the disk, then replace this member or restore a backup; the last resort is "
+    "`kvorumutl snapshot save --salvage`; see docs/corruption.md";
 constexpr char kOwnDamagePayload[] = "kvorum/own-damage";
 
 std::function<void(DamageKind)>& DamageListener() {

@@ -20,6 +20,7 @@ kvorum_library(kvorum_utl COLD
     commands/status.cc
     commands/usage_command.cc
     database/backup_archive.cc
+    database/bad_sector_env.cc
     database/database_file.cc
     database/directory_check.cc
     database/directory_lock.cc
@@ -35,6 +36,9 @@ kvorum_library(kvorum_utl COLD
     database/rebased_log.cc
     database/restored_cluster.cc
     database/rewrite.cc
+    database/salvage.cc
+    database/salvage_backend.cc
+    database/salvage_wal.cc
     database/store_defrag.cc
     utl.cc
   DEPS

@@ -34,10 +34,11 @@ Status WithNextStep(const Status& status, const DataPaths& paths) {
 
 std::string RecoverySteps(const DataPaths& paths) {
   const bool own_wal_dir = paths.wal != JoinPath(paths.member, "wal");
-  return StrCat("Keep a copy of the data directory and run `kvorumutl check ", paths.data,
-                own_wal_dir ? " --wal-dir " + paths.wal : "",
-                "`. Then replace this member if the other members have a quorum, or else restore a "
-                "backup (see docs/corruption.md)");
+  return StrCat(
+      "Keep a copy of the data directory and run `kvorumutl check ", paths.data,
+      own_wal_dir ? " --wal-dir " + paths.wal : "",
+      "`. Then replace this member if the other members have a quorum, or else restore a "
+      "backup. The last resort is `kvorumutl snapshot save --salvage` (see docs/corruption.md)");
 }
 
 }  // namespace kvorum::server

@@ -122,7 +122,7 @@ core_tests() {
     # tls
     WalkThrough
     # utl
-    WhatKvorumSavedTheOriginalServes EtcdGoesOnWithWhatKvorumLeft
+    WhatKvorumSavedTheOriginalServes EtcdGoesOnWithWhatKvorumLeft SalvageAfterACrash
   )
   go_tests -run "$(IFS='|' && echo "^Test(${names[*]})\$")" "${packages[@]}"
   for name in "${names[@]}"; do

@@ -13,6 +13,7 @@
 #include "cmd/kvorumutl/database/member_database.h"
 #include "cmd/kvorumutl/database/output_dirs.h"
 #include "cmd/kvorumutl/database/rebased_log.h"
+#include "cmd/kvorumutl/database/salvage.h"
 #include "mvcc/boltfile/export.h"
 #include "mvcc/store/store.h"
 #include "server/bootstrap/copy_log.h"
@@ -110,6 +111,31 @@ Status Save(const server::DataPaths& from, const std::string& output, Duration t
   return absl::OkStatus();
 }
 
+Status SaveSalvaged(const server::DataPaths& from, const std::string& output, Duration timeout,
+                    const cli::CommandContext& context) {
+  std::vector<std::string> warnings;
+  RETURN_IF_ERROR(MakeWhole(output, *context.env, [&](const std::string& part) -> Status {
+    const auto write = [&](const mvcc::Store& store) {
+      return WriteDatabase(store, part, /*with_sum=*/true, context);
+    };
+    ASSIGN_OR_RETURN(warnings,
+                     Salvage(from, timeout, output + ".kvorumutl-salvage", write, context));
+    return absl::OkStatus();
+  }));
+  for (const std::string& warning : warnings) *context.err << "Warning: " << warning << ".\n";
+  return absl::OkStatus();
+}
+
+// Adds the last resort to an error about damage, unless it has the advice of startup.
+Status OfferSalvage(const Status& status) {
+  const std::string_view text = ToStd(status.message());
+  if (!absl::IsDataLoss(status) || text.find("--salvage") != text.npos) return status;
+  return absl::DataLossError(
+      StrCat(text,
+             ". If there is no intact member and no backup, the last resort "
+             "is `kvorumutl snapshot save --salvage` (see docs/corruption.md)"));
+}
+
 using Work = Status (*)(const server::DataPaths&, const std::string&, Duration,
                         const cli::CommandContext&);
 
@@ -119,9 +145,22 @@ cli::Ending Run(Work work, std::string_view done, const cli::Invocation& invocat
   const std::string& output = invocation.args[0];
   const Status status = work(MemberPaths(flags.Text("data-dir"), flags.Text("wal-dir")), output,
                              flags.Time("timeout"), context);
-  if (!status.ok()) return cli::ErrorEnding(status);
+  if (!status.ok()) return cli::ErrorEnding(work == SaveSalvaged ? status : OfferSalvage(status));
   *context.out << done << output << "\n";
   return {};
+}
+
+cli::Ending RunSave(const cli::Invocation& invocation, const cli::CommandContext& context) {
+  const bool salvage = invocation.flags.Bool("salvage");
+  cli::Ending ending =
+      Run(salvage ? SaveSalvaged : Save, "Snapshot saved at ", invocation, context);
+  if (salvage && ending.code == 0) {
+    *context.out << "Keep the damaged directory. Restore the snapshot with a revision bump, and "
+                    "with the member's --name and --initial-* flags (see docs/restore.md):\n"
+                 << "  kvorumutl snapshot restore " << invocation.args[0]
+                 << " --data-dir NEW_DIR --bump-revision 1000000000 --mark-compacted\n";
+  }
+  return ending;
 }
 
 cli::FlagSpec DataDirFlag() {
@@ -148,11 +187,15 @@ cli::Command SaveCommand() {
   return {.name = "save",
           .use = "save <filename> --data-dir {data dir}",
           .summary = "Saves a snapshot from the data directory of a stopped kvorum member",
-          .flags = {DataDirFlag(), WalDirFlag()},
+          .flags = {DataDirFlag(),
+                    {.name = "salvage",
+                     .kind = cli::FlagKind::kBool,
+                     .initial = "false",
+                     .help = "Last resort: save the intact records of a damaged directory, and "
+                             "report the lost ones"},
+                    WalDirFlag()},
           .exact_args = 1,
-          .run = [](const cli::Invocation& invocation, const cli::CommandContext& context) {
-            return Run(Save, "Snapshot saved at ", invocation, context);
-          }};
+          .run = RunSave};
 }
 
 }  // namespace kvorum::utl

@@ -5,6 +5,7 @@
 //                                      this member.
 //   snapshot save --data-dir DIR FILE  Writes a snapshot like that of `etcdctl snapshot save`. It
 //                                      fails after a crash that left writes only in the WAL.
+//                                      With --salvage, it accepts damage (salvage.h).
 //
 // Neither command modifies the source, and both wait up to --timeout while another process has it
 // open. Their output appears atomically. export_source.h describes the sources that they refuse.

@@ -39,11 +39,13 @@ Status CheckBackendIsCurrent(const server::DirectoryFacts& facts, const server::
       "an empty directory as --wal-dir"));
 }
 
-// Without a readable WAL, only the applied indexes can show that etcd has run since.
-Status CheckNoLaterEtcdDatabase(Env& env, const server::DataPaths& paths, Index applied) {
-  const auto head = mvcc::boltfile::ReadDatabaseSummary(env, paths.etcd_database());
-  if (!head.ok() || head->position.index <= applied) return absl::OkStatus();
-  return SupersededByEtcd(paths);
+// A forgotten --wal-dir must not be mistaken for a lost WAL.
+Status CheckWalDirIsReadable(Env& env, const server::DataPaths& paths) {
+  const Status listed = env.List(paths.wal).status();
+  if (listed.ok()) return listed;
+  return Status(listed.code(),
+                StrCat("cannot read the WAL directory: ", ToStd(listed.message()),
+                       ". Pass the member's --wal-dir or, if the WAL is lost, an empty directory"));
 }
 
 StatusOr<DirectoryLock> LockSource(Env& env, const server::DataPaths& paths, Duration timeout) {
@@ -134,6 +136,23 @@ StatusOr<std::string> CheckBackendIsComplete(const server::DataPaths& paths,
 
 }  // namespace
 
+Status CheckNoLaterEtcdDatabase(Env& env, const server::DataPaths& paths, Index applied) {
+  const auto head = mvcc::boltfile::ReadDatabaseSummary(env, paths.etcd_database());
+  if (!head.ok() || head->position.index <= applied) return absl::OkStatus();
+  return SupersededByEtcd(paths);
+}
+
+StatusOr<DirectoryLock> LockForSalvage(Env& env, const server::DataPaths& paths, Duration timeout) {
+  ASSIGN_OR_RETURN(DirectoryLock lock, LockSource(env, paths, timeout));
+  RETURN_IF_ERROR(CheckWalDirIsReadable(env, paths));
+  const server::StartPlan plan = server::PlanStart(server::InspectDirectory(env, paths));
+  if (plan.etcd_only) return SupersededByEtcd(paths);
+  if (!plan.refusal.ok() || plan.uses_backend()) return lock;
+  return absl::FailedPreconditionError(StrCat("the backend in ", paths.member,
+                                              " is out of date, and a start replaces it. Start ",
+                                              "kvorum there once and stop it"));
+}
+
 StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, Duration timeout) {
   ExportSource source;
   ASSIGN_OR_RETURN(source.lock, LockSource(env, paths, timeout));
@@ -154,13 +173,7 @@ StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, D
 StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths, Duration timeout) {
   ExportSource source;
   ASSIGN_OR_RETURN(source.lock, LockSource(env, paths, timeout));
-  // A forgotten --wal-dir must not be mistaken for a lost WAL.
-  if (const Status listed = env.List(paths.wal).status(); !listed.ok()) {
-    return Status(
-        listed.code(),
-        StrCat("cannot read the WAL directory: ", ToStd(listed.message()),
-               ". Pass the member's --wal-dir or, if the WAL is lost, an empty directory"));
-  }
+  RETURN_IF_ERROR(CheckWalDirIsReadable(env, paths));
   const StatusOr<WalContents> wal = ReadWalContents(env, paths.wal);
   // An error such as EACCES says nothing about the contents, so it does not count as damage either.
   if (absl::IsInternal(wal.status())) {

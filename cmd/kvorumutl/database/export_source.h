@@ -36,4 +36,11 @@ StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, D
 // has later writes. A damaged WAL only results in a warning, so that the backend can be rescued.
 StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths, Duration timeout);
 
+// Locks a source that may be damaged. Fails if startup would replace its backend.
+StatusOr<DirectoryLock> LockForSalvage(Env& env, const server::DataPaths& paths, Duration timeout);
+
+// Fails if etcd's database has applied entries after `applied`. Without a readable WAL, nothing
+// else shows that etcd has run since.
+Status CheckNoLaterEtcdDatabase(Env& env, const server::DataPaths& paths, Index applied);
+
 }  // namespace kvorum::utl

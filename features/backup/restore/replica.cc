@@ -153,6 +153,13 @@ StatusOr<std::unique_ptr<Replica>> Replica::Load(const RestoreRequest& request,
   return replica;
 }
 
+StatusOr<std::unique_ptr<Replica>> Replica::Open(const RestoreRequest& request,
+                                                 const mvcc::StoreDirOptions& store) {
+  ASSIGN_OR_RETURN(std::unique_ptr<server::ReplicatedState> state, OpenBaseState(request, store));
+  const mvcc::CommitPosition position = state->store().Get()->opened_at();
+  return std::unique_ptr<Replica>(new Replica(request, std::move(state), position));
+}
+
 Status Replica::KeepBackend(std::unique_ptr<Replica> replica) {
   const RestoreRequest& request = replica->request_;
   CHECK(request.output.empty());

@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "features/backup/format/segment.h"
 #include "features/backup/restore/restore.h"
+#include "mvcc/backend/store_dir.h"
 #include "mvcc/store/compaction.h"
 #include "server/apply/entry_applier.h"
 #include "server/apply/uber_applier.h"
@@ -28,6 +29,10 @@ class Replica {
   // must outlive the result.
   static StatusOr<std::unique_ptr<Replica>> Load(const RestoreRequest& request,
                                                  const BaseName& base);
+  // Opens the flushed store-0 of `store`. It uses only the Env, the clock and the memory limit of
+  // `request`, which must outlive the result.
+  static StatusOr<std::unique_ptr<Replica>> Open(const RestoreRequest& request,
+                                                 const mvcc::StoreDirOptions& store);
   // Closes a settled replica, and moves its backend to the request's `backend_output`.
   static Status KeepBackend(std::unique_ptr<Replica> replica);
 
@@ -42,6 +47,7 @@ class Replica {
   Index index() const { return index_; }
   Term term() const { return term_; }
   const mvcc::Store& store() const { return *store_; }
+  server::ReplicatedState& state() { return *state_; }
 
  private:
   // Raises the TTL of a new lease to a minimum that, unlike the lessor's, may change at any entry.

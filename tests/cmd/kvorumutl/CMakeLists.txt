@@ -7,6 +7,7 @@ kvorum_test(utl_test
     commands/migrate_test.cc
     commands/prebuilt_backend_test.cc
     commands/restore_test.cc
+    commands/salvage_test.cc
     commands/status_test.cc
     database/backup_archive_test.cc
     database/file_lock_test.cc

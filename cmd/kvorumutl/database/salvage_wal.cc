@@ -1,0 +1,215 @@
+#include "cmd/kvorumutl/database/salvage_wal.h"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "base/strings.h"
+#include "server/lenient_protobuf.h"
+#include "wal/replay.h"
+#include "wal/segment.h"
+#include "wal/segment_tail.h"
+#include "wal/sync_mark.h"
+
+namespace kvorum::utl {
+namespace {
+
+// Returns the offset of the first sync mark after `offset`, or the size of the segment.
+StatusOr<uint64_t> NextSyncMark(const wal::DecoderInput& segment, uint64_t offset) {
+  constexpr uint64_t kWindowBytes = 1 << 20;
+  std::string buffer(kWindowBytes + wal::kMaxSyncMarkFrameBytes, '\0');
+  ASSIGN_OR_RETURN(const size_t head, segment.file->ReadAt(0, buffer));
+  const std::optional<uint64_t> key = wal::ParseSyncMark({buffer.data(), head});
+  for (offset += wal::kFrameWordBytes; key && offset < segment.size; offset += kWindowBytes) {
+    ASSIGN_OR_RETURN(const size_t read, segment.file->ReadAt(offset, buffer));
+    for (size_t at = 0; at < read; at += wal::kFrameWordBytes) {
+      const auto mark = wal::ParseSyncMark({buffer.data() + at, read - at});
+      if (mark == wal::SyncMarkValue(*key, offset + at)) return offset + at;
+    }
+  }
+  return segment.size;
+}
+
+class WalSalvage {
+ public:
+  WalSalvage(Env& env, const std::string& dir, bool apply, backup::Replica& replica)
+      : env_(env), dir_(dir), replica_(replica), apply_(apply) {}
+
+  StatusOr<SalvagedWal> Run() && {
+    StatusOr<std::vector<wal::SegmentName>> names = wal::ListSegments(env_, dir_);
+    if (absl::IsNotFound(names.status())) {
+      return SalvagedWal{.damage = {WithContext(names.status(), dir_)}, .end_lost = true};
+    }
+    RETURN_IF_ERROR(names.status());
+    for (const wal::SegmentName& name : wal::SelectSegments(*names, start_).value_or(*names)) {
+      RETURN_IF_ERROR(ReadSegment(name));
+    }
+    FinishPending();
+    RETURN_IF_ERROR(failure_);
+    return std::move(result_);
+  }
+
+ private:
+  Status ReadSegment(const wal::SegmentName& name) {
+    ASSIGN_OR_RETURN(const auto files,
+                     wal::OpenSegments(env_, dir_, {name}, wal::SegmentAccess::kRead));
+    ASSIGN_OR_RETURN(const auto inputs, wal::DecoderInputs(files));
+    const wal::DecoderInput& segment = inputs.front();
+    const size_t damaged_before = result_.damage.size();
+    uint64_t offset = 0;
+    do {
+      wal::Decoder decoder(inputs);
+      decoder.Seek(offset, crc_);
+      Status damage = ReadRecords(decoder, /*expects_metadata=*/offset == 0);
+      RETURN_IF_ERROR(failure_);
+      offset = decoder.valid_bytes();
+      if (damage.ok() || wal::IsUnexpectedEof(damage)) {
+        damage = offset == 0 ? absl::DataLossError("wal: no metadata record")
+                             : wal::ReadSegmentTail(segment, offset).status();
+      }
+      if (damage.ok()) {
+        crc_ = decoder.crc();
+        break;
+      }
+      if (result_.damage.size() == damaged_before) {
+        result_.damage.push_back(decoder.WithPosition(damage, dir_));
+      }
+      OnGap();
+      // If only the chain from the previous segment is broken, this segment is read from its start.
+      if (std::exchange(crc_, 0) != 0 && offset == 0) continue;
+      ASSIGN_OR_RETURN(offset, NextSyncMark(segment, offset));
+    } while (offset < segment.size);
+    return absl::OkStatus();
+  }
+
+  // Reads to the end of the segment, or returns the damage that prevents it.
+  Status ReadRecords(wal::Decoder& decoder, bool expects_metadata) {
+    for (wal::Record record; failure_.ok(); expects_metadata = false) {
+      ASSIGN_OR_RETURN(const bool more, decoder.Next(&record));
+      if (!more) break;
+      if (record.type == wal::RecordType::kEntry) {
+        ASSIGN_OR_RETURN(LogEntry entry, wal::DecodeEntry(record.data));
+        OnEntry(std::move(entry));
+      } else if (record.type == wal::RecordType::kState) {
+        ASSIGN_OR_RETURN(const HardState state, wal::DecodeState(record.data));
+        OnCommit(state.commit);
+      } else if (record.type == wal::RecordType::kSnapshot) {
+        ASSIGN_OR_RETURN(const wal::WalSnapshot snapshot, wal::DecodeSnapshot(record.data));
+        OnSnapshot(snapshot);
+      } else if (record.type == wal::RecordType::kMetadata && expects_metadata) {
+        ASSIGN_OR_RETURN(result_.owner, wal::DecodeMetadata(record.data));
+      } else {
+        return absl::DataLossError("wal: unexpected record type");
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  void OnEntry(LogEntry entry) {
+    result_.last = entry.index;
+    result_.end_lost = false;
+    if (entry.index <= received_.index) received_ = {};  // A crash has prevented its installation.
+    while (!pending_.empty() && pending_.back().index >= entry.index) pending_.pop_back();
+    if (entry.index == start_) start_term_ = entry.term;
+    if (entry.index > replica_.index()) pending_.push_back(std::move(entry));
+  }
+
+  void OnSnapshot(const wal::WalSnapshot& snapshot) {
+    if (snapshot.index == start_) start_term_ = snapshot.term;
+    if (snapshot.index > start_ && snapshot.term <= Term(1)) {  // No leader has term 1.
+      NoteOtherHistory(StrCat("the state at entry ", snapshot.index.value(),
+                              " was restored from a snapshot, and is in no WAL entry"));
+    }
+    if (snapshot.index > result_.committed) {
+      received_ = snapshot;
+    } else {
+      result_.last_snapshot = std::max(result_.last_snapshot, snapshot.index);
+    }
+  }
+
+  void OnCommit(Index commit) {
+    result_.committed = commit;
+    result_.last = std::max(result_.last, commit);
+    // A leader's snapshot replaces the entries, which may be from a term that committed nothing.
+    if (received_.index > Index(0) && received_.index <= commit) {
+      const auto is_it = [this](const LogEntry& entry) {
+        return entry.index == received_.index && entry.term == received_.term;
+      };
+      if (std::ranges::none_of(pending_, is_it)) pending_.clear();
+      received_ = {};
+    }
+    while (!pending_.empty() && pending_.front().index <= commit) TakeNext(/*committed=*/true);
+  }
+
+  void OnGap() {
+    result_.end_lost = true;
+    FinishPending();  // The unreadable records may have overwritten them.
+    // They may also include the record of a restore, which follows the founders' entries.
+    if (start_ == Index(0) && replica_.term() <= Term(1)) {
+      NoteOtherHistory(ToStd(result_.damage.back().message()));
+    }
+  }
+
+  // The recorded commit index can lag. A single voter has committed every entry that it synced.
+  void FinishPending() {
+    while (!pending_.empty()) {
+      TakeNext(/*committed=*/replica_.state().membership().conf_state().voters_size() == 1);
+    }
+  }
+
+  void TakeNext(bool committed) {
+    const LogEntry entry = std::move(pending_.front());
+    pending_.pop_front();
+    if (apply_ && replica_.index() == start_ && start_term_ != replica_.term()) {
+      NoteOtherHistory(StrCat("entry ", start_.value(), " has another term than in the backend"));
+    }
+    if (!apply_ || !committed || entry.index != replica_.index() + 1) return Examine(entry);
+    if (const Status applied = replica_.Apply(entry, {}); !applied.ok()) {
+      result_.damage.push_back(
+          WithContext(applied, StrCat("cannot apply entry ", entry.index.value(), " in ", dir_)));
+      apply_ = false;
+    } else if (replica_.NeedsSettling()) {
+      failure_.Update(replica_.Settle());
+    }
+  }
+
+  // A request carries the auth revision of its time, and a login shows that auth was enabled.
+  void Examine(const LogEntry& entry) {
+    etcdserverpb::InternalRaftRequest request;
+    if (entry.type != EntryType::kNormal || !server::ParseLeniently(entry.data.view(), &request)) {
+      return;
+    }
+    const server::AuthStore& auth = replica_.state().auth();
+    if (server::KindOf(request) == server::RequestKind::kAuthChange ||
+        request.header().auth_revision() > auth.revision() ||
+        (request.has_authenticate() && !auth.enabled())) {
+      result_.auth_change = std::max(result_.auth_change, entry.index);
+    }
+  }
+
+  void NoteOtherHistory(std::string_view cause) {
+    result_.other_history.Update(absl::DataLossError(StrCat(cause)));
+    apply_ = false;
+  }
+
+  Env& env_;
+  const std::string& dir_;
+  backup::Replica& replica_;
+  const Index start_ = replica_.index();
+  Term start_term_ = replica_.term();  // The term at `start_` according to the WAL, if it has one.
+  bool apply_;
+  uint32_t crc_ = 0;
+  wal::WalSnapshot received_;     // A leader's snapshot that no hard state has confirmed yet.
+  std::deque<LogEntry> pending_;  // The entries after the commit index and the replica's index.
+  Status failure_;                // An error of the replica's backend.
+  SalvagedWal result_;
+};
+
+}  // namespace
+
+StatusOr<SalvagedWal> SalvageWal(Env& env, const std::string& dir, bool apply,
+                                 backup::Replica& replica) {
+  return WalSalvage(env, dir, apply, replica).Run();
+}
+
+}  // namespace kvorum::utl
