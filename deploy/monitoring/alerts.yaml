@@ -3,15 +3,23 @@
 groups:
   - name: kvorum
     rules:
+      # Learners and processes that wait to join, such as spares, do not vote. Only a running kvorum
+      # member knows the number of voters, so otherwise every target counts. A voter that has a
+      # leader disproves the loss; a learner may still name a leader that is gone.
       - alert: etcdInsufficientMembers
         expr: |
-          sum by (job) (up{job=~".*(etcd|kvorum).*"})
-            < (count by (job) (up{job=~".*(etcd|kvorum).*"}) + 1) / 2
+          (
+            sum by (job) (up{job=~".*(etcd|kvorum).*"} unless on (job, instance)
+              (etcd_server_is_learner{job=~".*(etcd|kvorum).*"} == 1 or kvorum_auto_join_waiting == 1))
+            or 0 * count by (job) (up{job=~".*(etcd|kvorum).*"})
+          ) <= (max by (job) (kvorum_cluster_voters) or count by (job) (up{job=~".*(etcd|kvorum).*"})) / 2
+          unless on (job) (etcd_server_has_leader{job=~".*(etcd|kvorum).*"} == 1
+            unless on (job, instance) etcd_server_is_learner{job=~".*(etcd|kvorum).*"} == 1)
         for: 3m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has lost quorum and cannot accept writes"
-          description: "Reachable members: {{ $value }}. Start the others, or see docs/quorum-loss.md."
+          description: "Reachable voters: {{ $value }}. Start the others, or see docs/quorum-loss.md."
       - alert: etcdMembersDown
         expr: up{job=~".*(etcd|kvorum).*"} == 0
         for: 10m

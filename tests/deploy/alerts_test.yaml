@@ -30,11 +30,140 @@ tests:
           - exp_labels: {severity: critical, job: kvorum-a}
             exp_annotations:
               summary: kvorum-a has lost quorum and cannot accept writes
-              description: "Reachable members: 1. Start the others, or see docs/quorum-loss.md."
+              description: "Reachable voters: 1. Start the others, or see docs/quorum-loss.md."
           - exp_labels: {severity: critical, job: kvorum-b}
             exp_annotations:
               summary: kvorum-b has lost quorum and cannot accept writes
-              description: "Reachable members: 0. Start the others, or see docs/quorum-loss.md."
+              description: "Reachable voters: 0. Start the others, or see docs/quorum-loss.md."
+  - name: a voter and a spare are down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd", instance="a"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 1x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'kvorum_cluster_voters{job="etcd", instance="a"}', values: 3x20}
+      - {series: 'up{job="etcd", instance="b"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="b"}', values: 1x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="b"}', values: 0x20}
+      - {series: 'kvorum_cluster_voters{job="etcd", instance="b"}', values: 3x20}
+      - {series: 'up{job="etcd", instance="c"}', values: 0x20}
+      - {series: 'up{job="etcd", instance="spare"}', values: 0x20}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="etcdInsufficientMembers", alertstate="firing"}) or vector(0)
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+  - name: an election with a voter and a spare down is no quorum loss
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd", instance="a"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'kvorum_cluster_voters{job="etcd", instance="a"}', values: 3x20}
+      - {series: 'up{job="etcd", instance="b"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="b"}', values: 0x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="b"}', values: 0x20}
+      - {series: 'kvorum_cluster_voters{job="etcd", instance="b"}', values: 3x20}
+      - {series: 'up{job="etcd", instance="c"}', values: 0x20}
+      - {series: 'up{job="etcd", instance="spare"}', values: 0x20}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="etcdInsufficientMembers", alertstate="firing"}) or vector(0)
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+  - name: two spares do not hide a quorum loss
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd", instance="a"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'kvorum_cluster_voters{job="etcd", instance="a"}', values: 3x20}
+      - {series: 'up{job="etcd", instance="b"}', values: 0x20}
+      - {series: 'up{job="etcd", instance="c"}', values: 0x20}
+      - {series: 'up{job="etcd", instance="spare1"}', values: 1x20}
+      - {series: 'kvorum_auto_join_waiting{job="etcd", instance="spare1"}', values: 1x20}
+      - {series: 'up{job="etcd", instance="spare2"}', values: 1x20}
+      - {series: 'kvorum_auto_join_waiting{job="etcd", instance="spare2"}', values: 1x20}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="etcdInsufficientMembers", alertstate="firing"}) or vector(0)
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: a voter and a learner of etcd are down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd", instance="a"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 1x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'up{job="etcd", instance="b"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="b"}', values: 1x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="b"}', values: 0x20}
+      - {series: 'up{job="etcd", instance="c"}', values: 0x20}
+      - {series: 'up{job="etcd", instance="learner"}', values: 0x20}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="etcdInsufficientMembers", alertstate="firing"}) or vector(0)
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+  - name: learners of etcd that name their dead leader do not hide a quorum loss
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd", instance="a"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'up{job="etcd", instance="b"}', values: 0x20}
+      - {series: 'up{job="etcd", instance="c"}', values: 0x20}
+      - {series: 'up{job="etcd", instance="learner1"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="learner1"}', values: 1x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="learner1"}', values: 1x20}
+      - {series: 'up{job="etcd", instance="learner2"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="learner2"}', values: 1x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="learner2"}', values: 1x20}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="etcdInsufficientMembers", alertstate="firing"}) or vector(0)
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: only spares have been up for hours
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd", instance="a"}', values: 1x2 0x130}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 1x2 stale}
+      - {series: 'kvorum_cluster_voters{job="etcd", instance="a"}', values: 3x2 stale}
+      - {series: 'up{job="etcd", instance="spare1"}', values: 1x130}
+      - {series: 'kvorum_auto_join_waiting{job="etcd", instance="spare1"}', values: 1x130}
+      - {series: 'up{job="etcd", instance="spare2"}', values: 1x130}
+      - {series: 'kvorum_auto_join_waiting{job="etcd", instance="spare2"}', values: 1x130}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="etcdInsufficientMembers", alertstate="firing"}) or vector(0)
+        eval_time: 2h
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: service discovery has dropped two voters
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd", instance="a"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'kvorum_cluster_voters{job="etcd", instance="a"}', values: 3x20}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="etcdInsufficientMembers", alertstate="firing"}) or vector(0)
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: service discovery has dropped all voters
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd", instance="spare"}', values: 1x20}
+      - {series: 'kvorum_auto_join_waiting{job="etcd", instance="spare"}', values: 1x20}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="etcdInsufficientMembers", alertstate="firing"}) or vector(0)
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: only one member of a healthy cluster is scraped
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd", instance="a"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 1x20}
+      - {series: 'etcd_server_is_learner{job="etcd", instance="a"}', values: 0x20}
+      - {series: 'kvorum_cluster_voters{job="etcd", instance="a"}', values: 3x20}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="etcdInsufficientMembers", alertstate="firing"}) or vector(0)
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
   - name: each condition has its alert, and only a strict audit log blocks writes
     interval: 1m
     input_series:
