@@ -56,6 +56,7 @@ func TestClusterGrowsAndShrinks(t *testing.T) {
 	add := peers.CodeBlocks(t, "cluster.md", "Add a member")
 	m.Run(1, again(add[0]))
 	m.Run(4, add[1])
+	m.Run(1, again(add[2]))
 	expectMembers(t, m, 4, "m1", "m2", "m3", "m4")
 	m.Run(1, again(peers.CodeBlocks(t, "cluster.md", "Remove a member")[0]))
 	m.Run(4, `while kill -0 "$(cat /var/lib/kvorum.pid)" 2>/dev/null; do sleep 0.1; done`)
