@@ -279,7 +279,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects puts, because it has reached its memory limit"
-          description: "Run `kvorumctl status` for details. Raise --memory-limit-bytes and any limit of the container, and restart the members one at a time. Or revoke leases with very many keys, or delete unneeded keys, a few thousand per request, and run `etcdctl compaction` with the current revision. See docs/limits.md#memory."
+          description: "Run `kvorumctl status` for details. Raise --memory-limit-bytes and any limit of the container, and restart the members one at a time. Or revoke leases with very many keys, or delete unneeded keys, a few thousand per request, and run `etcdctl compact REVISION` with the current revision. See docs/limits.md#memory."
       - alert: kvorumPeerRequestsFailing
         expr: kvorum_health_condition{condition="peer_requests_failing"} == 1
         for: 5m
@@ -314,7 +314,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A directory of {{ $labels.instance }} was deleted or replaced"
-          description: "Run `kvorumctl status` for details. If the directory was moved or unmounted, put it back, and the member resumes. Otherwise its open files may be the only copy, so first run `etcdctl snapshot save FILE` at its endpoint. Then restart the member if its directory is back, or else replace it. See docs/lost-directory.md#rescue-the-data."
+          description: "Run `kvorumctl status` for details. If the directory was moved or unmounted, put it back, and the member resumes. Otherwise its open files may be the only copy, so first run `etcdctl snapshot save FILE` at its endpoint. Then restart the member if its directory is back. See docs/lost-directory.md#rescue-the-data."
       - alert: kvorumDirectoryChanged
         expr: max by (job) (kvorum_health_condition{condition="directory_changed"}) == 1
         for: 0m
@@ -335,7 +335,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A disk of {{ $labels.instance }} rejects writes"
-          description: "Run `kvorumctl status` for details. If the member has lost access to a directory, restore its owner, mode and attributes at once, and do not restart or replace the member. Otherwise check the kernel log, and whether the file system has become read-only. Then repair the volume or replace the member. See docs/health.md#stalled-disks."
+          description: "Run `kvorumctl status` for details. If the member has lost access to a directory, restore its owner, mode and attributes at once, and do not restart or replace the member. Otherwise check the kernel log, and whether the file system has become read-only. Then repair the volume. See docs/health.md#stalled-disks."
       - alert: kvorumStateDiverged
         expr: max by (job) (kvorum_health_condition{condition="state_diverged"}) == 1
         for: 0m
@@ -384,14 +384,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} was replaced while it was unreachable, and keeps its old data"
-          description: "Run `kvorumctl status` for details. Delete the copy once you no longer need it, because it takes disk space. See docs/files.md#set-aside-directories."
+          description: "Run `kvorumctl status` for details. Delete the copy once the cluster is healthy and has all the data that you need. See docs/files.md#set-aside-directories."
       - alert: kvorumBackupBehind
         expr: max by (job) (kvorum_backup_age_seconds) > 60
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The backup of {{ $labels.job }} lacks the writes of the last {{ $value | humanizeDuration }}"
-          description: "Run `kvorumctl status` for details. Check the members' server logs and the target. Until the backup has caught up, save snapshots with `etcdctl snapshot save`. See docs/backup.md#when-the-backup-is-behind."
+          description: "Run `kvorumctl status` for details. Check the members' server logs and the target. Until the backup has caught up, save snapshots with `etcdctl snapshot save FILE`. See docs/backup.md#when-the-backup-is-behind."
       - alert: kvorumBackupKeyMismatch
         expr: kvorum_backup_key_mismatch > 0
         for: 5m
@@ -433,7 +433,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last restore drill did not verify the backup of {{ $labels.job }}"
-          description: "Run `kvorumctl status` for details. Fix the cause and run the drill again. Until it succeeds, save snapshots with `etcdctl snapshot save`. See docs/backup.md#when-a-drill-fails-or-is-old."
+          description: "Run `kvorumctl status` for details. Fix the cause and run the drill again. Until it succeeds, save snapshots with `etcdctl snapshot save FILE`. See docs/backup.md#when-a-drill-fails-or-is-old."
       - alert: kvorumAuditFailing
         expr: kvorum_health_condition{condition="audit_failing"} == 1
         for: 1m
@@ -461,7 +461,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A setting of {{ $labels.instance }} leaves a protection without effect"
-          description: "Run `kvorumctl status` for details. Correct the setting, test it with `kvorum --check-config`, and restart the member. See docs/configuration.md#doubtful-settings."
+          description: "Run `kvorumctl status` for details. Correct the setting, run `kvorum --check-config` with the member's flags and variables, and restart the member. See docs/configuration.md#doubtful-settings."
       - alert: kvorumBackupTimelinesDiffer
         expr: max by (job) (kvorum_backup_timelines_differ) > 0
         for: 15m

@@ -11,6 +11,7 @@ kvorum_library(kvorum_diagnosis COLD
     diagnosis_conditions.cc
     diagnosis_drill.cc
     diagnosis_placement.cc
+    diagnosis_remedies.cc
     diagnosis_space.cc
     json_report.cc
     responses.cc

@@ -20,8 +20,9 @@ constexpr Fault kFaults[] = {
    .page = "docs/quorum-loss.md",
    .meaning = "No member that responds can complete a linearizable read, or too few members can "
               "write to their disks.",
-   .remedy = "Start the stopped members, and check the network between their peer URLs. Only if a "
-             "majority is permanently lost, run `kvorumutl recover-quorum` on a survivor's host.",
+   .remedy = "Start the stopped members, and check the network between their peer URLs. Only if "
+             "too many are permanently lost, run `kvorumutl recover-quorum --data-dir DIR` on a "
+             "survivor's host.",
    .unready = kYes, .metric = "etcd_server_has_leader",
    .other_alerts = "etcdNoLeader etcdInsufficientMembers"},
   {.code = "quorum-at-risk", .severity = kWarning,
@@ -37,14 +38,14 @@ constexpr Fault kFaults[] = {
    .unready = kYes, .metric = "up", .other_alerts = "etcdMembersDown kvorumAutoJoinWaiting"},
   {.code = "member-unstarted", .severity = kWarning, .page = "docs/cluster.md#add-a-member",
    .meaning = "A member has never run, or is still receiving its first snapshot.",
-   .remedy = "Start it, or remove it with `etcdctl member remove {id}`. If it is already running, "
-             "it may still be receiving a snapshot.",
+   .remedy = "If it is already running, it may still be receiving a snapshot. Otherwise start it "
+             "with an empty data directory.",
    .unready = kYes, .metric = "up", .other_alerts = "etcdMembersDown kvorumAutoJoinWaiting"},
   {.code = "member-isolated", .severity = kWarning,
    .page = "docs/slow-writes.md#search-the-server-log",
    .meaning = "The cluster has a quorum, but a member has no leader.",
-   .remedy = "Check the network and TLS between its peer URLs and the others', and its server "
-             "log.",
+   .remedy = "If it has just started, run the command again. Otherwise check the network and TLS "
+             "between its peer URLs and the others', and its server log.",
    .unready = kYes, .metric = "etcd_server_has_leader", .other_alerts = "etcdNoLeader"},
   {.code = "member-lagging", .severity = kWarning, .page = "docs/slow-writes.md",
    .meaning = "A member is more than 5,000 entries behind.",
@@ -54,7 +55,8 @@ constexpr Fault kFaults[] = {
    .other_alerts = "kvorumMemberLagging"},
   {.code = "member-not-serving", .severity = kWarning, .page = "docs/slow-writes.md",
    .meaning = "The cluster has a quorum, but a member fails a linearizable read.",
-   .remedy = "Check its disk, its connection to the leader, and its server log.",
+   .remedy = "If it has just started, run the command again. Otherwise check its disk, its "
+             "connection to the leader, and its server log.",
    .unready = kIfReadsTimeOut, .metric = "etcd_server_proposals_applied_total",
    .other_alerts = "kvorumMemberLagging"},
   {.code = "member-slow", .severity = kWarning, .page = "docs/slow-members.md",
@@ -68,7 +70,8 @@ constexpr Fault kFaults[] = {
    .meaning = "The memory limit of {} is reached, so it rejects puts and large reads.",
    .remedy = "Raise --memory-limit-bytes and any limit of the container, and restart the members "
              "one at a time. Or revoke leases with very many keys, or delete unneeded keys, a few "
-             "thousand per request, and run `etcdctl compaction` with the current revision.",
+             "thousand per request, and run `etcdctl compact REVISION` with the current revision.",
+   .needs = kNeedsKeys | kNeedsRestart,
    .condition = "memory_limit",
    .alert = {"kvorumMemoryLimitReached", kPerMember, "== 1", "1m",
              "{{ $labels.instance }} rejects puts, because it has reached its memory limit"}},
@@ -118,10 +121,11 @@ constexpr Fault kFaults[] = {
   {.code = "learner", .severity = kNotice, .page = "docs/cluster.md#add-a-learner",
    .meaning = "A member is a learner.",
    .remedy = "To make it a voter, run `etcdctl member promote {id}`.",
+   .needs = kNeedsQuorum,
    .unready = kYes},
   {.code = "even-voters", .severity = kNotice, .page = "docs/cluster.md#add-a-member",
    .meaning = "The number of voting members is even. With two, this is a warning.",
-   .remedy = "Add or remove a member, so that their number is odd.",
+   .remedy = "Add a learner and promote it, or remove a member, so that the number is odd.",
    .metric = "kvorum_cluster_voters", .other_alerts = "kvorumTwoVoters"},
 
   // Data and disks.
@@ -131,8 +135,8 @@ constexpr Fault kFaults[] = {
               "writes.",
    .remedy = "If the directory was moved or unmounted, put it back, and the member resumes. "
              "Otherwise its open files may be the only copy, so first run `etcdctl snapshot save "
-             "FILE` at its endpoint. Then restart the member if its directory is back, or else "
-             "replace it.",
+             "FILE` at its endpoint. Then restart the member if its directory is back.",
+   .replace_if = "If the directory is gone",
    .condition = "directory_lost", .unready = kYes,
    .alert = {"kvorumDirectoryLost", kPerMember, "== 1", "0m",
              "A directory of {{ $labels.instance }} was deleted or replaced"}},
@@ -158,8 +162,8 @@ constexpr Fault kFaults[] = {
    .meaning = "A disk of {} rejects writes.",
    .remedy = "If the member has lost access to a directory, restore its owner, mode and attributes "
              "at once, and do not restart or replace the member. Otherwise check the kernel log, "
-             "and whether the file system has become read-only. Then repair the volume or replace "
-             "the member.",
+             "and whether the file system has become read-only. Then repair the volume.",
+   .replace_if = "If the volume cannot be repaired",
    .condition = "disk_failing",
    .alert = {"kvorumDiskFailing", kPerMember, "== 1", "1m",
              "A disk of {{ $labels.instance }} rejects writes"}},
@@ -183,12 +187,14 @@ constexpr Fault kFaults[] = {
              "data"}},
   {.code = "alarm-corrupt", .severity = kCritical, .page = "docs/corruption.md#recover",
    .meaning = "A CORRUPT alarm is active.",
-   .remedy = "Find the member that differs with `etcdctl endpoint hashkv --cluster`, and replace "
-             "it. Disarm the alarm only afterwards.",
+   .remedy = "Compare the members with `etcdctl endpoint hashkv --cluster`. Only once their hashes "
+             "are equal, run `etcdctl alarm disarm`.",
+   .needs = kNeedsQuorum, .replace_if = "If one member differs",
    .unready = kYes, .metric = "etcd_debugging_server_alarms", .other_alerts = "kvorumAlarmActive"},
   {.code = "alarm", .severity = kCritical, .page = "docs/health.md#conditions",
    .meaning = "An unknown alarm is active.",
    .remedy = "Find the cause in the server logs, and then run `etcdctl alarm disarm`.",
+   .needs = kNeedsKeys,
    .metric = "etcd_debugging_server_alarms", .other_alerts = "kvorumAlarmActive"},
 
   // Space.
@@ -196,21 +202,25 @@ constexpr Fault kFaults[] = {
    .meaning = "A NOSPACE alarm is active.",
    .remedy = "Delete unneeded keys and discard history with `etcdctl compact REVISION`, or raise "
              "--quota-backend-bytes.",
+   .needs = kNeedsKeys | kNeedsRestart,
    .metric = "etcd_debugging_server_alarms", .other_alerts = "kvorumAlarmActive"},
   {.code = "quota-low", .severity = kWarning, .page = "docs/space.md#the-quota-is-exceeded",
    .meaning = "A database exceeds 90 % of its quota.",
    .remedy = "Delete unneeded keys, discard history with `etcdctl compact REVISION`, and "
              "then run `etcdctl defrag --cluster`. Alternatively, raise --quota-backend-bytes.",
+   .needs = kNeedsKeys | kNeedsRestart,
    .metric = "etcd_mvcc_db_total_size_in_bytes", .other_alerts = "etcdDatabaseQuotaLowSpace"},
   {.code = "prefix-quota-low", .severity = kWarning, .page = "docs/space.md#quotas-by-prefix",
    .meaning = "A prefix exceeds 90 % of its quota.",
    .remedy = "Find the largest keys with `kvorumctl usage` and delete some, or raise "
              "--prefix-quota.",
+   .needs = kNeedsKeys | kNeedsRestart,
    .metric = "kvorum_prefix_quota_used_bytes", .other_alerts = "kvorumPrefixQuotaLowSpace"},
   {.code = "fragmented", .severity = kNotice, .page = "docs/space.md#the-quota-is-exceeded",
    .meaning = "At least half of a database, and 100 MiB, is unused, and --auto-maintenance is "
               "off.",
-   .remedy = "Run `etcdctl defrag --cluster` to release it."},
+   .remedy = "Run `etcdctl defrag --cluster` to release it.",
+   .needs = kNeedsQuorum},
   {.code = "disk-full", .severity = kCritical, .page = "docs/space.md#the-disk-is-full",
    .meaning = "A member rejects writes because its disk is full.",
    .remedy = "Free or add disk space. Never delete files in the data directory. The member then "
@@ -243,6 +253,7 @@ constexpr Fault kFaults[] = {
    .remedy = "If the member is still running, repair its connection to the leader. Otherwise, "
              "start a new host with the same settings. If a new host is running, its server log "
              "says why it has not reached the leader.",
+   .needs = kNeedsQuorum,
    .metric = "kvorum_auto_join_dead_voters",
    .alert = {"kvorumReplacementStuck", kPerMember, "> 0", "15m",
              "The leader {{ $labels.instance }} has not replaced a dead voter"}},
@@ -250,17 +261,20 @@ constexpr Fault kFaults[] = {
    .meaning = "A voter is dead, and its replacement has not ended.",
    .remedy = "Wait, and do not restart a working member until the replacement has ended. If "
              "another finding shows that the successor cannot catch up, repair or stop its host.",
+   .needs = kNeedsQuorum,
    .metric = "kvorum_auto_join_dead_voters", .other_alerts = "kvorumReplacementStuck"},
   {.code = "size-below-target", .severity = kWarning, .page = "docs/disposable-hosts.md#status",
    .meaning = "There are fewer voters than --auto-join-size.",
    .remedy = "Start more hosts with the same settings, unless they are already joining.",
+   .needs = kNeedsQuorum,
    .metric = "kvorum_cluster_voters",
    .alert = {"kvorumBelowTargetSize", kPerMember, "< kvorum_auto_join_size", "15m",
              "The cluster of {{ $labels.instance }} has fewer voters than --auto-join-size"}},
   {.code = "size-above-target", .severity = kWarning, .page = "docs/disposable-hosts.md#status",
    .meaning = "There are more voters than --auto-join-size. One too many is a notice.",
    .remedy = "Unless a replacement is in progress, remove the surplus with `etcdctl member "
-             "remove`, or raise the size on all members."},
+             "remove ID`, beginning with any dead voter, or raise the size on all members.",
+   .needs = kNeedsQuorum},
   {.code = "newcomer-waiting", .severity = kNotice, .page = "docs/disposable-hosts.md#status",
    .meaning = "A spare waits to join.",
    .remedy = "A spare needs no action, and joins when a voter is dead, drained or removed."},
@@ -271,7 +285,7 @@ constexpr Fault kFaults[] = {
   {.code = "replaced-copy", .severity = kNotice,
    .page = "docs/files.md#set-aside-directories",
    .meaning = "A member keeps a set-aside directory with old data.",
-   .remedy = "Delete the copy once you no longer need it, because it takes disk space.",
+   .remedy = "Delete the copy once the cluster is healthy and has all the data that you need.",
    .metric = "kvorum_auto_join_replaced_copies",
    .alert = {"kvorumReplacedCopy", kPerMember, "> 0", "1h",
              "{{ $labels.instance }} was replaced while it was unreachable, and keeps its old "
@@ -288,7 +302,7 @@ constexpr Fault kFaults[] = {
    .page = "docs/backup.md#when-the-backup-is-behind",
    .meaning = "The continuous backup is more than 60 seconds behind.",
    .remedy = "Check the members' server logs and the target. Until the backup has caught up, save "
-             "snapshots with `etcdctl snapshot save`.",
+             "snapshots with `etcdctl snapshot save FILE`.",
    .metric = "kvorum_backup_age_seconds",
    // The highest age counts, because an isolated member sees no new writes.
    .alert = {"kvorumBackupBehind", kPerCluster, "> 60", "5m",
@@ -304,15 +318,16 @@ constexpr Fault kFaults[] = {
    .metric = "kvorum_backup_failures_total", .other_alerts = "kvorumBackupFailing"},
   {.code = "backup-gap", .severity = kWarning, .page = "docs/backup.md#when-the-backup-has-a-gap",
    .meaning = "Some revisions are missing from the backup. After an hour, this is a notice.",
-   .remedy = "Start any stopped member, which may still have the writes. `kvorumutl backup list` "
-             "shows the restorable ranges. A new base snapshot protects the current data, and the "
-             "warning ends after an hour.",
+   .remedy = "Start any stopped member, which may still have the writes. `kvorumutl backup list "
+             "URL` shows the restorable ranges. A new base snapshot protects the current data, and "
+             "the warning ends after an hour.",
    .metric = "kvorum_backup_recent_gap", .other_alerts = "kvorumBackupGap"},
   {.code = "backup-key-mismatch", .severity = kWarning, .page = "docs/backup.md#encryption",
    .meaning = "A member lacks the backup's key and refuses to upload, or another member uploads "
               "without encryption.",
    .remedy = "Give every member the same --backup-key-file, and restart those whose file has "
              "changed. A member that lacks the backup's key uploads nothing.",
+   .needs = kNeedsRestart,
    .metric = "kvorum_backup_key_mismatch",
    .alert = {"kvorumBackupKeyMismatch", kPerMember, "> 0", "5m",
              "The backup keys of {{ $labels.instance }} do not match its backup"}},
@@ -353,7 +368,7 @@ constexpr Fault kFaults[] = {
    .page = "docs/backup.md#when-a-drill-fails-or-is-old",
    .meaning = "The last restore drill did not verify the backup.",
    .remedy = "Fix the cause and run the drill again. Until it succeeds, save snapshots with "
-             "`etcdctl snapshot save`.",
+             "`etcdctl snapshot save FILE`.",
    .metric = "kvorum_backup_drill_failed",
    .alert = {"kvorumBackupDrillFailed", kPerCluster, "> 0", "5m",
              "The last restore drill did not verify the backup of {{ $labels.job }}"}},
@@ -409,14 +424,17 @@ constexpr Fault kFaults[] = {
   {.code = "setting-ineffective", .severity = kWarning,
    .page = "docs/configuration.md#doubtful-settings",
    .meaning = "A setting of {} does not do its job.",
-   .remedy = "Correct the setting, test it with `kvorum --check-config`, and restart the member.",
+   .remedy = "Correct the setting, run `kvorum --check-config` with the member's flags and "
+             "variables, and restart the member.",
+   .needs = kNeedsRestart,
    .condition = "setting_ineffective", .metric = "kvorum_ineffective_settings",
    .alert = {"kvorumSettingIneffective", kPerMember, "> 0", "5m",
              "A setting of {{ $labels.instance }} leaves a protection without effect"}},
   {.code = "backup-partial", .severity = kWarning, .page = "docs/backup.md#continuous-backup",
    .meaning = "Only some members have --backup-url.",
    .remedy = "Run kvorum with the same --backup-url on every member, so that the backup continues "
-             "after any failure."},
+             "after any failure.",
+   .needs = kNeedsRestart},
   {.code = "backup-timelines-differ", .severity = kWarning,
    .page = "docs/backup.md#continuous-backup",
    .meaning = "The members use different backup timelines, as when a directory is not shared.",
@@ -428,16 +446,20 @@ constexpr Fault kFaults[] = {
   {.code = "replacement-settings-differ", .severity = kWarning,
    .page = "docs/disposable-hosts.md#status",
    .meaning = "The members differ in --auto-join-size or --auto-join-replace-after.",
-   .remedy = "Give all members the same values, and restart them one at a time."},
+   .remedy = "Run kvorum with the same values on all members, and restart them one at a time.",
+   .needs = kNeedsRestart},
   {.code = "quota-differs", .severity = kNotice, .page = "docs/space.md#the-quota-is-exceeded",
    .meaning = "The members have different quotas.",
-   .remedy = "Set the same --quota-backend-bytes on every member."},
+   .remedy = "Set the same --quota-backend-bytes on every member.",
+   .needs = kNeedsRestart},
   {.code = "mixed-versions", .severity = kNotice, .page = "docs/compatibility.md#mixed-clusters",
    .meaning = "The members run different programs or versions.",
-   .remedy = "This is supported. Finish the upgrade or migration one member at a time."},
+   .remedy = "This is supported. Finish the upgrade or migration one member at a time.",
+   .needs = kNeedsRestart},
   {.code = "downgrade", .severity = kNotice, .page = "docs/downgrade.md",
    .meaning = "A downgrade is in progress.",
-   .remedy = "Replace the remaining members' programs, or run `etcdctl downgrade cancel`."},
+   .remedy = "Replace the remaining members' programs, or run `etcdctl downgrade cancel`.",
+   .needs = kNeedsQuorum | kNeedsRestart},
 
   // The given endpoints.
   {.code = "different-cluster", .severity = kCritical,

@@ -22,6 +22,11 @@ const char* SeverityName(Severity severity);
 // Says whether /readyz fails on the affected member.
 enum class Unready { kNo, kYes, kIfReadsTimeOut };
 
+// The preconditions of a remedy, as bits. diagnosis_remedies.cc lists the faults that break them.
+inline constexpr unsigned kNeedsQuorum = 1;
+inline constexpr unsigned kNeedsKeys = 2;     // It reads or deletes keys, or disarms all alarms.
+inline constexpr unsigned kNeedsRestart = 4;  // It may restart a working member.
+
 // Says whether an alert fires for each member, or once for the highest value in the cluster.
 enum class AlertScope { kPerMember, kPerCluster };
 
@@ -41,6 +46,9 @@ struct Fault {
   // For a condition, this also begins the finding's summary, and "{}" names the members at fault.
   std::string_view meaning;
   std::string_view remedy;  // "{id}" stands for the ID of the first member at fault.
+  unsigned needs = 0;
+  // The case in which the member must be replaced, as "If ...". The rest depends on the cluster.
+  std::string_view replace_if;
   // The server::ConditionName, if members detect the fault by themselves.
   std::string_view condition;
   // The summary of a condition that names no member. If it is empty, the reporter is at fault.

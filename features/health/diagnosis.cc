@@ -58,6 +58,7 @@ Findings Diagnose(const ClusterView& view) {
   DiagnoseClusterSize(view, &findings);
   DiagnosePlacement(view, &findings);
   DiagnoseVersions(view, &findings);
+  ReconcileRemedies(view, &findings);
   std::ranges::stable_sort(findings, std::greater(), &Finding::severity);
   return findings;
 }
@@ -66,6 +67,10 @@ Severity WorstOf(const Findings& findings) {
   Severity worst = Severity::kNotice;
   for (const Finding& finding : findings) worst = std::max(worst, finding.severity);
   return worst;
+}
+
+bool HasFinding(const Findings& findings, std::string_view code) {
+  return std::ranges::find(findings, code, &Finding::code) != findings.end();
 }
 
 Finding NewFinding(std::string_view code, const std::vector<MemberId>& members,

@@ -6,6 +6,7 @@
 // `kvorumctl status` and the web console share this folder, which does no I/O.
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/types.h"
@@ -30,5 +31,8 @@ Findings Diagnose(const ClusterView& view);
 
 // Returns the highest severity, or kNotice if there is no finding.
 Severity WorstOf(const Findings& findings);
+
+// Returns true if one of the findings has this code.
+bool HasFinding(const Findings& findings, std::string_view code);
 
 }  // namespace kvorum::health

@@ -43,6 +43,12 @@ Voters CountVoters(const ClusterView& view) {
   return voters;
 }
 
+// Returns false if the voters without a disk fault are too few for a quorum.
+bool CanWrite(const ClusterView& view, const Voters& voters) {
+  return !view.list_error.empty() || voters.faulty == 0 ||
+         voters.total - voters.faulty >= voters.quorum();
+}
+
 // Learners serve no linearizable reads. Their leader counts only if no voter could be tested.
 bool HasQuorum(const ClusterView& view, const Voters& voters) {
   if (voters.responding > voters.untested) return voters.serving > 0;
@@ -50,9 +56,21 @@ bool HasQuorum(const ClusterView& view, const Voters& voters) {
                              [](const Member& member) { return RoleOf(member) == Role::kLearner; });
 }
 
+// Returns false if any member lacks the flag, because nobody then joins by itself.
 bool UsesAutoJoin(const ClusterView& view) {
-  return std::ranges::any_of(
-      view.members, [](const Member& member) { return member.state && member.state->auto_join; });
+  bool found = false;
+  for (const Member& member : view.members) {
+    if (!member.state || member.state->program == Program::kUnknown) continue;
+    if (!member.state->auto_join) return false;
+    found = true;
+  }
+  return found;
+}
+
+bool HasEtcdMember(const ClusterView& view) {
+  return std::ranges::any_of(view.members, [](const Member& member) {
+    return member.state && member.state->program == Program::kEtcd;
+  });
 }
 
 bool ReplacesDeadMembers(const ClusterView& view) {
@@ -73,6 +91,12 @@ Finding NoQuorum(const ClusterView& view, const Voters& voters) {
       NewFinding("no-quorum", {},
                  "No member that responds has a quorum, so writes and linearizable reads fail.");
   if (UsesAutoJoin(view)) finding.page = "docs/auto-join.md#quorum-loss";
+  if (HasEtcdMember(view)) {
+    finding.remedy =
+        "Start the stopped members, and check the network between their peer URLs. Only if too "
+        "many are permanently lost, recover by hand, because a survivor runs etcd.";
+    finding.page = "docs/quorum-loss.md#recover-by-hand";
+  }
   if (view.members.empty()) {
     finding.summary +=
         " The members cannot be shown, because a login needs a quorum; a client certificate or "
@@ -103,10 +127,7 @@ Finding NoWritableQuorum(const Voters& voters) {
 }
 
 void DiagnoseQuorum(const ClusterView& view, const Voters& voters, Findings* findings) {
-  if (view.list_error.empty() && voters.faulty > 0 &&
-      voters.total - voters.faulty < voters.quorum()) {
-    return findings->push_back(NoWritableQuorum(voters));
-  }
+  if (!CanWrite(view, voters)) return findings->push_back(NoWritableQuorum(voters));
   if (!HasQuorum(view, voters)) return findings->push_back(NoQuorum(view, voters));
   if (!view.list_error.empty()) return;
   if (voters.working < voters.total && voters.working == voters.quorum()) {
@@ -131,7 +152,8 @@ Finding Unreachable(const ClusterView& view, const Voters& voters, const Member&
       "member-unreachable", {member.id},
       StrCat("Member ", NameOf(member), " cannot be reached from this host (",
              member.failures.empty() ? "no client URL" : FailuresText(member.failures), ")."));
-  if (!HasQuorum(view, voters)) return finding;  // Replacing a member needs a quorum.
+  // Replacing a member needs a quorum.
+  if (!HasQuorum(view, voters) || !CanWrite(view, voters)) return finding;
   if (!member.is_learner && voters.responding < voters.quorum()) {
     finding.remedy =
         "The cluster has a quorum, so some of the unreachable members are running. Add addresses "
@@ -182,11 +204,29 @@ Finding OnlyRelayed(const Member& member) {
   return finding;
 }
 
-Finding Unstarted(const Member& member) {
-  return NewFinding("member-unstarted", {member.id},
-                    StrCat("Member ", HexId(member.id), " (", absl::StrJoin(member.peer_urls, ", "),
-                           ") was added but has never started",
-                           member.is_learner ? "." : ", and already counts towards the quorum."));
+// Returns the only --initial-cluster with which `joiner` starts. Only its own name matters.
+std::string InitialClusterOf(const ClusterView& view, const Member& joiner) {
+  std::vector<std::string> entries;
+  for (const Member& member : view.members) {
+    const std::string name = member.id == joiner.id ? "NAME" : NameOf(member);
+    for (const std::string& url : member.peer_urls) entries.push_back(QuotedText(name + "=" + url));
+  }
+  return absl::StrJoin(entries, ",");
+}
+
+Finding Unstarted(const ClusterView& view, const Voters& voters, const Member& member) {
+  Finding finding =
+      NewFinding("member-unstarted", {member.id},
+                 StrCat("Member ", HexId(member.id), " (", absl::StrJoin(member.peer_urls, ", "),
+                        ") was added but has never started",
+                        member.is_learner ? "." : ", and already counts towards the quorum."));
+  StrAppend(&finding.remedy, " It needs --initial-cluster-state=existing and --initial-cluster=",
+            InitialClusterOf(view, member), " with its --name as NAME.");
+  finding.remedy +=
+      HasQuorum(view, voters) && CanWrite(view, voters)
+          ? StrCat(" If it is not wanted, run `etcdctl member remove ", HexId(member.id), "`.")
+          : " It cannot be removed without a quorum.";
+  return finding;
 }
 
 // REQUIRES: `findings` has those of DiagnoseConditions.
@@ -270,7 +310,7 @@ void DiagnoseAvailability(const ClusterView& view, Findings* findings) {
   for (const Member& member : view.members) {
     const Role role = RoleOf(member);
     if (role == Role::kUnstarted) {
-      findings->push_back(Unstarted(member));
+      findings->push_back(Unstarted(view, voters, member));
     } else if (role == Role::kRunning) {
       findings->push_back(WithoutDetails(member));
     } else if (role == Role::kUnreachable) {
@@ -288,7 +328,7 @@ void DiagnoseAvailability(const ClusterView& view, Findings* findings) {
 // and --initial-cluster is outdated after any scaling.
 void DiagnoseClusterSize(const ClusterView& view, Findings* findings) {
   const Voters voters = CountVoters(view);
-  if (!view.list_error.empty() || !HasQuorum(view, voters)) return;
+  if (!view.list_error.empty() || HasFinding(*findings, "no-quorum")) return;
   if (voters.total == 0 || voters.total % 2 == 1) return;
   Finding finding = NewFinding(
       "even-voters", {},
@@ -298,8 +338,8 @@ void DiagnoseClusterSize(const ClusterView& view, Findings* findings) {
     finding.severity = Severity::kWarning;
     finding.summary = "The cluster has only 2 voting members, so the failure of either stops it.";
     finding.remedy =
-        "Add a third voting member, or finish the replacement or scaling that is in progress. Do "
-        "not restart a member until then.";
+        "Add a learner and promote it, or finish the replacement or scaling that is in progress. "
+        "Until then, a restart of either voter interrupts the service.";
   }
   findings->push_back(finding);
 }

@@ -20,6 +20,9 @@ void DiagnoseBackup(const ClusterView& view, Findings* findings);
 void DiagnoseDrills(const ClusterView& view, Findings* findings);
 void DiagnoseCertificates(const ClusterView& view, Findings* findings);
 
+// Adapts each remedy to the members and to the other findings, after all rules have run.
+void ReconcileRemedies(const ClusterView& view, Findings* findings);
+
 // Returns a finding with the severity, remedy and page that the catalog has for `code`.
 Finding NewFinding(std::string_view code, const std::vector<MemberId>& members,
                    std::string summary);

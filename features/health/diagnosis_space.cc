@@ -40,9 +40,16 @@ Finding AlarmFinding(const ClusterView& view, const std::string& type,
     return finding;
   }
   if (type == "CORRUPT") {
-    return NewFinding(
+    // The alarm outlasts the difference, and even the member that it names.
+    Finding finding = NewFinding(
         "alarm-corrupt", ids,
-        active + " The members' data differs, and the cluster rejects requests for keys.");
+        active + " The members' data has differed, and the cluster rejects requests for keys.");
+    if (view.members.size() == 1 && view.list_error.empty()) {
+      finding.remedy =
+          "No other member is left to compare with, so keep this member's files. If its data is "
+          "right, run `etcdctl alarm disarm`. Otherwise restore a backup.";
+    }
+    return finding;
   }
   if (type != "NOSPACE") return NewFinding("alarm", ids, active);
   Finding finding = NewFinding("alarm-nospace", ids,
@@ -129,17 +136,6 @@ void DiagnosePrefixQuotas(const ClusterView& view, Findings* findings) {
   }
 }
 
-// Learners that run etcd or an earlier release reject the RPC, and no learner accepts a login.
-void AddLearnerRemedy(const ClusterView& view, Findings* findings) {
-  if (std::ranges::none_of(view.members, &Member::is_learner)) return;
-  for (Finding& finding : *findings) {
-    if (finding.remedy.find("`etcdctl defrag") == std::string::npos) continue;
-    finding.remedy +=
-        " If the defragmentation fails on a learner, restart that learner with "
-        "--bootstrap-defrag-threshold-megabytes=1 before you continue.";
-  }
-}
-
 }  // namespace
 
 void DiagnoseSpace(const ClusterView& view, Findings* findings) {
@@ -157,7 +153,6 @@ void DiagnoseSpace(const ClusterView& view, Findings* findings) {
     DiagnoseDisk(member, state, findings);
     if (state.quota_bytes != 0) quotas.insert(std::max<int64_t>(state.quota_bytes, -1));
   }
-  AddLearnerRemedy(view, findings);
   DiagnosePrefixQuotas(view, findings);
   if (quotas.size() > 1) {
     findings->push_back(NewFinding("quota-differs", {},

@@ -317,7 +317,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: A setting of a leaves a protection without effect
-              description: "Run `kvorumctl status` for details. Correct the setting, test it with `kvorum --check-config`, and restart the member. See docs/configuration.md#doubtful-settings."
+              description: "Run `kvorumctl status` for details. Correct the setting, run `kvorum --check-config` with the member's flags and variables, and restart the member. See docs/configuration.md#doubtful-settings."
   - name: marker files that cannot be written, and a write that is retried in time
     interval: 1m
     input_series:
@@ -436,7 +436,7 @@ tests:
           - exp_labels: {severity: warning, instance: b}
             exp_annotations:
               summary: b was replaced while it was unreachable, and keeps its old data
-              description: "Run `kvorumctl status` for details. Delete the copy once you no longer need it, because it takes disk space. See docs/files.md#set-aside-directories."
+              description: "Run `kvorumctl status` for details. Delete the copy once the cluster is healthy and has all the data that you need. See docs/files.md#set-aside-directories."
       - eval_time: 20m
         alertname: kvorumLeaderOfLastResort
         exp_alerts:
@@ -498,7 +498,7 @@ tests:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: The backup of a lacks the writes of the last 20m 0s
-              description: "Run `kvorumctl status` for details. Check the members' server logs and the target. Until the backup has caught up, save snapshots with `etcdctl snapshot save`. See docs/backup.md#when-the-backup-is-behind."
+              description: "Run `kvorumctl status` for details. Check the members' server logs and the target. Until the backup has caught up, save snapshots with `etcdctl snapshot save FILE`. See docs/backup.md#when-the-backup-is-behind."
       - {eval_time: 60m, alertname: kvorumBackupFarBehind}
       - eval_time: 70m
         alertname: kvorumBackupFarBehind
@@ -609,7 +609,7 @@ tests:
           - exp_labels: {severity: warning, job: a}
             exp_annotations:
               summary: The last restore drill did not verify the backup of a
-              description: "Run `kvorumctl status` for details. Fix the cause and run the drill again. Until it succeeds, save snapshots with `etcdctl snapshot save`. See docs/backup.md#when-a-drill-fails-or-is-old."
+              description: "Run `kvorumctl status` for details. Fix the cause and run the drill again. Until it succeeds, save snapshots with `etcdctl snapshot save FILE`. See docs/backup.md#when-a-drill-fails-or-is-old."
       - {eval_time: 30m, alertname: kvorumBackupDrillFailed}
   - name: a prefix is close to its quota
     interval: 1m

@@ -50,7 +50,7 @@ StatusOr<std::string> DrainMember(const OnlineInvocation& online, Session& sessi
     if (absl::IsUnimplemented(status)) {
       return absl::UnimplementedError(
           "the endpoint runs etcd, an earlier release or without --auto-join; use another endpoint "
-          "or `etcdctl member remove`");
+          "or `etcdctl member remove ID`");
     }
     RETURN_IF_ERROR(status);
     if (state.id() != 0) request.set_member(HexId(state.id()));

@@ -30,7 +30,8 @@ StatusOr<kvorumpb::UsageRequest> UsageRequestOf(const cli::Invocation& invocatio
 // Returns the error of an endpoint, with the remedy if there is one.
 std::string ExplainUsageError(const Status& status) {
   if (absl::IsUnimplemented(status)) {
-    return "the member runs etcd or an older kvorum (run `kvorumutl usage` on a snapshot instead)";
+    return "the member runs etcd or an older kvorum (run `kvorumutl usage FILE` on a snapshot "
+           "instead)";
   }
   const char* remedy = "";
   if (absl::IsPermissionDenied(status)) remedy = " (give a prefix that the user may read in full)";

@@ -112,7 +112,8 @@ StatusOr<std::set<std::string>> RemoteKey::DeletedAt(int64_t revision) {
   ASSIGN_OR_RETURN(const Events events, Watch(revision, revision, SIZE_MAX, Rows::kEachKey));
   ASSIGN_OR_RETURN(const State before, Get(revision - 1));
   if (before.compacted) {
-    return absl::OutOfRangeError("the deleted values have been compacted; use --from-snapshot");
+    return absl::OutOfRangeError(
+        "the deleted values have been compacted; use --from-snapshot instead of --deleted-at");
   }
   std::set<std::string> keys;
   for (const KeyRevision& change : events.newest) {

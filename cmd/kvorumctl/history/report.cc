@@ -218,7 +218,7 @@ std::vector<std::string> Notices(const History& history) {
   if (history.has_compacted_deletes) {
     notices.emplace_back(
         "A delete whose previous revision is compacted can be undone only from a backup, with "
-        "`kvorumctl restore-keys --from-snapshot`.");
+        "`kvorumctl restore-keys --from-snapshot FILE KEY`.");
   }
   if (history.partial_undos) {
     notices.emplace_back(

@@ -63,8 +63,9 @@ StatusOr<KeySet> ReadRevision(Cluster& cluster, const Selection& selection, int6
   StatusOr<KeySet> set = ReadPages(cluster, selection, revision);
   if (set.ok()) return set;
   if (IsCompacted(set.status())) {
-    return absl::OutOfRangeError(StrCat(
-        "revision ", revision, " has been compacted; use a later revision, or --from-snapshot"));
+    return absl::OutOfRangeError(
+        StrCat("revision ", revision,
+               " has been compacted; use a later revision, or --from-snapshot instead"));
   }
   if (set.status().message() == "etcdserver: mvcc: required revision is a future revision") {
     return absl::OutOfRangeError(

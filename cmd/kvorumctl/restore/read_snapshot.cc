@@ -17,7 +17,8 @@ Status RejectArchive(File& file) {
   RETURN_IF_ERROR(file.ReadAt(0, magic).status());
   if (magic != "\x1f\x8b") return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "the file is a compressed archive; unpack it with `tar -xzf` and use the .db file in it");
+      "the file is a compressed archive; unpack it with `tar -xzf FILE` and use the .db file in "
+      "it");
 }
 
 Status CheckHashIfPresent(File& file) {

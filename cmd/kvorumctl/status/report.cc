@@ -114,6 +114,7 @@ std::string RelayParagraph(const ClusterView& view) {
 
 // Returns the rest of the sentence that begins with the cluster's name.
 std::string VerdictOf(const ClusterView& view, const health::Findings& findings) {
+  if (HasFinding(findings, "no-quorum")) return " has no quorum and cannot accept writes.\n";
   if (WorstOf(findings) != health::Severity::kNotice) return " needs attention.\n";
   const auto unexamined = std::ranges::count_if(
       view.members, [](const Member& member) { return RoleOf(member) == health::Role::kRunning; });

@@ -1,5 +1,6 @@
 #include "cmd/kvorumctl/status/survey.h"
 
+#include <absl/strings/match.h>
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
@@ -286,6 +287,7 @@ void Survey::Measure(const std::vector<Member>& members) {
 Status Survey::NoMemberError(const Status& login) const {
   std::vector<std::string> causes;
   bool leaderless = false;
+  bool silent = false;
   for (const Contact& contact : contacts_) {
     const Status& status = contact.state.status();
     if (status.message() == "etcdserver: user name is empty") {
@@ -294,11 +296,15 @@ Status Survey::NoMemberError(const Status& login) const {
           StrCat(status.message(), " (authentication is enabled; pass --user)"));
     }
     leaderless = leaderless || IsNoLeader(status);
+    silent = silent || absl::StrContains(status.message(), "within the dial timeout");
     causes.push_back(StrCat(contact.connection->endpoint(), ": ", status.message()));
   }
   if (leaderless) return absl::OkStatus();
   return absl::UnavailableError(
-      StrCat("no endpoint reported its status: ", absl::StrJoin(causes, "; ")));
+      StrCat("no endpoint reported its status: ", absl::StrJoin(causes, "; "),
+             silent ? ". A member that starts without a quorum does not respond until it has one; "
+                      "see docs/quorum-loss.md"
+                    : ""));
 }
 
 std::vector<Member> Survey::Members(std::string* list_error) const {

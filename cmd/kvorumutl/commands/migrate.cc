@@ -86,7 +86,7 @@ Status Migration::RunOnOurs() {
   return absl::UnimplementedError(
       StrCat("the database in ", place_.member_dir,
              " is a kvorum RocksDB backend, which etcd cannot open: start kvorum on this directory "
-             "with --snap-db-on-stop, stop it, and try again"));
+             "with --snap-db-on-stop, stop it once it serves, and try again"));
 }
 
 StatusOr<VersionRows> Migration::ReadRows() {

@@ -28,8 +28,10 @@ StatusOr<kvorumpb::UsageRequest> UsageRequestOf(const cli::Invocation& invocatio
 StatusOr<DatabaseFile> OpenForUsage(const std::string& path, const cli::Invocation& invocation,
                                     const cli::CommandContext& context) {
   const auto needs_snapshot = [&path](const char* reason) {
-    return absl::FailedPreconditionError(path + reason +
-                                         "; use a file from `etcdctl snapshot save`");
+    return absl::FailedPreconditionError(
+        path + reason +
+        "; use a file from `etcdctl snapshot save FILE`, or for a stopped kvorum member from "
+        "`kvorumutl snapshot save FILE --data-dir DIR`");
   };
   ASSIGN_OR_RETURN(const FileInfo info, context.env->Stat(path));
   if (info.is_directory) return needs_snapshot(" is a directory");

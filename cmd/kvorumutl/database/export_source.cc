@@ -14,6 +14,11 @@
 namespace kvorum::utl {
 namespace {
 
+// A server that has not had a quorum yet exits without writing the entries that it has replayed.
+constexpr char kReplayOrExport[] =
+    "Start kvorum on this directory, and stop it once it serves, which needs a quorum (see "
+    "docs/quorum-loss.md). Or use `kvorumutl export` to write a data directory for etcd";
+
 Status SupersededByEtcd(const server::DataPaths& paths) {
   return absl::FailedPreconditionError(StrCat(
       "etcd or its tools have changed ", paths.etcd_database(),
@@ -77,9 +82,7 @@ Status OpenSourceStore(Env& env, const server::DirectoryFacts& facts, const serv
   if (const server::BackendRollback* const rollback = RollbackOf(plan)) {
     if (!rollback->store.newest_complete) {
       return absl::FailedPreconditionError(
-          StrCat(DescribeIncomplete(*rollback),
-                 ". Start kvorum on this directory and stop it, which rebuilds the backend from "
-                 "the WAL, or use `kvorumutl export` to write a data directory for etcd"));
+          StrCat(DescribeIncomplete(*rollback), ", but the WAL can rebuild it. ", kReplayOrExport));
     }
     ASSIGN_OR_RETURN(const std::string dir, mvcc::CurrentStoreDir(env, paths.member));
     source->view = mvcc::NewVersionView(env, dir, *rollback->store.newest_complete);
@@ -124,9 +127,8 @@ StatusOr<std::string> CheckBackendIsComplete(const server::DataPaths& paths,
     return absl::FailedPreconditionError(
         StrCat("the RocksDB backend in ", paths.member, " ends at index ", applied.index.value(),
                ", but the WAL is committed up to index ", committed.value(),
-               ", because the server did not shut down cleanly or the backend is an older copy. "
-               "Start kvorum on this directory and stop it, or use `kvorumutl export` to write a "
-               "data directory for etcd"));
+               ", because the server did not shut down cleanly or the backend is an older copy. ",
+               kReplayOrExport));
   }
   if (last_request == applied.index) return std::string();
   return StrCat("the snapshot ends at index ", applied.index.value(),

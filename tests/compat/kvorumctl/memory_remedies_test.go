@@ -58,6 +58,7 @@ func testMemoryRemedies(t *testing.T, withLearner bool, voters ...peers.Program)
 		do(puts...)
 	}
 
+	var status string
 	remedies := []struct {
 		text    string
 		execute func()
@@ -67,12 +68,13 @@ func testMemoryRemedies(t *testing.T, withLearner bool, voters ...peers.Program)
 			for batch := range memoryBatches {
 				do(clientv3.OpDelete(fmt.Sprint(batch, "/"), clientv3.WithPrefix()))
 			}
-			check(client.Compact(t.Context(), peers.Status(client).Header.Revision))(t)
+			revision := fmt.Sprint(peers.Status(client).Header.Revision)
+			runQuoted(t, status, "etcdctl compact", placeholders{"REVISION": revision}, entry)
 		}},
 	}
 	for _, remedy := range remedies {
 		restartWithLimit(128 << 20)
-		if status := awaitMemoryFindings(t, entry, len(c.Members)); !strings.Contains(status, remedy.text) {
+		if status = awaitMemoryFindings(t, entry, len(c.Members)); !strings.Contains(status, remedy.text) {
 			t.Fatalf("the status does not advise %q:\n%s", remedy.text, status)
 		}
 		if _, err := client.Put(t.Context(), "k", ""); err != rpctypes.ErrTooManyRequests {

@@ -218,6 +218,9 @@ func TestRelayWithMembersThatLackIt(t *testing.T) {
 			tunnel := forward(t, m[0]).flag()
 			awaitStatus(t, "voter voter running: member-incomplete", tunnel).
 				expectSummary(t, "runs etcd or an earlier release")
+			remedy := awaitRemedy(t, "member-incomplete", "", tunnel)
+			direct := tryQuoted(t, remedy, "kvorumctl status", nil, endpoints(m...))
+			expectCount(t, direct.stdout, " follower │", 2)
 			expectCount(t, runTop(t, 10, tunnel), `"error":null`, 2)
 			// The member may have an audit log, so the history is incomplete.
 			check(m[2].Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)

@@ -324,6 +324,9 @@ func TestSpaceRemediesForTheDisk(t *testing.T) {
 			onEach(func(v *spaceVolume) { v.resize(t, fault.volume) })()
 			fill := onEach(func(v *spaceVolume) { v.fill(t, fault.bytes, fault.inodes) })
 			s.awaitFinding(fault.code, fill)
+			if fault.inodes != spaceUnlimited {
+				runQuoted(t, s.remedy, "df", nil, volumes[0].path)
+			}
 			s.follow(fault.toFree, free)
 			s.expectCure()
 			s.awaitFinding(fault.code, fill)

@@ -13,8 +13,10 @@
 namespace kvorum::health {
 namespace {
 
+using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::Not;
+using ::testing::StartsWith;
 
 // Returns true if `page`, such as "docs/tls.md#flags", names an existing file and heading.
 bool PageExists(const std::string& page) {
@@ -42,6 +44,19 @@ class DiagnosisTest : public ::testing::Test {
                 std::string(static_cast<size_t>(finding.severity), '!'));
     }
     return codes;
+  }
+  // Diagnoses `view_`, and returns the remedy of the first finding with this code.
+  std::string RemedyOf(std::string_view code) {
+    const std::string codes = Codes();
+    for (const Finding& finding : findings_) {
+      if (finding.code == code) return finding.remedy;
+    }
+    ADD_FAILURE() << "no " << code << " among " << codes;
+    return "";
+  }
+  void LoseQuorum() {
+    for (size_t i = 1; i < view_.members.size(); ++i) MakeUnreachable(&view_.members[i]);
+    state(0).leader = MemberId();
   }
   MemberState& state(size_t i) { return *view_.members[i].state; }
   void AddCertificate(size_t i, int64_t seconds_left, bool is_ca = false) {
@@ -96,6 +111,8 @@ TEST_F(DiagnosisTest, OneMissingMemberOfThreeLeavesNoTolerance) {
                         "connection refused)"));
   EXPECT_THAT(findings_[0].remedy, Not(HasSubstr("--auto-join")));
   state(0).auto_join = true;
+  EXPECT_THAT(RemedyOf("member-unreachable"), Not(HasSubstr("--auto-join")));
+  state(1).auto_join = true;
   Codes();
   EXPECT_THAT(findings_[0].remedy, HasSubstr("--auto-join"));
   EXPECT_THAT(findings_[0].page, HasSubstr("docs/auto-join.md"));
@@ -103,7 +120,7 @@ TEST_F(DiagnosisTest, OneMissingMemberOfThreeLeavesNoTolerance) {
 
 TEST_F(DiagnosisTest, AMissingMemberIsNotToBeReplacedWhileADirectoryHasChanged) {
   MakeUnreachable(&view_.members[2]);
-  state(0).auto_join = true;
+  state(0).auto_join = state(1).auto_join = true;
   state(0).conditions = {{.type = "directory_changed", .members = {view_.members[2].id}}};
   ASSERT_EQ(Codes(), "directory-changed!! member-unreachable! quorum-at-risk!");
   EXPECT_THAT(findings_[1].remedy, HasSubstr("Do not replace it"));
@@ -174,6 +191,81 @@ TEST_F(DiagnosisTest, UnstartedMembersCountTowardsTheQuorumUnlessTheyAreLearners
   EXPECT_THAT(findings_[0].remedy, HasSubstr("`etcdctl member remove b4`"));
   view_.members.back().is_learner = true;
   EXPECT_EQ(Codes(), "member-unstarted!");
+}
+
+TEST_F(DiagnosisTest, WithoutAQuorumAnUnstartedMemberCanOnlyBeStarted) {
+  view_ = HealthyView(1);
+  view_.members.push_back({.id = MemberId(0xb2), .peer_urls = {"http://a:1", "http://`b`:1"}});
+  state(0).leader = MemberId();
+  const std::string remedy = RemedyOf("member-unstarted");
+  EXPECT_THAT(remedy, HasSubstr("=m1=http://m1:2380,NAME=http://a:1,NAME=http://'b':1 "));
+  EXPECT_THAT(remedy, Not(HasSubstr("`")));
+}
+
+TEST_F(DiagnosisTest, ALostDirectoryOfAMajorityAllowsNoMembershipChange) {
+  view_ = HealthyView(5);
+  for (const size_t i : {0, 1, 2}) state(i).conditions = {{.type = "directory_lost"}};
+  MakeUnreachable(&view_.members[4]);
+  view_.members.push_back({.id = MemberId(0xb6)});
+  EXPECT_THAT(RemedyOf("member-unreachable"), Not(HasSubstr("replace")));
+  EXPECT_THAT(RemedyOf("member-unstarted"), Not(HasSubstr("member remove")));
+  EXPECT_THAT(Codes(), Not(HasSubstr("even-voters")));
+}
+
+TEST_F(DiagnosisTest, ASurvivorThatRunsEtcdIsRecoveredByHand) {
+  LoseQuorum();
+  EXPECT_THAT(RemedyOf("no-quorum"), HasSubstr("`kvorumutl recover-quorum --data-dir DIR`"));
+  state(0).program = Program::kEtcd;
+  EXPECT_THAT(RemedyOf("no-quorum"), Not(HasSubstr("recover-quorum")));
+}
+
+TEST_F(DiagnosisTest, ARemedyNamesTheFindingThatMustBeResolvedFirst) {
+  view_.alarms = {{MemberId(0xa1), "NOSPACE"}};
+  state(0).conditions = {{.type = "setting_ineffective"}};
+  EXPECT_THAT(RemedyOf("alarm-nospace"), StartsWith("Delete"));
+  EXPECT_THAT(RemedyOf("setting-ineffective"), EndsWith("and restart the member."));
+
+  MakeUnreachable(&view_.members[2]);
+  EXPECT_THAT(RemedyOf("alarm-nospace"), HasSubstr("fails for each member that it cannot reach"));
+  EXPECT_THAT(RemedyOf("setting-ineffective"), EndsWith("bring the other voters back."));
+  state(0).conditions.push_back({.type = "tls_reload_failing"});
+  EXPECT_THAT(RemedyOf("setting-ineffective"), EndsWith("repair the TLS file."));
+  view_.alarms.push_back({MemberId(0xa2), "CORRUPT"});
+  EXPECT_THAT(RemedyOf("alarm-nospace"), StartsWith("First resolve the CORRUPT alarm. Delete"));
+
+  LoseQuorum();
+  EXPECT_THAT(RemedyOf("alarm-nospace"), StartsWith("First restore the quorum. Delete"));
+  EXPECT_THAT(RemedyOf("alarm-corrupt"), StartsWith("First restore the quorum. Compare"));
+  EXPECT_THAT(RemedyOf("setting-ineffective"), EndsWith("restore the quorum."));
+  EXPECT_THAT(RemedyOf("tls-reload-failing"), Not(HasSubstr("quorum")));
+}
+
+TEST_F(DiagnosisTest, AMemberIsReplacedOnlyIfOthersHaveAQuorum) {
+  for (const char* const type : {"directory_lost", "disk_failing"}) {
+    const std::string_view code = FaultOfCondition(type).code;
+    view_ = HealthyView();
+    state(0).conditions = {{.type = type}};
+    EXPECT_THAT(RemedyOf(code), EndsWith(", replace the member."));
+    LoseQuorum();
+    EXPECT_THAT(RemedyOf(code), HasSubstr("only once the other voters have a quorum"));
+
+    view_ = HealthyView(2);
+    view_.members[1].is_learner = true;
+    state(0).conditions = {{.type = type}};
+    EXPECT_THAT(RemedyOf(code), EndsWith("the only voter cannot be replaced."));
+    std::swap(state(0).conditions, state(1).conditions);
+    EXPECT_THAT(RemedyOf(code), EndsWith(", replace the member."));
+  }
+  view_ = HealthyView(1);
+  view_.alarms = {{MemberId(0xa2), "CORRUPT"}};
+  EXPECT_THAT(RemedyOf("alarm-corrupt"), Not(HasSubstr("replace")));
+}
+
+TEST_F(DiagnosisTest, ALearnerWithAFullDiskIsNotToBePromoted) {
+  view_ = HealthyView(2);
+  view_.members[1].is_learner = true;
+  state(1).errors = {"etcdserver: no space left"};
+  EXPECT_THAT(RemedyOf("learner"), StartsWith("Do not promote"));
 }
 
 TEST_F(DiagnosisTest, TwoVotersAreAWarningEvenWithALearner) {

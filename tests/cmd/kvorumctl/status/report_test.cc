@@ -37,6 +37,13 @@ TEST(ReportTest, RowsShowWhatIsKnown) {
                               "│m3│a3│-│unreachable│-│-│-│NOSPACE│-│\n"));
 }
 
+TEST(ReportTest, TheLastLineNamesAQuorumLoss) {
+  ClusterView view = HealthyView();
+  for (Member& member : view.members) member.state->leader = MemberId();
+  EXPECT_THAT(StatusText(view, Diagnose(view)),
+              ::testing::EndsWith("\n\nCluster c1 has no quorum and cannot accept writes.\n"));
+}
+
 TEST(ReportTest, TheReportNamesWhatWasNotExamined) {
   ClusterView view = HealthyView();
   EXPECT_THAT(StatusText(view, Diagnose(view)), ::testing::Not(HasSubstr("Relayed")));

@@ -60,7 +60,7 @@ TEST_F(UsageCommandTest, RejectsBadArguments) {
 
 TEST_F(UsageCommandTest, SuggestsASnapshotForADirectoryOrALockedFile) {
   EXPECT_EQ(RunOurs({"usage", dir_.path()}), cli::kExitError);
-  EXPECT_THAT(err(), HasSubstr("is a directory; use a file from `etcdctl snapshot save`"));
+  EXPECT_THAT(err(), HasSubstr("is a directory; use a file from `etcdctl snapshot save FILE`"));
   Save({});
   const auto lock = FileLock::Take(path_, FileLock::Kind::kExclusive, Duration(1));
   ASSERT_OK(lock.status());
