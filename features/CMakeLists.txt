@@ -43,6 +43,7 @@ kvorum_library(kvorum_features
     join/replacement.cc
     join/replacement_status.cc
     join/restored_member.cc
+    join/restorer.cc
     join/service.cc
     join/service_drain.cc
     join/settings.cc

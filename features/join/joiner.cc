@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/files/durable_dirs.h"
 #include "base/go/urls.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
@@ -33,7 +32,6 @@ constexpr int kBackupCheckTimeouts = 5;
 
 constexpr Duration kLookupInterval = std::chrono::seconds(5);
 constexpr Duration kWaitLogInterval = std::chrono::minutes(1);
-constexpr Duration kRestoreLogInterval = std::chrono::seconds(10);
 constexpr size_t kMaxOtherUrls = 256;
 constexpr size_t kMaxAddressesOfName = 32;
 
@@ -125,7 +123,8 @@ Joiner::Joiner(Deps deps)
       config_(*deps_.config),
       election_timeout_(ElectionTimeout(config_)),
       directory_(deps_.env, server::DataPaths::Of(config_)),
-      responder_(std::make_shared<Responder>(HexSha256(config_.initial_cluster_token))) {
+      responder_(std::make_shared<Responder>(HexSha256(config_.initial_cluster_token))),
+      restorer_(RestorerDeps()) {
   view_.list_has_names = !deps_.hooks.discover;
   view_.expected_size = deps_.options.expect;
   view_.may_found_alone = deps_.options.bootstrap;
@@ -385,13 +384,14 @@ Status Joiner::CreateLog(const server::ClusterPlan& plan, bool restores) {
       {"members", members});
   if (plan.joins) InheritReplacedMembers(plan.cluster);
   if (restores) {
-    LOG_INFO("auto-join is starting from the backup", {"origin", restored_file_->origin});
-    RETURN_IF_ERROR(CreateRestoredMember(config_, *deps_.env, *deps_.clock, plan, *restored_file_));
+    const RestoredFile& file = *restorer_.file();
+    LOG_INFO("auto-join is starting from the backup", {"origin", file.origin});
+    RETURN_IF_ERROR(CreateRestoredMember(config_, *deps_.env, *deps_.clock, plan, file));
   } else {
     RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, server::DataPaths::Of(config_)));
     RETURN_IF_ERROR(server::CreateMemberLog(config_, *deps_.env, *deps_.clock, plan));
   }
-  restored_file_.reset();
+  restorer_.ForgetFile();
   if (deps_.hooks.backup != nullptr) view_.origin.reset();
   RETURN_IF_ERROR(directory_.RemoveRecord());
   BecomePrepared({.identity = {.node = plan.self, .cluster = plan.cluster},
@@ -440,135 +440,51 @@ StatusOr<Duration> Joiner::Discard() {
 
 // ---- The backup ---------------------------------------------------------------------------------
 
-StatusOr<Duration> Joiner::CheckBackup() {
-  const TimePoint began = deps_.clock->Now();
-  if (backup_error_.ok() || began >= next_backup_check_) {
-    // The liveness probe must succeed while the target does not respond.
-    if (!logged_reason_) RETURN_IF_ERROR(Wait(Reason::kStarting, "checking the backup").status());
-    backup_error_ = DetermineOrigin();
-    // A restore that fails late is repeated for at most half of the time.
-    const TimePoint now = deps_.clock->Now();
-    const Duration pause = kBackupCheckTimeouts * election_timeout_;
-    next_backup_check_ =
-        now + (backup_error_.ok() ? pause : std::max<Duration>(pause, now - began));
-  }
-  if (backup_error_.ok()) return Duration::zero();
-  return Wait(absl::IsAlreadyExists(backup_error_) ? Reason::kBackupExists : Reason::kBackupFailed,
-              std::string(backup_error_.message()));
+Restorer::Deps Joiner::RestorerDeps() {
+  const auto on_restoring = [this](const std::string& detail, bool is_progress) {
+    if (is_progress) logged_reason_.reset();
+    return Wait(Reason::kRestoring, detail).status();
+  };
+  const auto on_recovering = [this](bool recovering) {
+    if (recovering) next_lookup_ = deps_.clock->Now();
+    view_.origin.reset();
+    view_.proposed.clear();
+    view_.self.confirmed_list.clear();
+    view_.self.recovering = recovering;
+    responder_->Publish(view_.self, view_.others);
+  };
+  return {.paths = server::DataPaths::Of(config_),
+          .env = deps_.env,
+          .clock = deps_.clock,
+          .backup = deps_.hooks.backup,
+          .check_interval = kBackupCheckTimeouts * election_timeout_,
+          .on_restoring = on_restoring,
+          .was_contacted = [this] { return responder_->others() != view_.others; },
+          .on_recovering = on_recovering,
+          .found_alone = std::bind_front(&Joiner::FoundAlone, this)};
 }
 
-// A restored point is confirmed only if a check after the restore still chooses it.
-Status Joiner::DetermineOrigin() {
-  ASSIGN_OR_RETURN(const std::string point, deps_.hooks.backup->ChoosePoint());
-  if (restored_file_ && point != restored_point_) {
-    restored_file_.reset();
-    RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, server::DataPaths::Of(config_)));
-    return absl::AbortedError(StrCat("the backup has changed since this member restored ",
-                                     restored_point_, "; another cluster may still write to it"));
-  }
-  if (!restored_file_ && !point.empty()) return RestoreBackup(*deps_.hooks.backup, point);
-  view_.origin = restored_file_ ? restored_file_->origin : "";
-  return absl::OkStatus();
+StatusOr<Duration> Joiner::AwaitOrigin() {
+  // The liveness probe must succeed while the target does not respond.
+  if (!logged_reason_) RETURN_IF_ERROR(Wait(Reason::kStarting, "checking the backup").status());
+  const Status checked = restorer_.CheckBackup(&view_.origin);
+  if (checked.ok()) return Duration::zero();
+  return Wait(absl::IsAlreadyExists(checked) ? Reason::kBackupExists : Reason::kBackupFailed,
+              std::string(checked.message()));
 }
 
-Status Joiner::RestoreBackup(BackupSource& backup, const std::string& point) {
-  const server::DataPaths paths = server::DataPaths::Of(config_);
-  RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, paths));
-  RETURN_IF_ERROR(CreateDurableDirs(*deps_.env, RestoreDir(paths)));
-  LOG_INFO("auto-join is restoring the backup", {"point", point});
-  RETURN_IF_ERROR(Wait(Reason::kRestoring, point).status());
-  TimePoint next_report = deps_.clock->Now() + kRestoreLogInterval;
-  StatusOr<RestoredFile> file =
-      backup.Restore(RestoreDir(paths), [&](const std::string& progress) -> Status {
-        if (!recovery_ && responder_->others() != view_.others) {
-          return absl::CancelledError("a member of a cluster has contacted this member");
-        }
-        if (deps_.clock->Now() < next_report) return absl::OkStatus();
-        next_report = deps_.clock->Now() + kRestoreLogInterval;
-        logged_reason_.reset();
-        if (recovery_) recovery_->request()->Say("Restoring: " + progress);
-        return Wait(Reason::kRestoring, StrCat(point, ": ", progress)).status();
-      });
-  if (!file.ok()) {
-    (void)RemoveRestoreFiles(*deps_.env, paths);
-    return absl::AbortedError(StrCat("cannot restore ", point, ": ", file.status().message()));
-  }
-  restored_file_ = *std::move(file);
-  restored_point_ = point;
-  return absl::OkStatus();
-}
-
-// ---- Recovery from a total loss -----------------------------------------------------------------
-
-void Joiner::BeginRecovery() {
-  const std::shared_ptr<server::LocalRequest> request = deps_.hooks.take_recovery();
-  if (request == nullptr) return;
-  if (deps_.hooks.backup == nullptr) {
-    return request->Finish(absl::FailedPreconditionError(
-        "this server has no --backup-url; to restore a snapshot, see docs/restore.md"));
-  }
-  if (view_.self.phase != Phase::kEmpty) {
-    return request->Finish(absl::FailedPreconditionError(
-        "this host has a WAL, which a recovery never replaces. If its data is useless, stop the "
-        "server, move its directories aside, start it, and repeat the command"));
-  }
-  next_lookup_ = deps_.clock->Now();
-  SetRecovery(Recovery(request, deps_.hooks.backup->ForCommand(request->command())));
-}
-
-void Joiner::SetRecovery(std::optional<Recovery> recovery) {
-  recovery_ = std::move(recovery);
-  restored_file_.reset();
-  RemoveRestoreFiles(*deps_.env, server::DataPaths::Of(config_)).IgnoreError();
-  view_.origin.reset();
-  view_.proposed.clear();
-  view_.self.confirmed_list.clear();
-  view_.self.recovering = recovery_.has_value();
-  responder_->Publish(view_.self, view_.others);
-}
-
-StatusOr<Duration> Joiner::ContinueRecovery() {
-  using Action = Recovery::Action;
-  const std::shared_ptr<server::LocalRequest> request = recovery_->request();
-  Responses peers = view_.responses;
-  peers.insert(by_address_.begin(), by_address_.end());
-  const StatusOr<Action> action = recovery_->Next(peers, is_listed_, restored_file_, *deps_.clock);
-  Status status = action.status();
-  switch (action.value_or(Action::kSurvey)) {
-    case Action::kSurvey:
-      break;
-    case Action::kRestore:
-      request->Say("Restoring the backup, and checking that no cluster writes to it.");
-      status = RestoreBackup(recovery_->backup(), recovery_->point());
-      break;
-    case Action::kWait:
-      return Recovery::kQuietTime / 5;
-    case Action::kFound:
-      status = FoundAlone();
-      if (status.ok()) break;
-      request->Finish(status);
-      return status;  // The next start removes the incomplete files.
-  }
-  if (!status.ok()) {
-    LOG_WARN("auto-join did not recover from the backup", {"error", status});
-    SetRecovery(std::nullopt);
-    request->Finish(status);
-  }
-  return Duration::zero();
-}
-
-Status Joiner::FoundAlone() {
+Status Joiner::FoundAlone(const std::shared_ptr<server::LocalRequest>& request) {
   record_is_deferred_ = false;
   RETURN_IF_ERROR(SaveWithNewId(record_, /*promotable=*/true));
   const std::vector<server::MemberInfo> members = {
       {.id = record_.id, .name = config_.name, .peer_urls = view_.self.peer_urls}};
   const ClusterId cluster = ClusterIdOf(members, /*restored=*/true);
-  recovery_->request()->Say(
-      StrCat("Starting cluster ", HexId(cluster), " from ", restored_file_->origin, "."));
+  request->Say(
+      StrCat("Starting cluster ", HexId(cluster), " from ", restorer_.file()->origin, "."));
   RETURN_IF_ERROR(
       CreateLog({.cluster = cluster, .self = record_.id, .members = members}, /*restores=*/true));
   outcome_.emplace();
-  deps_.hooks.on_recovered(recovery_->request());
+  deps_.hooks.on_recovered(request);
   return absl::OkStatus();
 }
 
@@ -680,13 +596,20 @@ StatusOr<bool> Joiner::BindToList() {
 }
 
 StatusOr<Duration> Joiner::Step() {
-  if (deps_.hooks.take_recovery && !recovery_) BeginRecovery();
+  if (deps_.hooks.take_recovery && !restorer_.recovering()) {
+    const std::shared_ptr<server::LocalRequest> request = deps_.hooks.take_recovery();
+    if (request != nullptr) restorer_.BeginRecovery(request, view_.self.phase);
+  }
   RefreshList();
   if (!SurveyPeers()) {
     view_.proposed.clear();
     return Duration::zero();
   }
-  if (recovery_) return ContinueRecovery();
+  if (restorer_.recovering()) {
+    Responses peers = view_.responses;
+    peers.insert(by_address_.begin(), by_address_.end());
+    return restorer_.ContinueRecovery(peers, is_listed_);
+  }
   const Decision decision = Decide(view_);
   if (decision.own_cluster != ClusterId(0)) view_.known_cluster = decision.own_cluster;
   view_.proposed.clear();
@@ -699,7 +622,7 @@ StatusOr<Duration> Joiner::Step() {
   responder_->Publish(view_.self, view_.others);
   // The backup may change while the member waits for its peers or for other settings.
   if (deps_.hooks.backup != nullptr && decision.kind == Decision::Kind::kWait &&
-      decision.reason != Reason::kStarting && deps_.clock->Now() >= next_backup_check_) {
+      decision.reason != Reason::kStarting && restorer_.IsCheckDue()) {
     view_.origin.reset();
   }
   return Act(decision);
@@ -723,7 +646,7 @@ StatusOr<Duration> Joiner::Act(const Decision& decision) {
     case Decision::Kind::kDiscard:
       return Discard();
     case Decision::Kind::kCheckBackup:
-      return CheckBackup();
+      return AwaitOrigin();
     case Decision::Kind::kNewId:
       RETURN_IF_ERROR(AbandonId(decision.detail));
       break;

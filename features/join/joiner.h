@@ -24,7 +24,7 @@
 #include "features/join/directory.h"
 #include "features/join/join_port.h"
 #include "features/join/options.h"
-#include "features/join/recovery.h"
+#include "features/join/restorer.h"
 #include "server/config.h"
 #include "server/exit_on_corruption.h"
 #include "server/peer/peers.h"
@@ -118,16 +118,9 @@ class Joiner {
   StatusOr<Duration> WaitAsSpare(const std::string& detail);
   Status GiveUpReplacement();
 
-  StatusOr<Duration> CheckBackup();
-  // Sets view_.origin, or restores the backup so that the next call can set it.
-  Status DetermineOrigin();
-  Status RestoreBackup(BackupSource& backup, const std::string& point);
-
-  void BeginRecovery();
-  // Starts or ends a recovery, and tells the peers.
-  void SetRecovery(std::optional<Recovery> recovery);
-  StatusOr<Duration> ContinueRecovery();
-  Status FoundAlone();
+  Restorer::Deps RestorerDeps();
+  StatusOr<Duration> AwaitOrigin();
+  Status FoundAlone(const std::shared_ptr<server::LocalRequest>& request);
 
   const Deps deps_;
   const server::Config& config_;
@@ -151,11 +144,7 @@ class Joiner {
   std::optional<Outcome> outcome_;
 
   bool has_restored_log_ = false;  // In kPrepared: BlankLog::restored.
-  std::optional<RestoredFile> restored_file_;
-  std::string restored_point_;  // The result of BackupSource::ChoosePoint for `restored_file_`.
-  Status backup_error_;         // The result of the last check of the backup.
-  TimePoint next_backup_check_;
-  std::optional<Recovery> recovery_;
+  Restorer restorer_;
 };
 
 // Returns true for the error with which a start ends after RecordRemoval, if an operator has

@@ -1,6 +1,6 @@
 #pragma once
 // Recovery is one run of `kvorumutl recover-from-backup`. It decides when a waiting member may
-// found a cluster alone, from the backup and despite --cluster-exists. Joiner carries that out.
+// found a cluster alone, from the backup and despite --cluster-exists. Restorer carries that out.
 // docs/design/auto-join.md explains why two runs exclude each other.
 
 #include <map>
