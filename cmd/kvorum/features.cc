@@ -5,6 +5,7 @@
 
 #include "base/log/log.h"
 #include "base/net/lookup_host.h"
+#include "base/strings.h"
 #include "cmd/kvorum/backup_bootstrap.h"
 #include "cmd/kvorum/check_config.h"
 #include "cmd/kvorum/init_daemon.h"
@@ -60,6 +61,16 @@ server::StateFile RemovalMarker(const server::Config& config, Env& env) {
 Status CheckWithoutFiles(const server::Config& config, const flags::Outcome& flags) {
   if (flags.console) RETURN_IF_ERROR(console::CheckAvailable());
   return join::CheckSettings(flags.join, config, flags.discovery);
+}
+
+// Refuses `kvorumutl recover-from-backup`, whose operator may have missed the end of an earlier run.
+Status HasMemberError(server::Server& member, bool recovered) {
+  return absl::FailedPreconditionError(StrCat(
+      recovered ? "an earlier run of this command has completed, and " : "",
+      "this host runs a member of cluster ", HexId(member.cluster_id()), " at revision ",
+      member.revision().value(),
+      ". A recovery never replaces data. Check the cluster with `kvorumctl status`. If it has lost "
+      "its quorum, use `kvorumutl recover-quorum`. To replace its data, see docs/restore.md"));
 }
 
 }  // namespace
@@ -161,7 +172,10 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::JoinCluster(
     if (!inbox) inbox.emplace(server::DataPaths::Of(config).member);
     return waiting ? inbox->Take() : nullptr;  // /livez must respond during a recovery.
   };
-  hooks.on_recovered = [this](auto request) { backup_recovery_ = std::move(request); };
+  hooks.on_recovered = [this](auto request) {
+    backup_recovery_ = std::move(request);
+    recovered_from_backup_ = true;
+  };
   return join::OpenMember(config, deps, flags_.join, &*join_port_, hooks, &join_service_);
 }
 
@@ -189,6 +203,9 @@ std::unique_ptr<server::LocalRequestListener> Features::ListenForRecovery(
   return std::make_unique<server::LocalRequestListener>(
       server::DataPaths::Of(host_->server.config()).member,
       [this, on_confirmed](const auto& request) {
+        if (request->command().name == "recover-from-backup") {
+          return request->Finish(HasMemberError(host_->server, recovered_from_backup_));
+        }
         if (auto confirmed = recovery_.Confirm(request)) on_confirmed(*std::move(confirmed));
       });
 }

@@ -83,6 +83,7 @@ class Features {
   std::unique_ptr<backup::Target> backup_target_;  // Null without --backup-url.
   // The request that has created this member from the backup, until the member serves.
   std::shared_ptr<server::LocalRequest> backup_recovery_;
+  bool recovered_from_backup_ = false;
 
   // Set by OpenMember. The pointers are null without their flags.
   std::optional<server::ExtensionHost> host_;

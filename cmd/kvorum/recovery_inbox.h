@@ -41,9 +41,17 @@ class RecoveryInbox {
           "this host has no running member, and waits to join a cluster. Run the command on a "
           "survivor; if there is none, see docs/restore.md"));
     }
-    if (!current_.expired()) {
-      return request->Finish(
-          absl::FailedPreconditionError("a recovery is already running on this host"));
+    if (const Request earlier = current_.lock()) {
+      using State = server::LocalRequest::State;
+      const State state = earlier->state();
+      if (state != State::kCancelled) {
+        return request->Finish(absl::FailedPreconditionError(
+            state == State::kOpen
+                ? "a recovery is already running on this host; end its command to cancel it"
+                : "an earlier run of this command has passed the point of no return, and its "
+                  "cluster is starting; follow it in the server's log"));
+      }
+      request->Say("An earlier run was cancelled. Waiting for the server to discard its files.");
     }
     current_ = request;
     absl::MutexLock lock(&mutex_);

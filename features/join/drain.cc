@@ -12,7 +12,10 @@ namespace {
 
 // The cluster forgets a removed member's name, so the client needs the ID before anything changes.
 DrainState IdentifyByName(const std::string& name, const server::MemberTable& table) {
-  DrainState state{.refused = true, .detail = "no current member has this name or ID"};
+  DrainState state{.refused = true,
+                   .detail =
+                       "no current member has this name or ID. If an earlier drain was "
+                       "interrupted, it may have removed the member"};
   for (const auto& [id, member] : table.members) {
     if (name.empty() || member.name != name) continue;
     if (!state.refused)

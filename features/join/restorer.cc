@@ -51,6 +51,7 @@ Status Restorer::RestoreBackup(BackupSource& backup, const std::string& point) {
   TimePoint next_report = deps_.clock->Now() + kRestoreLogInterval;
   StatusOr<RestoredFile> file =
       backup.Restore(RestoreDir(deps_.paths), [&](const std::string& progress) -> Status {
+        if (IsCancelled()) return server::RequestCancelled();
         if (!recovery_ && deps_.was_contacted()) {
           return absl::CancelledError("a member of a cluster has contacted this member");
         }
@@ -77,10 +78,15 @@ void Restorer::BeginRecovery(const std::shared_ptr<server::LocalRequest>& reques
   }
   if (phase != Phase::kEmpty) {
     return request->Finish(absl::FailedPreconditionError(
-        "this host has a WAL, which a recovery never replaces. If its data is useless, stop the "
-        "server, move its directories aside, start it, and repeat the command"));
+        "this host has a WAL, as after a recovery that crashed, and a recovery never replaces one. "
+        "If its data is useless, stop the server, move its directories aside, start it, and repeat "
+        "the command"));
   }
   SetRecovery(Recovery(request, deps_.backup->ForCommand(request->command())));
+}
+
+bool Restorer::IsCancelled() const {
+  return recovery_ && recovery_->request()->state() == server::LocalRequest::State::kCancelled;
 }
 
 void Restorer::SetRecovery(std::optional<Recovery> recovery) {
@@ -93,7 +99,9 @@ void Restorer::SetRecovery(std::optional<Recovery> recovery) {
 StatusOr<Duration> Restorer::ContinueRecovery(const Responses& peers, bool is_listed) {
   using Action = Recovery::Action;
   const std::shared_ptr<server::LocalRequest> request = recovery_->request();
-  const StatusOr<Action> action = recovery_->Next(peers, is_listed, file_, *deps_.clock);
+  const StatusOr<Action> action = IsCancelled()
+                                      ? server::RequestCancelled()
+                                      : recovery_->Next(peers, is_listed, file_, *deps_.clock);
   Status status = action.status();
   switch (action.value_or(Action::kSurvey)) {
     case Action::kSurvey:
@@ -105,6 +113,8 @@ StatusOr<Duration> Restorer::ContinueRecovery(const Responses& peers, bool is_li
     case Action::kWait:
       return Recovery::kQuietTime / 5;
     case Action::kFound:
+      status = request->Commit();
+      if (!status.ok()) break;
       status = deps_.found_alone(request);
       if (status.ok()) break;
       request->Finish(status);

@@ -58,6 +58,7 @@ class Restorer {
  private:
   Status DetermineOrigin(std::optional<std::string>* origin);
   Status RestoreBackup(BackupSource& backup, const std::string& point);
+  bool IsCancelled() const;
   void SetRecovery(std::optional<Recovery> recovery);
 
   const Deps deps_;

@@ -248,9 +248,7 @@ Status QuorumRecovery::CompareAgain(const server::Config& config, TimePoint obse
 Status QuorumRecovery::Discuss(ConfirmedRecovery* run) {
   server::LocalRequest& request = *run->request;
   if (request.command().name != "recover-quorum") {
-    return absl::FailedPreconditionError(
-        "this host runs a member with data. If its cluster has lost the quorum, use `kvorumutl "
-        "recover-quorum`");
+    return absl::FailedPreconditionError("this server's release does not have this command");
   }
   const server::Config& config = host_->server.config();
   const uint64_t bump = request.command().Number("bump-revision");
@@ -296,6 +294,7 @@ Status QuorumRecovery::Discuss(ConfirmedRecovery* run) {
   Status still = CompareAgain(config, observe_until, run);
   if (still.ok() && run->losses.size() > accepted) still = request.Confirm("Give that up too?");
   still.Update(check_local());
+  if (still.ok()) still = request.Commit();
   if (!still.ok()) route_->Publish(own, /*recovering=*/false);
   return still;
 }
@@ -312,7 +311,7 @@ std::optional<ConfirmedRecovery> QuorumRecovery::Confirm(
   for (const ComparedMember& member : run.members) lines.push_back(member.Describe());
   LOG_WARN("an operator has confirmed a recovery from quorum loss", {"members", lines},
            {"given-up", run.losses});
-  request->Say("Restarting the member. The recovery continues if this command is interrupted.");
+  request->Say("Restarting the member.");
   return run;
 }
 

@@ -125,8 +125,8 @@ Status CheckKeyRow(std::string_view key, std::string_view value, RowRevision* la
 // Fills a new store.
 class Importer {
  public:
-  Importer(const Reader& reader, Backend& backend, bool omit_index)
-      : reader_(reader), backend_(backend), omit_index_(omit_index) {}
+  Importer(const Reader& reader, Backend& backend, const ImportOptions& options)
+      : reader_(reader), backend_(backend), options_(options) {}
 
   // Copies all rows. `position` overrides the file's index and term, unless they are 0.
   Status Run(Revision compacted, const CommitPosition& position);
@@ -141,7 +141,7 @@ class Importer {
 
   const Reader& reader_;
   Backend& backend_;
-  const bool omit_index_;
+  const ImportOptions& options_;
   TimePoint next_report_ = SystemClock().Now() + kReportEvery;
   Counters counters_ = kEmptyCounters;
   RowRevision last_;  // The last revision copied from bucket `key`.
@@ -179,7 +179,8 @@ Status Importer::CopyBucket(Bucket bucket) {
       counters_.current_revision = std::max(counters_.current_revision, last_.main);
       ++counters_.key_rows;
     }
-    if (omit_index_ && bucket == Bucket::kMeta && row.key() == kConsistentIndexKey) continue;
+    if (options_.omit_index && bucket == Bucket::kMeta && row.key() == kConsistentIndexKey)
+      continue;
     backend_.batch().Put(bucket, row.key(), row.value());
     const int64_t bytes = LogicalRowBytes(row.key().size(), row.value().size());
     if (CountsForSize(bucket)) counters_.size_in_use_bytes += bytes;
@@ -194,6 +195,7 @@ Status Importer::Commit(const CommitPosition& position, const Counters& counters
   backend_.TakeSizeDelta();  // Discarded, because the importer counts the sizes itself.
   batch_bytes_ = 0;
   ReportProgress();
+  if (options_.on_progress) RETURN_IF_ERROR(options_.on_progress(counters_.size_in_use_bytes));
   return backend_.Commit(position, counters);
 }
 
@@ -214,7 +216,7 @@ StatusOr<ImportedStore> Build(const ImportOptions& options, const Reader& reader
   store.backend.memtable_bytes =
       std::min(store.backend.memtable_bytes, std::max(kMinMemtableBytes, proportional));
   ASSIGN_OR_RETURN(std::unique_ptr<Backend> backend, CreateStoreDir(store, options.number));
-  Importer importer(reader, *backend, options.omit_index);
+  Importer importer(reader, *backend, options);
   RETURN_IF_ERROR(importer.Run(meta.compacted, options.position.value_or(CommitPosition())),
                   options.database);
   return ImportedStore{.backend = std::move(backend),

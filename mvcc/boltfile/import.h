@@ -15,6 +15,7 @@
 // batch of kBatchBytes (or one larger row), the reader and the memtables.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -38,6 +39,8 @@ struct ImportOptions {
   std::optional<CommitPosition> position;
   // If true, the file's applied index is not copied, so the store counts as an unfinished import.
   bool omit_index = false;
+  // If set, receives the bytes of the rows copied so far. An error cancels the import.
+  std::function<Status(uint64_t bytes)> on_progress;
 };
 
 struct ImportedStore {

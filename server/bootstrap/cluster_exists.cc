@@ -21,8 +21,9 @@ Status FoundingRefused(const Config& config) {
   return absl::FailedPreconditionError(StrCat(
       "--cluster-exists is set, and there is no Raft log in ", paths.wal,
       ", so this member does not create a new cluster. Check that its volumes are mounted, and "
-      "check --data-dir and --wal-dir. If its data is lost, see docs/replace-member.md. A member "
-      "from `etcdctl member add` needs --initial-cluster-state=existing"));
+      "check --data-dir and --wal-dir. If its data is lost, see docs/replace-member.md, or "
+      "docs/restore.md if no member has data. A member from `etcdctl member add` needs "
+      "--initial-cluster-state=existing"));
 }
 
 }  // namespace kvorum::server

@@ -245,7 +245,7 @@ StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanDeps& deps) {
   if (!existing.ok()) {
     return absl::UnavailableError(
         "cannot fetch cluster info from peer urls: could not retrieve cluster information from the "
-        "given URLs");
+        "given URLs. Start the other members, or see docs/restore.md if none of them has data");
   }
   if (const Status paired = AssignExistingIds(existing->members, deps, &plan.members);
       !paired.ok()) {

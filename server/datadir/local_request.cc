@@ -8,11 +8,14 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstring>
 #include <thread>
 #include <utility>
 
+#include "base/files/durable_dirs.h"
 #include "base/files/env_posix.h"
 #include "base/parse_number.h"
 #include "base/strings.h"
@@ -23,6 +26,9 @@ namespace {
 
 constexpr char kRequestSocket[] = "request.tmp";
 constexpr size_t kMaxPacketBytes = 64 << 10;
+constexpr Duration kPollInterval = std::chrono::milliseconds(100);
+// The flag of a tool that accepts kCancellable and kCommit, which kvorum 0.4 neither has nor sends.
+constexpr char kKnowsCommit[] = "knows-commit";
 
 // A packet is one of these bytes, followed by text. The tool begins with its flags and its command.
 enum class Packet : char {
@@ -33,6 +39,8 @@ enum class Packet : char {
   kQuestion = 'Q',
   kYes = 'Y',
   kNo = 'N',
+  kCancellable = 'A',
+  kCommit = 'P',
   kSuccess = 'S',
   kError = 'E',
 };
@@ -60,15 +68,13 @@ bool BecomesReadable(int fd, Duration timeout) {
   return TEMP_FAILURE_RETRY(poll(&wanted, 1, timeout / std::chrono::milliseconds(1))) > 0;
 }
 
-void SendPacket(int fd, Packet kind, std::string_view text = "") {
+bool SendPacket(int fd, Packet kind, std::string_view text = "") {
   const std::string packet = static_cast<char>(kind) + std::string(text.substr(0, kMaxPacketBytes));
-  send(fd, packet.data(), packet.size(), MSG_NOSIGNAL);
+  return send(fd, packet.data(), packet.size(), MSG_NOSIGNAL) > 0;
 }
 
-std::pair<Packet, std::string> ReceivePacket(int fd, const Notification& stop) {
-  while (!BecomesReadable(fd, std::chrono::milliseconds(100))) {
-    if (stop.WaitFor(Duration::zero())) return {};
-  }
+// REQUIRES: `fd` is readable.
+std::pair<Packet, std::string> ReceivePacket(int fd) {
   std::string packet(kMaxPacketBytes + 1, '\0');
   const ssize_t size = recv(fd, packet.data(), packet.size(), 0);
   if (size <= 0) return {};
@@ -83,7 +89,7 @@ class SocketRequest final : public LocalRequest {
   bool Receive(const std::string& member_dir) {
     if (AtRequestSocket(connect, fd_.get(), member_dir) != 0) return false;
     while (true) {
-      const auto [kind, text] = ReceivePacket(fd_.get(), *stop_);
+      const auto [kind, text] = AwaitPacket();
       if (kind != Packet::kFlag) {
         command_.name = text;
         return kind == Packet::kCommand;
@@ -96,43 +102,151 @@ class SocketRequest final : public LocalRequest {
   const LocalCommand& command() const override { return command_; }
   void Say(std::string_view line) override { SendPacket(fd_.get(), Packet::kLine, line); }
   Status Confirm(std::string_view question) override {
+    if (ToolKnowsCommit()) SendPacket(fd_.get(), Packet::kCancellable);
     SendPacket(fd_.get(), Packet::kQuestion, question);
-    if (ReceivePacket(fd_.get(), *stop_).first == Packet::kYes) return absl::OkStatus();
+    if (AwaitPacket().first == Packet::kYes) return absl::OkStatus();
     return absl::CancelledError("the request was not confirmed, and nothing was changed");
+  }
+  State state() const override {
+    pollfd closed = {.fd = fd_.get(), .events = POLLRDHUP};
+    const bool is_closed = poll(&closed, 1, 0) > 0;
+    if (committed_) return State::kCommitted;
+    return is_closed ? State::kCancelled : State::kOpen;
+  }
+  Status Commit() override {
+    committed_ = SendPacket(fd_.get(), ToolKnowsCommit() ? Packet::kCommit : Packet::kLine,
+                            "The point of no return has passed. The recovery continues if this "
+                            "command is interrupted.");
+    return committed_ ? absl::OkStatus() : RequestCancelled();
   }
   void Finish(const Status& result) override {
     SendPacket(fd_.get(), result.ok() ? Packet::kSuccess : Packet::kError, ToStd(result.message()));
   }
 
  private:
+  bool ToolKnowsCommit() const { return command_.flags.contains(kKnowsCommit); }
+  std::pair<Packet, std::string> AwaitPacket() const {
+    while (!BecomesReadable(fd_.get(), kPollInterval)) {
+      if (stop_->WaitFor(Duration::zero())) return {};
+    }
+    return ReceivePacket(fd_.get());
+  }
+
   const std::shared_ptr<const Notification> stop_;
   const OwnedFd fd_ = NewPacketSocket();
   LocalCommand command_;
+  std::atomic<bool> committed_ = false;
 };
 
-StatusOr<int> AcceptServer(const std::string& member_dir, Duration timeout) {
+// Explains why no server has connected. It tests the server's lock without taking it.
+Status NoServerError(const std::string& member_dir) {
+  const std::string data_dir = ParentDir(member_dir);
+  if (access(member_dir.c_str(), F_OK) != 0) {
+    return absl::UnavailableError(StrCat(
+        access(data_dir.c_str(), F_OK) == 0 ? member_dir : data_dir,
+        " does not exist, so no server has started there within --timeout. Check --data-dir, and "
+        "whether the server runs"));
+  }
+  const OwnedFd file(open(JoinPath(member_dir, "LOCK").c_str(), O_RDONLY | O_CLOEXEC));
+  struct flock lock = {.l_type = F_WRLCK};
+  if (file.get() < 0 ? errno == ENOENT
+                     : fcntl(file.get(), F_OFD_GETLK, &lock) == 0 && lock.l_type == F_UNLCK) {
+    return absl::UnavailableError(StrCat("no kvorum server is running in ", data_dir,
+                                         ". Start it, and check its log if it exits"));
+  }
+  return absl::UnavailableError(
+      StrCat("the server in ", data_dir, " has not taken the request within --timeout. It is ",
+             "still starting, busy with an earlier recovery, or older than kvorum 0.4. Check its ",
+             "log, and repeat the command with a longer --timeout"));
+}
+
+// A tool may linger at a question after its session has dropped. Each tool therefore holds a POSIX
+// lock on `dir`, which names its process. Errors are ignored, because the server also serializes.
+Status CheckNoOtherTool(int dir) {
+  struct flock lock = {.l_type = F_RDLCK};
+  fcntl(dir, F_SETLK, &lock);
+  lock.l_type = F_WRLCK;
+  if (fcntl(dir, F_GETLK, &lock) != 0 || lock.l_type == F_UNLCK) return absl::OkStatus();
+  return absl::FailedPreconditionError(StrCat(
+      "another recovery command is running for this directory, and may be waiting for an answer. "
+      "Let it finish, or end it",
+      lock.l_pid > 0 ? StrCat(" with `kill -9 ", lock.l_pid, "`") : "",
+      ", which cancels its recovery before the point of no return. Then repeat this command"));
+}
+
+// Returns -1 if no server has connected by the time that `gives_up` returns true.
+StatusOr<int> AcceptServer(const std::string& member_dir, const std::function<bool()>& gives_up) {
   const std::string path = JoinPath(member_dir, kRequestSocket);
   const OwnedFd listener = NewPacketSocket();
   unlink(path.c_str());
   // The server may run as another user. The permissions of the directory protect the socket.
   const mode_t mask = umask(0);
-  const int error = AtRequestSocket(bind, listener.get(), member_dir);
+  int error = AtRequestSocket(bind, listener.get(), member_dir);
   umask(mask);
+  if (error == ENOENT) return -1;
+  if (error == 0 && listen(listener.get(), 1) != 0) error = errno;
   if (error != 0) {
+    const bool denied = error == EACCES || error == EPERM;
     return absl::FailedPreconditionError(
         StrCat("cannot create ", path, ": ", std::strerror(error),
-               ". Check --data-dir, and run the command as root or as the server's user"));
+               denied ? ". Run the command as root or as the server's user" : "",
+               error == ENOTDIR ? ". Check --data-dir" : ""));
   }
-  const bool connected = listen(listener.get(), 1) == 0 && BecomesReadable(listener.get(), timeout);
+  while (!BecomesReadable(listener.get(), kPollInterval) && !gives_up()) {
+  }
   unlink(path.c_str());
-  const int fd = connected ? accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC) : -1;
-  if (fd >= 0) return fd;
-  return absl::UnavailableError(
-      StrCat("no server has taken the request in ", member_dir, ". The server must be running, ",
-             "and newer than kvorum 0.3. It may still be starting, or busy with another request"));
+  return accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC);
+}
+
+Status RunDialogue(int server, const LocalTerminal& terminal) {
+  bool interrupted = false;
+  bool agreed = false;  // No server changes anything unless its last question was confirmed.
+  bool cancellable = false;
+  bool committed = false;
+  while (true) {
+    // The packets that have arrived before the shutdown are still read.
+    if (terminal.interrupted()) interrupted = shutdown(server, SHUT_RDWR) == 0;
+    if (!BecomesReadable(server, kPollInterval)) continue;
+    const auto [kind, text] = ReceivePacket(server);
+    if (kind == Packet::kSuccess) return absl::OkStatus();
+    if (kind == Packet::kError) return absl::FailedPreconditionError(text);
+    if (kind == Packet::kLine || kind == Packet::kCommit) {
+      committed = committed || kind == Packet::kCommit;
+      terminal.print(text);
+    } else if (kind == Packet::kCancellable) {
+      cancellable = true;
+    } else if (kind == Packet::kQuestion) {
+      agreed = !interrupted && terminal.confirm(text);
+      if (!terminal.interrupted()) SendPacket(server, agreed ? Packet::kYes : Packet::kNo);
+    } else {
+      break;
+    }
+  }
+  if (!committed && (cancellable || !agreed)) {
+    if (interrupted) return RequestCancelled();
+    return absl::AbortedError(
+        "the server has stopped or joined a cluster before the point of no return, so nothing was "
+        "recovered. Check its log before you repeat the command");
+  }
+  if (!interrupted) {
+    return absl::AbortedError(
+        "the server has stopped without reporting the outcome. Check its log, start it, and repeat "
+        "the command");
+  }
+  return absl::AbortedError(
+      StrCat("the recovery is NOT cancelled, because ",
+             committed ? "the point of no return has passed"
+                       : "a server of kvorum 0.4 cannot cancel a confirmed recovery",
+             ". It continues in the server; follow it in the server's log"));
 }
 
 }  // namespace
+
+Status RequestCancelled() {
+  return absl::CancelledError(
+      "the command was interrupted before the point of no return, so the recovery is cancelled and "
+      "changes nothing");
+}
 
 std::string LocalCommand::Text(const std::string& flag) const {
   const auto found = flags.find(flag);
@@ -168,26 +282,23 @@ LocalRequestListener::~LocalRequestListener() {
 
 Status SendLocalRequest(const std::string& member_dir, const LocalCommand& command,
                         const LocalTerminal& terminal, Duration timeout) {
-  ASSIGN_OR_RETURN(const int fd, AcceptServer(member_dir, timeout));
+  const TimePoint deadline = SystemClock().Now() + std::min(timeout, kLongestWait);
+  const auto gives_up = [&] { return terminal.interrupted() || SystemClock().Now() >= deadline; };
+  // A server that is starting has yet to create the directory.
+  while (access(member_dir.c_str(), F_OK) != 0 && errno == ENOENT && !gives_up()) {
+    Notification().WaitFor(kPollInterval);
+  }
+  const OwnedFd dir(open(member_dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  RETURN_IF_ERROR(CheckNoOtherTool(dir.get()));
+  ASSIGN_OR_RETURN(const int fd, AcceptServer(member_dir, gives_up));
+  if (fd < 0) return terminal.interrupted() ? RequestCancelled() : NoServerError(member_dir);
   const OwnedFd server(fd);
+  SendPacket(server.get(), Packet::kFlag, StrCat(kKnowsCommit, "=true"));
   for (const auto& [name, value] : command.flags) {
     SendPacket(server.get(), Packet::kFlag, StrCat(name, "=", value));
   }
   SendPacket(server.get(), Packet::kCommand, command.name);
-  for (const Notification never;;) {
-    const auto [kind, text] = ReceivePacket(server.get(), never);
-    if (kind == Packet::kSuccess) return absl::OkStatus();
-    if (kind == Packet::kError) return absl::FailedPreconditionError(text);
-    if (kind == Packet::kLine) {
-      terminal.print(text);
-    } else if (kind == Packet::kQuestion) {
-      SendPacket(server.get(), terminal.confirm(text) ? Packet::kYes : Packet::kNo);
-    } else {
-      return absl::UnavailableError(
-          "the server has stopped without reporting the outcome, or has just joined a cluster. "
-          "Check its log before you repeat the command");
-    }
-  }
+  return RunDialogue(server.get(), terminal);
 }
 
 }  // namespace kvorum::server

@@ -20,8 +20,6 @@ namespace {
 
 using backup::RestoreProgress;
 
-constexpr int kExitSignalBase = 128;
-
 const char* PhaseText(RestoreProgress::Phase phase) {
   switch (phase) {
     case RestoreProgress::Phase::kDownload:

@@ -11,6 +11,9 @@
 
 namespace kvorum::utl {
 
+// An interrupted command exits with this code plus the number of the signal.
+inline constexpr int kExitSignalBase = 128;
+
 // Only one may exist at a time.
 class InterruptWatcher {
  public:

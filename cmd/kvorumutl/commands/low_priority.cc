@@ -45,7 +45,7 @@ void KeepDiskSpaceFree(const std::string& dir, backup::RestoreRequest* request) 
   request->on_progress =
       [dir, env = request->env, reserve = ScratchReserveBytes(dir),
        next = std::move(request->on_progress)](const RestoreProgress& progress) -> Status {
-    // The import reports no progress, and needs about as much space again as the download.
+    // The import needs about as much space again as the download.
     const uint64_t needed = progress.phase == RestoreProgress::Phase::kDownload ? progress.done : 0;
     ASSIGN_OR_RETURN(const uint64_t free_bytes, env->FreeBytes(dir));
     if (free_bytes >= reserve + needed) return next ? next(progress) : absl::OkStatus();

@@ -7,6 +7,7 @@
 #include "base/go/escape_controls.h"
 #include "base/url_credentials.h"
 #include "cmd/cli/confirm.h"
+#include "cmd/kvorumutl/commands/interrupt_watcher.h"
 #include "server/datadir/local_request.h"
 #include "server/datadir/recovery_evidence.h"
 
@@ -17,6 +18,8 @@ namespace {
 std::string SafeServerText(std::string_view text) {
   return EscapeControls(MaskUrlCredentials(text), "\n");
 }
+
+bool WasInterrupted() { return InterruptWatcher::received() != 0; }
 
 cli::Ending RunInServer(const cli::Invocation& invocation, const cli::CommandContext& context) {
   const cli::FlagValues& flags = invocation.flags;
@@ -41,17 +44,24 @@ cli::Ending RunInServer(const cli::Invocation& invocation, const cli::CommandCon
     }
     const bool yes = flags.Bool("yes");
     if (!yes && context.err_is_terminal && isatty(STDIN_FILENO) != 0) {
-      return cli::ConfirmOnTerminal(SafeServerText(question));
+      return cli::ConfirmUnlessInterrupted(SafeServerText(question), WasInterrupted);
     }
     print(question + (yes ? " Confirmed by --yes." : " Without a terminal, confirm with --yes."));
     return yes;
   };
   const Duration timeout = flags.Time("timeout");
-  const Status result = server::SendLocalRequest(
-      JoinPath(flags.Text("data-dir"), "member"), command, {.print = print, .confirm = confirm},
-      timeout > Duration::zero() ? timeout : std::chrono::hours(24));
+  const InterruptWatcher interrupts([] {});
+  const Status result =
+      server::SendLocalRequest(JoinPath(flags.Text("data-dir"), "member"), command,
+                               {.print = print, .confirm = confirm, .interrupted = WasInterrupted},
+                               timeout > Duration::zero() ? timeout : std::chrono::hours(24));
   if (result.ok()) return {};
-  return {cli::kExitError, SafeServerText(std::string(result.message()))};
+  std::string error = SafeServerText(std::string(result.message()));
+  if (absl::IsUnavailable(result) && command.name == "recover-from-backup") {
+    error += ". This command requires a server with --auto-join; without it, see docs/restore.md";
+  }
+  return {WasInterrupted() ? kExitSignalBase + InterruptWatcher::received() : cli::kExitError,
+          error};
 }
 
 }  // namespace

@@ -36,9 +36,16 @@ StatusOr<mvcc::CommitPosition> ImportBase(const RestoreRequest& request, const s
     return ReportProgress(request, {.phase = RestoreProgress::Phase::kDownload, .done = bytes});
   };
   ASSIGN_OR_RETURN(const auto file, reader->Download(std::move(spool), report));
-  RETURN_IF_ERROR(ReportProgress(request, {.phase = RestoreProgress::Phase::kImport}));
-  const auto imported = mvcc::boltfile::ImportDatabase(
-      {.database = path, .store = store, .omit_index = !request.backend_output.empty()}, *file);
+  const auto report_import = [&request](uint64_t bytes) {
+    return ReportProgress(request, {.phase = RestoreProgress::Phase::kImport, .done = bytes});
+  };
+  RETURN_IF_ERROR(report_import(0));
+  const auto imported =
+      mvcc::boltfile::ImportDatabase({.database = path,
+                                      .store = store,
+                                      .omit_index = !request.backend_output.empty(),
+                                      .on_progress = report_import},
+                                     *file);
   const Status status = WithContext(imported.status(), StrCat("cannot load ", object));
   if (absl::IsFailedPrecondition(status)) return absl::DataLossError(status.message());
   RETURN_IF_ERROR(status);

@@ -15,8 +15,16 @@ struct FakeRecoveryTool : server::LocalRequest {
   Status Confirm(std::string_view) override {
     return ++questions <= agreements ? absl::OkStatus() : absl::CancelledError("declined");
   }
+  State state() const override { return progress; }
+  Status Commit() override {
+    if (progress == State::kCancelled || cancels_at_commit) return server::RequestCancelled();
+    progress = State::kCommitted;
+    return absl::OkStatus();
+  }
   void Finish(const Status& status) override { result = status.ToString(); }
 
+  State progress = State::kOpen;
+  bool cancels_at_commit = false;
   server::LocalCommand given;
   int agreements = 1;
   int questions = 0;
@@ -99,6 +107,30 @@ TEST_F(TotalLossTest, EveryRiskNeedsAConfirmation) {
   backups_.at(1).warnings = {"a hash differs"};
   ExpectRefusal(tool = Recover(1), "declined");
   EXPECT_THAT(tool->output, HasSubstr("Warning: a hash differs"));
+}
+
+TEST_F(TotalLossTest, AnInterruptionCancelsUntilTheCommit) {
+  constexpr auto kCancelled = server::LocalRequest::State::kCancelled;
+  // The steps ask the question, restore the backup, and wait for the quiet time.
+  for (int steps = 0; steps < 5; ++steps) {
+    const auto tool = Recover(1);
+    for (int i = 0; i < steps; ++i) Step(1);
+    tool->progress = kCancelled;
+    for (int i = 0; i < 2; ++i) Step(1);  // A survey that finds more peers is repeated first.
+    EXPECT_NE(tool->result, "") << steps;
+    ExpectRefusal(tool, "is cancelled");
+  }
+  auto tool = Recover(1);
+  backups_.at(1).during_restore = [&tool] { tool->progress = kCancelled; };
+  ExpectRefusal(tool, "cannot restore point 1: the command was interrupted");
+  backups_.at(1).during_restore = [] {};
+
+  tool = Recover(1);
+  tool->cancels_at_commit = true;
+  ExpectRefusal(tool, "is cancelled");
+
+  Complete(tool = Recover(1));
+  EXPECT_EQ(tool->result, "OK");
 }
 
 TEST_F(TotalLossTest, RefusesIfAMemberWithDataAppearsAtAnyTime) {

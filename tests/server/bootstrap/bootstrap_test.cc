@@ -40,9 +40,10 @@ TEST_F(BootstrapTest, NewMemberConsistsOnlyOfItsWal) {
 
 TEST_F(BootstrapTest, JoiningRequiresAPeer) {
   config().initial_cluster_state = "existing";
-  EXPECT_EQ(ErrorText(),
-            "cannot fetch cluster info from peer urls: could not retrieve cluster information from "
-            "the given URLs");
+  EXPECT_EQ(
+      ErrorText(),
+      "cannot fetch cluster info from peer urls: could not retrieve cluster information from "
+      "the given URLs. Start the other members, or see docs/restore.md if none of them has data");
   EXPECT_FALSE(member_.env.Exists("/data/member/wal"));
 }
 

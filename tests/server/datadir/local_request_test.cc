@@ -3,14 +3,19 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <filesystem>
 #include <fstream>
 #include <optional>
 
+#include "base/files/env.h"
+#include "base/threads/notification.h"
 #include "tests/testing/temp_dir.h"
 
 namespace kvorum::server {
 namespace {
+
+using testing::HasSubstr;
 
 class LocalRequestTest : public testing::Test {
  protected:
@@ -22,9 +27,12 @@ class LocalRequestTest : public testing::Test {
       request->Finish(request->Confirm("Sure?"));
     });
   }
-  Status Send(const std::function<bool()>& answer, Duration timeout = std::chrono::minutes(1)) {
+  Status Send(
+      const std::function<bool()>& answer, Duration timeout = std::chrono::minutes(1),
+      const std::function<bool()>& interrupted = [] { return false; }) {
     const LocalTerminal terminal{.print = [this](const std::string& line) { printed_ += line; },
-                                 .confirm = [&](const std::string&) { return answer(); }};
+                                 .confirm = [&](const std::string&) { return answer(); },
+                                 .interrupted = interrupted};
     return SendLocalRequest(dir_, {.name = "run", .flags = {{"flag", "a=b"}}}, terminal, timeout);
   }
 
@@ -45,6 +53,53 @@ TEST_F(LocalRequestTest, CarriesADialogueAndStoresNothing) {
 TEST_F(LocalRequestTest, IsWithdrawnWithoutAServer) {
   EXPECT_TRUE(absl::IsUnavailable(Send([] { return true; }, Duration::zero())));
   EXPECT_TRUE(std::filesystem::is_empty(dir_));
+}
+
+TEST_F(LocalRequestTest, NamesWhyNoServerHasConnected) {
+  const auto error = [](const std::string& dir) {
+    return SendLocalRequest(dir, {}, {}, Duration::zero()).ToString();
+  };
+  EXPECT_THAT(error(dir_ + "/data/member"), HasSubstr("/data does not exist"));
+  EXPECT_THAT(error(dir_ + "/member"), HasSubstr("/member does not exist"));
+  EXPECT_THAT(error(dir_), HasSubstr("no kvorum server is running"));
+  const auto lock = PosixEnv().Open(dir_ + "/LOCK", OpenMode::kCreate).value();
+  EXPECT_THAT(error(dir_), HasSubstr("no kvorum server is running"));
+  ASSERT_TRUE(lock->TryLock().ok());
+  EXPECT_THAT(error(dir_), HasSubstr("still starting"));
+  EXPECT_THAT(error(dir_ + "/LOCK/member"), HasSubstr("Not a directory. Check --data-dir"));
+}
+
+TEST_F(LocalRequestTest, WaitsForTheDirectoryOfAStartingServer) {
+  std::filesystem::remove(dir_);
+  const auto start_server = [this] {
+    if (std::filesystem::create_directory(dir_)) Listen();
+    return false;
+  };
+  EXPECT_TRUE(Send([] { return true; }, std::chrono::minutes(1), start_server).ok());
+}
+
+// The server is busy while the tool reports the interruption.
+TEST_F(LocalRequestTest, BothEndsAgreeOnWhetherAnInterruptionHasCancelled) {
+  using State = LocalRequest::State;
+  for (const bool commits_first : {false, true}) {
+    std::atomic<bool> interrupted = false;
+    Notification tool_returned;
+    listener_.emplace(dir_, [&](const std::shared_ptr<LocalRequest>& request) {
+      EXPECT_TRUE(request->Confirm("Sure?").ok());
+      EXPECT_EQ(request->state(), State::kOpen);
+      EXPECT_TRUE(!commits_first || request->Commit().ok());
+      interrupted = true;
+      tool_returned.Wait();
+      EXPECT_EQ(request->state(), commits_first ? State::kCommitted : State::kCancelled);
+      EXPECT_TRUE(commits_first || absl::IsCancelled(request->Commit()));
+    });
+    const Status result =
+        Send([] { return true; }, std::chrono::minutes(1), [&] { return interrupted.load(); });
+    tool_returned.Notify();
+    listener_.reset();
+    EXPECT_THAT(result.ToString(), HasSubstr(commits_first ? "NOT cancelled" : "is cancelled"));
+    EXPECT_EQ(printed_.starts_with("The point of no return"), commits_first);
+  }
 }
 
 TEST_F(LocalRequestTest, AnOpenQuestionDoesNotDelayAShutdown) {

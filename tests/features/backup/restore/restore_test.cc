@@ -353,6 +353,17 @@ TEST_F(PointRestoreTest, CancellationInEachPhaseLeavesNoFile) {
   }
 }
 
+TEST_F(PointRestoreTest, AnImportCanBeCancelledAfterItsStart) {
+  UploadTwoChains();
+  RestoreRequest request = NewRequest();
+  int reports = 0;
+  request.on_progress = [&reports](const RestoreProgress& progress) {
+    reports += progress.phase == RestoreProgress::Phase::kImport ? 1 : 0;
+    return reports == 2 ? absl::CancelledError("stop") : absl::OkStatus();
+  };
+  EXPECT_CODE(kCancelled, RestoreWith(request));
+}
+
 TEST_F(PointRestoreTest, NeverReplacesExistingFiles) {
   member_.UploadBase();
   RestoreRequest request = NewRequest();
