@@ -18,6 +18,7 @@ kvorum_library(kvorum_startup COLD
     release_pages.cc
     restart.cc
     signals.cc
+    start_check.cc
     survivor_backup.cc
     upgrade_guard.cc
   DEPS kvorum_backup_restore kvorum_features kvorum_flags kvorum_server_discovery)

@@ -10,6 +10,7 @@
 #include "cmd/kvorum/check_config.h"
 #include "cmd/kvorum/init_daemon.h"
 #include "cmd/kvorum/recovery_inbox.h"
+#include "cmd/kvorum/start_check.h"
 #include "cmd/kvorum/survivor_backup.h"
 #include "cmd/kvorum/upgrade_guard.h"
 #include "features/activity/activity_service.h"
@@ -63,7 +64,7 @@ Status CheckWithoutFiles(const server::Config& config, const flags::Outcome& fla
   return join::CheckSettings(flags.join, config, flags.discovery);
 }
 
-// Refuses `kvorumutl recover-from-backup`, whose operator may have missed the end of an earlier run.
+// Refuses `kvorumutl recover-from-backup`, whose operator may have missed an earlier result.
 Status HasMemberError(server::Server& member, bool recovered) {
   return absl::FailedPreconditionError(StrCat(
       recovered ? "an earlier run of this command has completed, and " : "",
@@ -158,6 +159,7 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::JoinCluster(
   };
   hooks.on_removed = [&] { RemovalMarker(config, *deps.env).TryWrite(""); };
   hooks.on_spare = NotifyInitDaemon;
+  hooks.check_start = [&] { return CheckStartAfterWaiting(config, flags_); };
   hooks.resolve = LookUpHost;
   if (!flags_.discovery.domain.empty()) {
     hooks.discover = [&] { return server::discovery::LookUpCluster(flags_.discovery, config); };

@@ -610,6 +610,9 @@ std::string_view NextStep(Reason reason) {
     case Reason::kIdUnverified:
       return "if this persists, start those members; if they are permanently lost, see "
              "docs/auto-join.md#quorum-loss";
+    case Reason::kCannotStart:
+      return "repair that file or disk, and this member continues by itself; if a flag is wrong, "
+             "correct it and restart this member";
     case Reason::kLearnerLimit:
       return "if this persists, promote or remove that learner, or raise --max-learners on all "
              "members";

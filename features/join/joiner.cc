@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/files/durable_dirs.h"
 #include "base/go/urls.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
@@ -29,6 +30,7 @@ namespace {
 constexpr int kListenTimeouts = 3;
 constexpr int kGiveUpTimeouts = 10;
 constexpr int kBackupCheckTimeouts = 5;
+constexpr int kStartCheckTimeouts = 5;
 
 constexpr Duration kLookupInterval = std::chrono::seconds(5);
 constexpr Duration kWaitLogInterval = std::chrono::minutes(1);
@@ -458,6 +460,7 @@ Restorer::Deps Joiner::RestorerDeps() {
           .clock = deps_.clock,
           .backup = deps_.hooks.backup,
           .check_interval = kBackupCheckTimeouts * election_timeout_,
+          .check_start = deps_.hooks.check_start,
           .on_restoring = on_restoring,
           .was_contacted = [this] { return responder_->others() != view_.others; },
           .on_recovering = on_recovering,
@@ -669,7 +672,32 @@ StatusOr<Duration> Joiner::Act(const Decision& decision) {
   return Duration::zero();
 }
 
+Status Joiner::CheckCanTakePlace() {
+  if (view_.self.phase == Phase::kDamaged) return absl::OkStatus();  // It only requests a removal.
+  if (deps_.options.size != 0 || was_spare_) {
+    // With less, the member would report a nearly full disk, and the leader would not promote it.
+    const uint64_t needed = 2 * config_.log_bounds.segment_bytes;
+    const server::DataPaths paths = server::DataPaths::Of(config_);
+    const std::string wal = deps_.env->Exists(paths.wal) ? paths.wal : ParentDir(paths.wal);
+    for (const std::string& dir : {paths.member, wal}) {
+      if (deps_.env->FreeBytes(dir).value_or(needed) >= needed) continue;
+      return absl::ResourceExhaustedError(
+          StrCat("this member's disk is too full for a voter; free or enlarge the disk of ", dir));
+    }
+  }
+  if (const TimePoint now = deps_.clock->Now(); now >= next_start_check_) {
+    start_error_ = deps_.hooks.check_start();
+    next_start_check_ = now + kStartCheckTimeouts * election_timeout_;
+  }
+  return start_error_;
+}
+
 StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
+  // Any join request may make this member the learner. The surveys report the obstacle instead.
+  if (const Status able = CheckCanTakePlace(); !able.ok()) {
+    return Wait(absl::IsResourceExhausted(able) ? Reason::kRefused : Reason::kCannotStart,
+                std::string(able.message()));
+  }
   if (std::exchange(record_is_deferred_, false)) RETURN_IF_ERROR(Save(record_));
   const Request request{.sender = view_.self,
                         .token_digest = responder_->token_digest(),
@@ -720,11 +748,6 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
 }
 
 StatusOr<Duration> Joiner::WaitAsSpare(const std::string& detail) {
-  // With less, the member would report a nearly full disk, and the leader would not promote it.
-  const uint64_t needed = 2 * config_.log_bounds.segment_bytes;
-  if (deps_.env->FreeBytes(server::DataPaths::Of(config_).member).value_or(needed) < needed) {
-    return Wait(Reason::kRefused, "this member's disk is too full for a voter; free or enlarge it");
-  }
   StatusOr<Duration> pause = Wait(Reason::kClusterFull, detail);
   if (!std::exchange(was_spare_, true) && deps_.hooks.on_spare) deps_.hooks.on_spare();
   return pause;

@@ -41,6 +41,8 @@ struct Hooks {
   std::function<void(const std::string& reason)> on_wait;
   // Called once, after on_wait, when a leader has accepted the member as a spare.
   std::function<void()> on_spare;
+  // Returns the error with which the start would fail once the waiting has ended, if any.
+  std::function<Status()> check_start = [] { return absl::OkStatus(); };
   // Called before the start fails because an operator has removed the member.
   std::function<void()> on_removed;
   // Consulted before the member founds a cluster. If it is null, a new cluster starts empty.
@@ -113,6 +115,7 @@ class Joiner {
   StatusOr<Duration> Discard();
   Status AbandonId(const std::string& evidence);
   Status HandleRemoval(const State& leader);
+  Status CheckCanTakePlace();
   StatusOr<Duration> AskLeader(const Decision& decision);
   StatusOr<Duration> Wait(Reason reason, const std::string& detail);
   StatusOr<Duration> WaitAsSpare(const std::string& detail);
@@ -141,6 +144,8 @@ class Joiner {
   TimePoint reason_since_;
   std::string obstacle_;  // See Request.
   bool was_spare_ = false;
+  Status start_error_;  // The last result of Hooks::check_start.
+  TimePoint next_start_check_;
   std::optional<Outcome> outcome_;
 
   bool has_restored_log_ = false;  // In kPrepared: BlankLog::restored.

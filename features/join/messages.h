@@ -106,6 +106,7 @@ enum class Reason {
   kRestoring,
   kClusterExists,
   kIdUnverified,
+  kCannotStart,
 };
 std::string_view NameOf(Reason reason);
 // Returns the Request::obstacle of a member that waits. It is empty for a spare or a normal start.

@@ -82,7 +82,13 @@ void Restorer::BeginRecovery(const std::shared_ptr<server::LocalRequest>& reques
         "If its data is useless, stop the server, move its directories aside, start it, and repeat "
         "the command"));
   }
+  if (const Status able = CheckStart(); !able.ok()) return request->Finish(able);
   SetRecovery(Recovery(request, deps_.backup->ForCommand(request->command())));
+}
+
+// A founder that exits before it serves leaves a WAL, which blocks the next recovery.
+Status Restorer::CheckStart() const {
+  return WithContext(deps_.check_start(), "this host could not start the recovered member");
 }
 
 bool Restorer::IsCancelled() const {
@@ -113,7 +119,8 @@ StatusOr<Duration> Restorer::ContinueRecovery(const Responses& peers, bool is_li
     case Action::kWait:
       return Recovery::kQuietTime / 5;
     case Action::kFound:
-      status = request->Commit();
+      status = CheckStart();
+      if (status.ok()) status = request->Commit();
       if (!status.ok()) break;
       status = deps_.found_alone(request);
       if (status.ok()) break;

@@ -28,6 +28,7 @@ class Restorer {
     Clock* clock = nullptr;
     BackupSource* backup = nullptr;  // Null without --backup-url.
     Duration check_interval{0};
+    std::function<Status()> check_start;  // See Hooks.
     // Reports the start of a restore, and later its progress.
     std::function<Status(const std::string& detail, bool is_progress)> on_restoring;
     // Returns true if a member of a cluster has contacted this member since the last survey.
@@ -58,6 +59,7 @@ class Restorer {
  private:
   Status DetermineOrigin(std::optional<std::string>* origin);
   Status RestoreBackup(BackupSource& backup, const std::string& point);
+  Status CheckStart() const;
   bool IsCancelled() const;
   void SetRecovery(std::optional<Recovery> recovery);
 

@@ -35,6 +35,27 @@ class NewcomerTest : public JoinerTest {
   }
 };
 
+TEST_F(NewcomerTest, TakesNoPlaceWhileItCouldNotStart) {
+  Status obstacle;
+  hosts_[4].hooks.check_start = [&obstacle] { return obstacle; };
+  Start(4);
+  Run();
+  ExpectWaiting(4, "cluster_full");
+  obstacle = absl::InternalError("no audit log");
+  Run();
+  cluster_.size = 5;
+  Run();
+  ExpectWaiting(4, "cannot_start: no audit log");
+  obstacle = absl::OkStatus();
+  hosts_[4].env->SetFreeBytes(hosts_[4].config.log_bounds.segment_bytes);
+  Run();
+  ExpectWaiting(4, "refused: this member's disk");
+  EXPECT_EQ(cluster_.table.members.size(), 3U);
+  hosts_[4].env->SetFreeBytes(1 << 30);
+  Run();
+  ExpectJoined(4);
+}
+
 TEST_F(NewcomerTest, OneLiveAddressInAnOutdatedListIsEnough) {
   hosts_[4].config.initial_cluster = ListOf({1, 5});
   for (const char* const gone : {"a", "b"}) {

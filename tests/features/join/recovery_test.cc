@@ -195,6 +195,17 @@ TEST_F(TotalLossTest, TheOverrideCoversAGrowingBackupButNoMemberWithData) {
   EXPECT_THAT(tool->output, HasSubstr("GIVES UP all further writes"));
 }
 
+TEST_F(TotalLossTest, RefusesIfTheMemberCouldNotStart) {
+  Status obstacle;
+  hosts_[1].hooks.check_start = [&obstacle] { return obstacle; };
+  Start(1);
+  backups_.at(1).during_restore = [&obstacle] { obstacle = absl::InternalError("no audit log"); };
+  ExpectRefusal(Recover(1), "no audit log");
+  const auto tool = Recover(1);
+  ExpectRefusal(tool, "no audit log");
+  EXPECT_EQ(tool->questions, 0);
+}
+
 TEST_F(TotalLossTest, RefusesWithoutABackup) {
   backups_.at(1).point = absl::NotFoundError("no backup");
   ExpectRefusal(Recover(1), "no backup");
