@@ -47,6 +47,7 @@ kvorum_library(kvorum_base
     sha256.cc
     sharded.cc
     sharded_counter.cc
+    shell_word.cc
     stack_trace.cc
     status.cc
     system_clock.cc

@@ -99,6 +99,7 @@ constexpr Fault kFaults[] = {
    .remedy = "If the advertised URL is right, run `etcdctl member update ID --peer-urls=URLS`. If "
              "the recorded URL is right, as during a move, restart the member at that address and "
              "with that URL in --initial-advertise-peer-urls.",
+   .needs = kNeedsQuorum | kNeedsRestart,
    .condition = "peer_url_outdated",
    .alert = {"kvorumPeerURLOutdated", kPerMember, "== 1", "5m",
              "The recorded peer URL of {{ $labels.instance }} does not reach it"}},

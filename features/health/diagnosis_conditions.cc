@@ -1,7 +1,5 @@
 // The rules about the conditions that members detect by themselves (server/conditions.h).
 
-#include <absl/strings/ascii.h>
-#include <absl/strings/match.h>
 #include <absl/strings/str_replace.h>
 
 #include <algorithm>
@@ -9,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/shell_word.h"
 #include "base/strings.h"
 #include "features/health/diagnosis_rules.h"
 
@@ -17,15 +16,6 @@ namespace {
 
 // Peers reconnect to a restarted member within this time.
 constexpr int64_t kReconnectMilliseconds = 10'000;
-
-// Returns a member's text as one word for a shell.
-std::string CommandArgument(const std::string& text) {
-  const std::string word = QuotedText(text);
-  const bool is_plain = std::ranges::all_of(word, [](unsigned char c) {
-    return absl::ascii_isalnum(c) || absl::StrContains(",-./:_", static_cast<char>(c));
-  });
-  return is_plain ? word : StrCat("'", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
-}
 
 Finding ConditionFinding(const ClusterView& view, const Member& reporter,
                          const Condition& condition) {
@@ -39,8 +29,9 @@ Finding ConditionFinding(const ClusterView& view, const Member& reporter,
   if (fault.condition.empty()) finding.remedy += " Use the kvorumctl of the members' release.";
   if (condition.type == "peer_url_outdated") {
     // The alert has the same remedy, with the placeholders.
-    absl::StrReplaceAll({{"ID", HexId(reporter.id)}, {"URLS", CommandArgument(condition.subject)}},
-                        &finding.remedy);
+    absl::StrReplaceAll(
+        {{"ID", HexId(reporter.id)}, {"URLS", ShellWord(QuotedText(condition.subject))}},
+        &finding.remedy);
   }
   if (condition.type == "audit_failing") {
     const bool strict = reporter.state->audit_strict;

@@ -1,36 +1,25 @@
 #include "features/recovery/advice.h"
 
-#include <absl/strings/ascii.h>
 #include <absl/strings/str_join.h>
-#include <absl/strings/str_replace.h>
 
 #include <algorithm>
 #include <filesystem>
 #include <system_error>
 #include <vector>
 
-#include "base/go/escape_controls.h"
+#include "base/shell_word.h"
 #include "base/strings.h"
 #include "server/bootstrap/data_paths.h"
 
 namespace kvorum::recovery {
 namespace {
 
-// Quotes `text` for a shell if necessary. Names and URLs come from other hosts.
-std::string AsWord(const std::string& text) {
-  const auto is_plain = [](unsigned char c) {
-    return absl::ascii_isalnum(c) || std::string_view("%+,-./:=@_").find(c) != std::string::npos;
-  };
-  if (!text.empty() && std::ranges::all_of(text, is_plain)) return text;
-  return StrCat("'", absl::StrReplaceAll(EscapeControls(text), {{"'", "'\\''"}}), "'");
-}
-
 // The operator's working directory is not the server's.
 std::string AsPathWord(const std::string& path) {
   std::error_code error;
   std::string whole = std::filesystem::absolute(path, error);
   while (whole.ends_with('/')) whole.pop_back();
-  return AsWord(error ? path : whole);
+  return ShellWord(error ? path : whole);
 }
 
 void AppendToClusterList(const std::string& name, const std::vector<std::string>& urls,
@@ -69,11 +58,11 @@ std::string HowToRestore(const server::Config& config, const server::MemberInfo&
   const std::string file = data + "/restored.db";
   const std::string restored = data + "/restored";
   return StrCat(stop, ", with its credentials for the backup:\n  kvorumutl backup restore ",
-                AsWord(backup.url), " --timeline ", timeline,
+                ShellWord(backup.url), " --timeline ", timeline,
                 backup.key_file.empty() ? "" : " --key-file " + AsPathWord(backup.key_file),
                 " --output ", file, " &&\n  kvorumutl snapshot restore ", file, " --data-dir ",
-                restored, " --name ", AsWord(config.name), " --initial-advertise-peer-urls ",
-                AsWord(absl::StrJoin(urls, ",")), " --initial-cluster ", AsWord(list),
+                restored, " --name ", ShellWord(config.name), " --initial-advertise-peer-urls ",
+                ShellWord(absl::StrJoin(urls, ",")), " --initial-cluster ", ShellWord(list),
                 " --initial-cluster-token ", timeline, bump, " &&\n", move,
                 wal.empty() ? "" : StrCat(" &&\n  mv ", restored, "/member/wal/*.wal ", wal, "/"),
                 " &&\n  mv ", restored, "/member ", data, "/ &&\n  rm -r ", file, " ", restored,
@@ -97,20 +86,20 @@ std::string HowToRegrow(const server::Config& config, const server::MemberInfo& 
   std::string text = StrCat(
       "Add the former members one at a time, as learners, which cannot cost the quorum. Use your "
       "usual client credentials, and repeat a command that fails in the first seconds.\n",
-      "  export ETCDCTL_ENDPOINTS=", AsWord(absl::StrJoin(config.advertise_client_urls, ",")));
+      "  export ETCDCTL_ENDPOINTS=", ShellWord(absl::StrJoin(config.advertise_client_urls, ",")));
   std::string list;
   AppendToClusterList(config.name, self.peer_urls, &list);
   for (const server::MemberInfo& member : others) {
-    const std::string name = AsWord(member.name);
+    const std::string name = ShellWord(member.name);
     const std::string urls = absl::StrJoin(member.peer_urls, ",");
     AppendToClusterList(member.name, member.peer_urls, &list);
-    StrAppend(&text, "\n\n  etcdctl member add ", name, " --learner --peer-urls=", AsWord(urls),
+    StrAppend(&text, "\n\n  etcdctl member add ", name, " --learner --peer-urls=", ShellWord(urls),
               "\nStart ", name,
-              " with an empty data directory and --initial-cluster=", AsWord(list),
+              " with an empty data directory and --initial-cluster=", ShellWord(list),
               " --initial-cluster-state=existing");
     if (member.is_learner) continue;
     StrAppend(&text, "\n  etcdctl member promote \"$(etcdctl member list | grep -F ",
-              AsWord(StrCat(", ", urls, ", ")), " | cut -d, -f1)\"");
+              ShellWord(StrCat(", ", urls, ", ")), " | cut -d, -f1)\"");
   }
   return text;
 }

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/go/go_quote.h"
+#include "base/shell_word.h"
 #include "base/utf8.h"
 
 namespace kvorum {
@@ -14,6 +15,15 @@ TEST(GoQuoteTest, EscapesNonPrintableCharacters) {
   EXPECT_EQ(GoQuote("\xc3\xa4\xe2\x82\xac"), "\"\xc3\xa4\xe2\x82\xac\"");
   EXPECT_EQ(GoQuote("\xc2\x80\xc2\xa0\xef\xbb\xbf"), R"("\u0080\u00a0\ufeff")");
   EXPECT_EQ(GoQuote("\xff\xc3"), R"("\xff\xc3")");
+}
+
+TEST(ShellWordTest, QuotesWhatAShellWouldInterpret) {
+  EXPECT_EQ(ShellWord("m1=http://10.0.0.1:2380,m2"), "m1=http://10.0.0.1:2380,m2");
+  EXPECT_EQ(ShellWord(""), "''");
+  EXPECT_EQ(ShellWord("=ls"), "'=ls'");
+  EXPECT_EQ(ShellWord("$(a) \"\xc3\xa4\""), "'$(a) \"\xc3\xa4\"'");
+  EXPECT_EQ(ShellWord("a'b\\c"), R"('a'\''b'\\'c')");
+  EXPECT_EQ(ShellWord("a\n'\xff"), R"($'a\012\047\377')");
 }
 
 TEST(GoQuoteTest, QuotesBytesAsCodePoints) {

@@ -15,8 +15,4 @@ namespace kvorum::ctl::history {
 void AddUndoCommands(KeySource& source, KeySource& all_keys, std::vector<std::string> flags,
                      History* history);
 
-// Returns `word` as printable text that a shell reads as that one word. Control characters and
-// invalid UTF-8 need the $'...' of bash, zsh and ksh. REQUIRES: `word` has no zero byte.
-std::string ShellWord(std::string_view word);
-
 }  // namespace kvorum::ctl::history
