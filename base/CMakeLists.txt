@@ -18,6 +18,7 @@ kvorum_library(kvorum_base
     go/go_quote.cc
     go/go_value.cc
     go/human_bytes.cc
+    go/shell_word.cc
     go/url_escape.cc
     go/urls.cc
     json_string.cc
@@ -47,7 +48,6 @@ kvorum_library(kvorum_base
     sha256.cc
     sharded.cc
     sharded_counter.cc
-    shell_word.cc
     stack_trace.cc
     status.cc
     system_clock.cc

@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include "base/shell_word.h"
+#include "base/go/shell_word.h"
 #include "base/strings.h"
 #include "features/health/diagnosis_rules.h"
 

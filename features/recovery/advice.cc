@@ -7,7 +7,7 @@
 #include <system_error>
 #include <vector>
 
-#include "base/shell_word.h"
+#include "base/go/shell_word.h"
 #include "base/strings.h"
 #include "server/bootstrap/data_paths.h"
 

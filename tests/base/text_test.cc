@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/go/go_quote.h"
-#include "base/shell_word.h"
+#include "base/go/shell_word.h"
 #include "base/utf8.h"
 
 namespace kvorum {

@@ -4,7 +4,7 @@
 #include <functional>
 #include <set>
 
-#include "base/shell_word.h"
+#include "base/go/shell_word.h"
 #include "base/strings.h"
 
 namespace kvorum::ctl::history {

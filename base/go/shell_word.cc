@@ -1,4 +1,4 @@
-#include "base/shell_word.h"
+#include "base/go/shell_word.h"
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_replace.h>
