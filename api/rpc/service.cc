@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/rpc/admission.h"
+#include "api/rpc/repeatable_error.h"
 #include "api/rpc/request_stats.h"
 #include "api/rpc/response_compressor.h"
 #include "api/tracing/tracer.h"
@@ -17,18 +18,6 @@ namespace {
 constexpr Duration kHeldWatchInterval = std::chrono::milliseconds(100);
 // clientv3 repeats a read 25 ms after Unavailable, up to 100 times.
 constexpr Duration kRefusalPause = std::chrono::milliseconds(500);
-
-// After this error, clientv3 repeats even a write. It is only for an RPC that has not run.
-constexpr char kRepeatableError[] = "there is no connection available";
-
-// Returns true if the RPC should get kRepeatableError, because the retry after RpcDeflector may
-// reach the same member. The error hides its cause, so it suits only a removed member, which is
-// about to exit.
-bool MustBeRepeated(const server::Server& server, const std::string& service,
-                    const CallContext& context) {
-  return server.SheddingReason() == server::Error::kRemoved && IsGoClient(context) &&
-         (service == "etcdserverpb.KV" || service == "etcdserverpb.Lease");
-}
 
 // Returns whether clients of the method send any number of requests instead of exactly one.
 bool IsClientStreaming(const std::string& service, const std::string& method) {
@@ -137,8 +126,9 @@ Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& r
   const server::Error refused =
       context_.interceptors->Check(call.context, CallKind::kUnary, served.on_learner);
   if (refused != server::Error::kOk) co_return refused;
-  if (MustBeRepeated(server(), full_name_, call.context)) {
-    co_return grpc::Status(grpc::UNAVAILABLE, kRepeatableError);
+  if (MustBeRepeated(server(), call.context) &&
+      (full_name_ == "etcdserverpb.KV" || full_name_ == "etcdserverpb.Lease")) {
+    co_return RepeatableError();
   }
   const MethodMetrics& counts = MetricsOf(served.name, &unary_metrics_[method]);
   const TimePoint began = counts.Begin();

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "api/rpc/await_server.h"
+#include "api/rpc/repeatable_error.h"
 #include "api/tracing/operation_spans.h"
 
 namespace kvorum::api {
@@ -49,6 +51,11 @@ Detached KeepAlivePipeline::Flush() {
   flushing_ = true;
   while (!queue_.empty() && !queue_.front().running) {
     const Renewal& next = queue_.front();
+    if (!ended_ && next.error == Error::kStopped && MustBeRepeated(server_, call_.context)) {
+      // clientv3's KeepAliveOnce repeats the request without a pause of its own.
+      co_await Sleep(call_.loop(), std::chrono::milliseconds(25));
+      call_.Stop(RepeatableError());
+    }
     if (!ended_ && next.error != Error::kOk) call_.Stop(next.error);
     ended_ = ended_ || call_.over();
     if (!ended_ && IsStale(next)) {

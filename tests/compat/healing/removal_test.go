@@ -4,12 +4,15 @@ package healing
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"kvorum/tests/compat/peers"
 )
@@ -90,7 +93,7 @@ func TestRemovalUnderLoadMovesTheClients(t *testing.T) {
 			id := removed.id()
 			client := c.servers.Client(t, c.servers.Members...)
 			const writers = 24
-			var written, failed atomic.Int64
+			var written, failed, stoppedKeepAlives atomic.Int64
 			ctx, stop := context.WithCancel(t.Context())
 			var group sync.WaitGroup
 			defer group.Wait()
@@ -107,6 +110,15 @@ func TestRemovalUnderLoadMovesTheClients(t *testing.T) {
 					}
 				})
 			}
+			lease := retry(t, others[0].LeaseGrant, &pb.LeaseGrantRequest{TTL: 600}).ID
+			group.Go(func() {
+				for ctx.Err() == nil {
+					_, err := client.KeepAliveOnce(ctx, clientv3.LeaseID(lease))
+					if errors.Is(err, rpctypes.ErrStopped) {
+						stoppedKeepAlives.Add(1)
+					}
+				}
+			})
 			awaitWrites := func() {
 				want := written.Load() + 100
 				peers.Eventually(t, func() string {
@@ -125,6 +137,10 @@ func TestRemovalUnderLoadMovesTheClients(t *testing.T) {
 			awaitWrites()
 			if failed.Load() > writers {
 				t.Errorf("%d writes failed", failed.Load())
+			}
+			// One may be in flight when the process exits.
+			if count := stoppedKeepAlives.Load(); count > 1 {
+				t.Errorf("%d single keepalives failed at the removed member", count)
 			}
 		})
 	}
