@@ -10,6 +10,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "server/membership/same_machine.h"
 
 namespace kvorum::server {
 namespace {
@@ -23,7 +24,11 @@ PeerSource::Urls UnrecordedUrls(const Config& config, const PeerSource::Urls& re
     return {};
   }
   PeerSource::Urls urls = config.initial_advertise_peer_urls;
-  std::erase_if(urls, [&](const std::string& url) { return std::ranges::count(recorded, url); });
+  std::erase_if(urls, [&](const std::string& url) {
+    // A loopback URL always reaches this process, but cannot replace one that other hosts dial.
+    return std::ranges::count(recorded, url) > 0 ||
+           (OnlyOnSameMachine({url}) && !OnlyOnSameMachine(recorded));
+  });
   return urls;
 }
 

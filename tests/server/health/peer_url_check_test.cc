@@ -54,6 +54,15 @@ TEST_F(OutdatedPeerUrlsTest, NothingIsSentUnlessAnExplicitUrlIsUnrecorded) {
   ExpectNoEvidence();
 }
 
+TEST_F(OutdatedPeerUrlsTest, ALoopbackUrlOutdatesOnlyAnotherLoopbackUrl) {
+  Find({"http://m1.test:2380"}, {"http://localhost:2380"});
+  ExpectNoEvidence();
+  Find({"http://127.0.0.1:2380"}, {"http://localhost:2390"});
+  Finish("http://127.0.0.1:2380", timeout_);
+  Finish("http://localhost:2390", absl::OkStatus());
+  EXPECT_THAT(results_, ::testing::ElementsAre(::testing::HasSubstr("It responds at")));
+}
+
 TEST_F(OutdatedPeerUrlsTest, AllRecordedUrlsMustFailAndOneAdvertisedUrlMustWork) {
   Find({"old1", "old2"}, {"new1", "new2", "new3"});
   Finish("old1", absl::NotFoundError("another process responds"));
