@@ -1,5 +1,6 @@
 # Prometheus alerting rules. A rule has the name of etcd's rule if it has the same meaning.
-# The scrape job's name must contain "etcd" or "kvorum", and each job must scrape one cluster.
+# The scrape job's name must contain "etcd" or "kvorum", and each job must scrape one cluster,
+# with one target for each member or spare and no other targets.
 groups:
   - name: kvorum
     rules:
