@@ -155,6 +155,17 @@ StatusOr<bool> EndsWithoutSyncMarks(const DecoderInput& segment, const SegmentTa
   return committed.has_value();
 }
 
+StatusOr<bool> HasLaterHardState(const DecoderInput& segment, const SegmentTail& tail) {
+  walpb::Record state;
+  const auto is_state = [&state](std::string_view bytes, uint64_t) {
+    return ParseStateFrame(bytes, &state).has_value();
+  };
+  ASSIGN_OR_RETURN(
+      const std::optional<uint64_t> offset,
+      FindSmallFrame(segment, tail.valid_bytes + kFrameWordBytes, tail.data_bytes, is_state));
+  return offset.has_value();
+}
+
 Status CheckNoLaterCommit(const DecoderInput& segment, const SegmentTail& tail, MemberId self,
                           Index last_index) {
   uint64_t from = tail.valid_bytes + kFrameWordBytes;

@@ -39,6 +39,9 @@ StatusOr<uint64_t> FindLastSyncMark(const DecoderInput& segment, const SegmentTa
 StatusOr<bool> EndsWithoutSyncMarks(const DecoderInput& segment, const SegmentTail& tail,
                                     MemberId self);
 
+// Returns true if a frame after the gap has the form of a hard state. A short write leaves none.
+StatusOr<bool> HasLaterHardState(const DecoderInput& segment, const SegmentTail& tail);
+
 // For records without sync marks. Returns DataLoss if records after the gap show that `self`
 // committed an entry above `last_index`, the last readable entry.
 // REQUIRES: `self` is the only voter at the gap. Such a member commits only entries that it has

@@ -112,14 +112,14 @@ Status Save(const server::DataPaths& from, const std::string& output, Duration t
 }
 
 Status SaveSalvaged(const server::DataPaths& from, const std::string& output, Duration timeout,
-                    const cli::CommandContext& context) {
+                    const cli::CommandContext& context, bool discard_auth) {
   std::vector<std::string> warnings;
   RETURN_IF_ERROR(MakeWhole(output, *context.env, [&](const std::string& part) -> Status {
     const auto write = [&](const mvcc::Store& store) {
       return WriteDatabase(store, part, /*with_sum=*/true, context);
     };
-    ASSIGN_OR_RETURN(warnings,
-                     Salvage(from, timeout, output + ".kvorumutl-salvage", write, context));
+    ASSIGN_OR_RETURN(warnings, Salvage(from, timeout, output + ".kvorumutl-salvage", discard_auth,
+                                       write, context));
     return absl::OkStatus();
   }));
   for (const std::string& warning : warnings) *context.err << "Warning: " << warning << ".\n";
@@ -136,24 +136,29 @@ Status OfferSalvage(const Status& status) {
              "is `kvorumutl snapshot save --salvage` (see docs/corruption.md)"));
 }
 
-using Work = Status (*)(const server::DataPaths&, const std::string&, Duration,
-                        const cli::CommandContext&);
-
-cli::Ending Run(Work work, std::string_view done, const cli::Invocation& invocation,
-                const cli::CommandContext& context) {
+template <typename Work>
+cli::Ending Run(const Work& work, bool offer_salvage, std::string_view done,
+                const cli::Invocation& invocation, const cli::CommandContext& context) {
   const cli::FlagValues& flags = invocation.flags;
   const std::string& output = invocation.args[0];
   const Status status = work(MemberPaths(flags.Text("data-dir"), flags.Text("wal-dir")), output,
                              flags.Time("timeout"), context);
-  if (!status.ok()) return cli::ErrorEnding(work == SaveSalvaged ? status : OfferSalvage(status));
+  if (!status.ok()) return cli::ErrorEnding(offer_salvage ? OfferSalvage(status) : status);
   *context.out << done << output << "\n";
   return {};
 }
 
 cli::Ending RunSave(const cli::Invocation& invocation, const cli::CommandContext& context) {
   const bool salvage = invocation.flags.Bool("salvage");
+  const bool discard_auth = invocation.flags.Bool("discard-auth");
+  if (discard_auth && !salvage) {
+    return cli::ErrorEnding(absl::InvalidArgumentError("--discard-auth requires --salvage"));
+  }
+  const auto save = [&](const auto&... args) {
+    return salvage ? SaveSalvaged(args..., discard_auth) : Save(args...);
+  };
   cli::Ending ending =
-      Run(salvage ? SaveSalvaged : Save, "Snapshot saved at ", invocation, context);
+      Run(save, /*offer_salvage=*/!salvage, "Snapshot saved at ", invocation, context);
   if (salvage && ending.code == 0) {
     *context.out << "Keep the damaged directory. Restore the snapshot with a revision bump, and "
                     "with the member's --name and --initial-* flags (see docs/restore.md):\n"
@@ -179,23 +184,29 @@ cli::Command ExportCommand() {
           .flags = {DataDirFlag(), WalDirFlag()},
           .exact_args = 1,
           .run = [](const cli::Invocation& invocation, const cli::CommandContext& context) {
-            return Run(Export, "Data directory for etcd written to ", invocation, context);
+            return Run(Export, /*offer_salvage=*/true, "Data directory for etcd written to ",
+                       invocation, context);
           }};
 }
 
 cli::Command SaveCommand() {
-  return {.name = "save",
-          .use = "save <filename> --data-dir {data dir}",
-          .summary = "Saves a snapshot from the data directory of a stopped kvorum member",
-          .flags = {DataDirFlag(),
-                    {.name = "salvage",
-                     .kind = cli::FlagKind::kBool,
-                     .initial = "false",
-                     .help = "Last resort: save the intact records of a damaged directory, and "
-                             "report the lost ones"},
-                    WalDirFlag()},
-          .exact_args = 1,
-          .run = RunSave};
+  return {
+      .name = "save",
+      .use = "save <filename> --data-dir {data dir}",
+      .summary = "Saves a snapshot from the data directory of a stopped kvorum member",
+      .flags = {DataDirFlag(),
+                {.name = "discard-auth",
+                 .kind = cli::FlagKind::kBool,
+                 .initial = "false",
+                 .help = "With --salvage, save no users and no roles, and disable authentication"},
+                {.name = "salvage",
+                 .kind = cli::FlagKind::kBool,
+                 .initial = "false",
+                 .help = "Last resort: save the intact records of a damaged directory, and "
+                         "report the lost ones"},
+                WalDirFlag()},
+      .exact_args = 1,
+      .run = RunSave};
 }
 
 }  // namespace kvorum::utl

@@ -19,12 +19,16 @@ constexpr char kReplayOrExport[] =
     "Start kvorum on this directory, and stop it once it serves, which needs a quorum (see "
     "docs/quorum-loss.md). Or use `kvorumutl export` to write a data directory for etcd";
 
+// The start replaces the backend before it waits for a quorum.
+constexpr char kStopOnceReplaced[] =
+    "stop it once it logs \"kvstore restored\", which needs no quorum";
+
 Status SupersededByEtcd(const server::DataPaths& paths) {
   return absl::FailedPreconditionError(StrCat(
       "etcd or its tools have changed ", paths.etcd_database(),
       " since kvorum last ran, so kvorum's backend is out of date. etcd can run on ", paths.data,
-      " as it is. To continue with kvorum's tools, start kvorum there once and stop it. To "
-      "use that file as a snapshot, restore it with --skip-hash-check"));
+      " as it is. To continue with kvorum's tools, start kvorum there, and ", kStopOnceReplaced,
+      ". To use that file as a snapshot, restore it with --skip-hash-check"));
 }
 
 // Fails if startup would replace the backend with member/snap/db or with a received snapshot.
@@ -36,12 +40,14 @@ Status CheckBackendIsCurrent(const server::DirectoryFacts& facts, const server::
     return plan.refusal.ok() || plan.etcd_only ? SupersededByEtcd(paths) : plan.refusal;
   }
   if (applied.index >= wal.start.index || plan.uses_backend()) return absl::OkStatus();
-  return absl::FailedPreconditionError(StrCat(
-      "the backend in ", paths.member, " is out of date: it ends at index ", applied.index.value(),
-      ", but the WAL begins after index ", wal.start.index.value(),
-      ". Start kvorum there once and stop it, so that it installs a received snapshot or "
-      "reports what is missing. To save only the backend, run `kvorumutl snapshot save` with "
-      "an empty directory as --wal-dir"));
+  return absl::FailedPreconditionError(
+      StrCat("the backend in ", paths.member, " is out of date: it ends at index ",
+             applied.index.value(), ", but the WAL begins after index ", wal.start.index.value(),
+             ". A start installs a received snapshot or reports what is missing, so start kvorum "
+             "there, and ",
+             kStopOnceReplaced,
+             ". To save only the backend, run `kvorumutl snapshot save` with "
+             "an empty directory as --wal-dir"));
 }
 
 // A forgotten --wal-dir must not be mistaken for a lost WAL.
@@ -150,9 +156,9 @@ StatusOr<DirectoryLock> LockForSalvage(Env& env, const server::DataPaths& paths,
   const server::StartPlan plan = server::PlanStart(server::InspectDirectory(env, paths));
   if (plan.etcd_only) return SupersededByEtcd(paths);
   if (!plan.refusal.ok() || plan.uses_backend()) return lock;
-  return absl::FailedPreconditionError(StrCat("the backend in ", paths.member,
-                                              " is out of date, and a start replaces it. Start ",
-                                              "kvorum there once and stop it"));
+  return absl::FailedPreconditionError(StrCat(
+      "the backend in ", paths.member,
+      " is out of date, and a start replaces it. Start kvorum there, and ", kStopOnceReplaced));
 }
 
 StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, Duration timeout) {

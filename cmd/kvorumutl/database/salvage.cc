@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/strings.h"
 #include "cmd/cli/progress.h"
 #include "cmd/kvorumutl/database/bad_sector_env.h"
@@ -21,10 +22,11 @@ namespace {
 
 class Salvager {
  public:
-  Salvager(const server::DataPaths& paths, const std::string& work_dir,
+  Salvager(const server::DataPaths& paths, const std::string& work_dir, bool discard_auth,
            const cli::CommandContext& context)
       : paths_(paths),
         work_dir_(work_dir),
+        discard_auth_(discard_auth),
         request_{.env = context.env, .clock = context.clock},
         progress_(context, "salvaging " + paths.data, 0),
         source_(*context.env, [this] { progress_.Add(0); }) {}
@@ -32,14 +34,18 @@ class Salvager {
   StatusOr<std::vector<std::string>> Run(const std::function<Status(const mvcc::Store&)>& write) {
     ASSIGN_OR_RETURN(const State state, Choose());
     RETURN_IF_ERROR(CheckNoLaterEtcdDatabase(*request_.env, paths_, state.replica->index()));
-    progress_.Hide();
-    RETURN_IF_ERROR(write(state.replica->store()));
     for (const Status& damage : state.wal.damage) Warn(damage.message());
     for (const auto& [path, blocks] : source_.bad_blocks()) {
       Warn("the disk failed to read ", blocks.size(), " blocks of ", path);
     }
     ReportBackendLoss(state);
     ReportWalLoss(state);
+    if (!state.backend.lost_revisions.empty() || state.backend.lost_compactions) {
+      RETURN_IF_ERROR(Compact(*state.replica));
+    }
+    if (discard_auth_) RETURN_IF_ERROR(DiscardAuth(*state.replica));
+    progress_.Hide();
+    RETURN_IF_ERROR(write(state.replica->store()));
     return std::move(warnings_);
   }
 
@@ -58,22 +64,52 @@ class Salvager {
   template <typename... Parts>
   static Status CannotSalvage(const Parts&... parts) {
     return absl::FailedPreconditionError(
-        StrCat(parts..., ". Use another member or a backup (see docs/corruption.md)"));
+        StrCat(parts...,
+               ". This directory cannot be salvaged. Keep it; only another member or a "
+               "backup can replace it"));
   }
 
-  // Builds a state in the directory `name` from `files` and the WAL.
-  StatusOr<State> Build(std::string_view name, std::span<const mvcc::LiveSstFile> files) {
-    const mvcc::StoreDirOptions store{.env = request_.env, .member_dir = JoinPath(work_dir_, name)};
-    RETURN_IF_ERROR(request_.env->RemoveAll(store.member_dir));
-    State state;
-    ASSIGN_OR_RETURN(state.backend, SalvageBackend(source_, files, store));
-    const SalvagedBackend& backend = state.backend;
-    // Records without an applied index are from an unfinished import, and a purge may have taken
-    // revisions from an earlier state.
-    if (name == kEarlier && (!backend.damage.empty() || !backend.count_matches ||
-                             (backend.index == Index(0) && !files.empty()))) {
-      return state;
-    }
+  template <typename... Parts>
+  static Status WeakerAuth(const Parts&... parts) {
+    return absl::FailedPreconditionError(
+        StrCat("a snapshot could have weaker authentication, because ", parts...,
+               ". To save the keys with no users, no roles and authentication disabled, add "
+               "--discard-auth"));
+  }
+
+  // At startup, etcd derives a key's version and create revision from its first record and the
+  // number of later ones. With a gap between them, members would disagree after a restart.
+  Status Compact(backup::Replica& replica) {
+    const Revision revision = replica.store().current_revision();
+    // The only possible error is that the store is already compacted there.
+    (void)replica.state().store().Get()->Compact(revision);
+    Warn("the history may have gaps, so the snapshot was compacted at its last revision, ",
+         revision.value());
+    return replica.Settle();
+  }
+
+  // This follows the replay, which needs the permissions to deny the same requests as the cluster.
+  Status DiscardAuth(backup::Replica& replica) {
+    using mvcc::Bucket;
+    const server::AuthStore& auth = replica.state().auth();
+    mvcc::Batch& batch = replica.state().store().Get()->backend().batch();
+    for (const std::string& user : auth.Users()) batch.Delete(Bucket::kAuthUsers, user);
+    for (const std::string& role : auth.Roles()) batch.Delete(Bucket::kAuthRoles, role);
+    batch.Delete(Bucket::kAuth, mvcc::kAuthEnabledKey);
+    batch.Put(Bucket::kAuth, mvcc::kAuthRevisionKey, BigEndian64(auth.revision()));
+    Warn(
+        "the snapshot has no users and no roles, and authentication is disabled, as "
+        "--discard-auth requests. Every client that reaches the restored cluster has full access");
+    return replica.Settle();
+  }
+
+  mvcc::StoreDirOptions Dir(std::string_view name) const {
+    return {.env = request_.env, .member_dir = JoinPath(work_dir_, name)};
+  }
+
+  // Opens the `backend` that SalvageBackend has written to `store`, and applies the WAL to it.
+  StatusOr<State> Replay(const SalvagedBackend& backend, const mvcc::StoreDirOptions& store) {
+    State state{.backend = backend};
     ASSIGN_OR_RETURN(state.replica, backup::Replica::Open(request_, store));
     const bool apply = backend.lost_position.ok() &&
                        (backend.index > Index(0) || backend.revision == mvcc::kFirstRevision);
@@ -87,7 +123,7 @@ class Salvager {
 
   // Returns true if `state` has everything that the `damaged` backend may have had.
   bool Supersedes(const State& state, const SalvagedBackend& damaged) const {
-    if (!state.replica || !state.wal.other_history.ok()) return false;
+    if (!state.wal.other_history.ok()) return false;
     const Index index = state.replica->index();
     return index > Index(0) && index >= std::max(damaged.index, flushed_) &&
            state.replica->store().current_revision() >= damaged.revision &&
@@ -103,27 +139,32 @@ class Salvager {
     const StatusOr<std::vector<mvcc::LiveSstFile>> files =
         dir.ok() ? mvcc::ListSstFilesOldestFirst(source_, *dir) : dir.status();
     if (dir.ok()) flushed_ = mvcc::HighestIndexInSstFiles(source_, *dir).value_or(Index(0));
-    State all;
+    SalvagedBackend all{.damage = {files.status()}, .lost_position = files.status()};
     if (files.ok()) {
-      ASSIGN_OR_RETURN(all, Build("all", *files));
-      RETURN_IF_ERROR(CheckOwner(all));
-    } else {
-      all.backend.damage = {files.status()};
-      all.backend.lost_position = files.status();
+      ASSIGN_OR_RETURN(all, SalvageBackend(source_, *files, Dir("all")));
     }
-    for (const Status& damage : all.backend.damage) Warn(damage.message());
-    if (!all.backend.damage.empty()) {
+    for (const Status& damage : all.damage) Warn(damage.message());
+    if (!all.damage.empty()) {
       // The files before one of level 0 are the state at an earlier flush.
       std::vector<std::span<const mvcc::LiveSstFile>> bases = {{}};
-      const size_t intact = all.backend.intact_files;
-      if (intact > 0 && (*files)[intact].level == 0) {
-        bases.insert(bases.begin(), std::span(*files).first(intact));
+      if (all.intact_files > 0 && (*files)[all.intact_files].level == 0) {
+        bases.insert(bases.begin(), std::span(*files).first(all.intact_files));
       }
+      const mvcc::StoreDirOptions store = Dir("earlier");
       for (const auto& base : bases) {
-        ASSIGN_OR_RETURN(State earlier, Build(kEarlier, base));
-        if (!Supersedes(earlier, all.backend)) continue;
+        RETURN_IF_ERROR(request_.env->RemoveAll(store.member_dir));
+        ASSIGN_OR_RETURN(const SalvagedBackend backend, SalvageBackend(source_, base, store));
+        // Records without an applied index are from an unfinished import, and a purge may have
+        // taken revisions from an earlier state.
+        if (!backend.damage.empty() || !backend.count_matches ||
+            (backend.index == Index(0) && !base.empty())) {
+          continue;
+        }
+        ASSIGN_OR_RETURN(State earlier, Replay(backend, store));
+        RETURN_IF_ERROR(CheckOwner(all.owner, earlier.wal.owner));
+        if (!Supersedes(earlier, all)) continue;
         RETURN_IF_ERROR(CheckUsable(earlier, dir.value_or(paths_.member)));
-        Warn("the damaged records were rebuilt from the WAL");
+        Warn("the damaged records were rebuilt from the WAL without loss");
         return earlier;
       }
     }
@@ -131,13 +172,14 @@ class Salvager {
       return CannotSalvage("the files of the backend are unknown, and the WAL cannot rebuild it: ",
                            files.status().message());
     }
-    RETURN_IF_ERROR(CheckUsable(all, *dir));
-    return all;
+    ASSIGN_OR_RETURN(State state, Replay(all, Dir("all")));
+    RETURN_IF_ERROR(CheckOwner(all.owner, state.wal.owner));
+    RETURN_IF_ERROR(CheckUsable(state, *dir));
+    return state;
   }
 
-  Status CheckOwner(const State& state) const {
-    const mvcc::StoreIdentity& owner = state.backend.owner;
-    const std::optional<wal::Metadata>& log = state.wal.owner;
+  Status CheckOwner(const mvcc::StoreIdentity& owner,
+                    const std::optional<wal::Metadata>& log) const {
     if (!log || owner.cluster == ClusterId(0) || owner.member == MemberId(0) ||
         (log->cluster == owner.cluster && log->node == owner.member)) {
       return absl::OkStatus();
@@ -148,12 +190,7 @@ class Salvager {
   }
 
   Status CheckUsable(const State& state, const std::string& dir) const {
-    constexpr std::string_view kWeaker = "a snapshot could have weaker authentication, because ";
     const SalvagedBackend& backend = state.backend;
-    if (!backend.lost_auth.ok()) {
-      return CannotSalvage(kWeaker, "users, roles or the enabled flag may be in a damaged block: ",
-                           backend.lost_auth.message());
-    }
     const bool positioned = backend.lost_position.ok();
     const Index index = state.replica->index();
     if (positioned && (index == Index(0) || index < flushed_)) {
@@ -165,15 +202,23 @@ class Salvager {
       return CannotSalvage("the WAL in ", paths_.wal, " does not continue the backend in ", dir,
                            ": ", state.wal.other_history.message());
     }
-    if (state.wal.auth_change <= (positioned ? index : std::max(index, state.wal.last_snapshot))) {
-      return absl::OkStatus();
+    if (discard_auth_) return absl::OkStatus();
+    if (!backend.lost_auth.ok()) {
+      return WeakerAuth("users, roles or the enabled flag may be in a damaged block: ",
+                        backend.lost_auth.message());
     }
+    const Index known = positioned ? index : std::max(index, state.wal.last_snapshot);
     Status cause = backend.lost_position;
     if (!state.wal.damage.empty()) cause.Update(state.wal.damage.back());
-    return CannotSalvage(kWeaker, "entry ", state.wal.auth_change.value(), " in ", paths_.wal,
-                         " shows a change to it that cannot be applied: ",
-                         cause.ok() ? "earlier entries are missing, or its commit is not recorded"
-                                    : cause.message());
+    if (state.wal.auth_change > known) {
+      return WeakerAuth("entry ", state.wal.auth_change.value(), " in ", paths_.wal,
+                        " shows a change to it that cannot be applied: ",
+                        cause.ok() ? "earlier entries are missing, or its commit is not recorded"
+                                   : cause.message());
+    }
+    if (state.wal.auth_unknown <= known) return absl::OkStatus();
+    return WeakerAuth("lost WAL entries after entry ", known.value(), " may have changed it: ",
+                      cause.ok() ? paths_.wal + " lacks them" : StrCat(cause.message()));
   }
 
   void ReportBackendLoss(const State& state) {
@@ -208,7 +253,8 @@ class Salvager {
     if (backend.lost_position.ok() && !backend.damage.empty() && index > backend.index) {
       Warn("the WAL entries ", backend.index.value() + 1, " to ", index.value(),
            " were applied to incomplete data. Their results, and the revisions after ",
-           backend.revision.value(), ", may differ from those that clients saw");
+           backend.revision.value(), ", may differ from those that clients saw",
+           backend.lost_auth.ok() ? "" : ", and so may the result of each permission check");
     }
     std::string cause;
     if (!backend.lost_position.ok()) {
@@ -216,8 +262,13 @@ class Salvager {
     } else if (state.wal.last > index) {
       cause = StrCat("the WAL entries ", index.value() + 1, " to ", state.wal.last.value(),
                      " are unreadable, follow such an entry, or are not known to be committed");
-    } else if (state.wal.end_lost || state.wal.last < index) {
+    } else if (state.wal.end_lost) {
       cause = "the end of the WAL is lost";
+    } else if (state.wal.torn) {
+      Warn("the WAL ends with an incomplete record after entry ", index.value(),
+           ". That is normal after a crash. If the disk damaged it instead, the writes after "
+           "revision ",
+           revision, " are missing, including any change to authentication");
     }
     if (cause.empty()) return;
     Warn("the snapshot ends at revision ", revision,
@@ -226,10 +277,9 @@ class Salvager {
          cause);
   }
 
-  static constexpr std::string_view kEarlier = "earlier";
-
   const server::DataPaths& paths_;
   const std::string& work_dir_;
+  const bool discard_auth_;
   const backup::RestoreRequest request_;
   cli::Progress progress_;
   BadSectorEnv source_;
@@ -240,14 +290,14 @@ class Salvager {
 }  // namespace
 
 StatusOr<std::vector<std::string>> Salvage(const server::DataPaths& paths, Duration timeout,
-                                           const std::string& work_dir,
+                                           const std::string& work_dir, bool discard_auth,
                                            const std::function<Status(const mvcc::Store&)>& write,
                                            const cli::CommandContext& context) {
   ASSIGN_OR_RETURN(const DirectoryLock lock, LockForSalvage(*context.env, paths, timeout));
   CreatedPaths created(*context.env);
   RETURN_IF_ERROR(context.env->RemoveAll(work_dir));
   RETURN_IF_ERROR(created.CreatePrivateDir(work_dir));
-  return Salvager(paths, work_dir, context).Run(write);
+  return Salvager(paths, work_dir, discard_auth, context).Run(write);
 }
 
 }  // namespace kvorum::utl

@@ -6,8 +6,8 @@
 //      state replaces the copy, and nothing is lost.
 //   3. The WAL's later entries are applied (salvage_wal.h).
 //
-// No record that fails a checksum is used. The salvage fails if the damage may hide auth records,
-// or if entries that it cannot apply show a change to them.
+// No record that fails a checksum is used. The salvage fails if the damage may hide auth records or
+// a change to them, or if entries that it cannot apply show such a change.
 
 #include <functional>
 #include <string>
@@ -21,9 +21,10 @@
 namespace kvorum::utl {
 
 // Passes the state to `write`, and returns a sentence for each damaged file and each kind of loss.
-// `work_dir` is replaced, and is removed at the end.
+// `work_dir` is replaced, and is removed at the end. With `discard_auth`, the state has no users
+// and no roles, and authentication is disabled.
 StatusOr<std::vector<std::string>> Salvage(const server::DataPaths& paths, Duration timeout,
-                                           const std::string& work_dir,
+                                           const std::string& work_dir, bool discard_auth,
                                            const std::function<Status(const mvcc::Store&)>& write,
                                            const cli::CommandContext& context);
 

@@ -107,6 +107,9 @@ class BackendSalvage final : private mvcc::LeaseAttacher {
                  mvcc::BackendKey(Bucket::kLocal, mvcc::kCountersKey))) {
       result_.lost_position = range.cause;
     }
+    // The earlier files of a received checkpoint have the leader's ID.
+    const std::string member_id = mvcc::BackendKey(Bucket::kLocal, mvcc::kMemberIdKey);
+    if (overlaps(member_id, member_id)) result_.owner.member = MemberId(0);
   }
 
   // Loads the dead set, and returns the number of revisions outside it.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <utility>
 
 #include "base/strings.h"
@@ -14,20 +15,25 @@
 namespace kvorum::utl {
 namespace {
 
-// Returns the offset of the first sync mark after `offset`, or the size of the segment.
-StatusOr<uint64_t> NextSyncMark(const wal::DecoderInput& segment, uint64_t offset) {
+// Maps the offset of each frame that has the form of a sync mark to the key that it implies.
+StatusOr<std::map<uint64_t, uint64_t>> FindSyncMarks(const wal::DecoderInput& segment) {
   constexpr uint64_t kWindowBytes = 1 << 20;
   std::string buffer(kWindowBytes + wal::kMaxSyncMarkFrameBytes, '\0');
-  ASSIGN_OR_RETURN(const size_t head, segment.file->ReadAt(0, buffer));
-  const std::optional<uint64_t> key = wal::ParseSyncMark({buffer.data(), head});
-  for (offset += wal::kFrameWordBytes; key && offset < segment.size; offset += kWindowBytes) {
+  std::map<uint64_t, uint64_t> marks;
+  for (uint64_t offset = 0; offset < segment.size; offset += kWindowBytes) {
     ASSIGN_OR_RETURN(const size_t read, segment.file->ReadAt(offset, buffer));
     for (size_t at = 0; at < read; at += wal::kFrameWordBytes) {
       const auto mark = wal::ParseSyncMark({buffer.data() + at, read - at});
-      if (mark == wal::SyncMarkValue(*key, offset + at)) return offset + at;
+      if (mark) marks[offset + at] = wal::SyncMarkValue(*mark, offset + at);
     }
   }
-  return segment.size;
+  if (marks.empty()) return marks;
+  // If the record at offset 0 is lost, the first mark may be part of a client's value. Its key
+  // then counts only if the last mark confirms it.
+  const auto [first, key] = *marks.begin();
+  if (first > 0 && (marks.size() == 1 || marks.rbegin()->second != key)) marks.clear();
+  std::erase_if(marks, [key = key](const auto& mark) { return mark.second != key; });
+  return marks;
 }
 
 class WalSalvage {
@@ -38,7 +44,9 @@ class WalSalvage {
   StatusOr<SalvagedWal> Run() && {
     StatusOr<std::vector<wal::SegmentName>> names = wal::ListSegments(env_, dir_);
     if (absl::IsNotFound(names.status())) {
-      return SalvagedWal{.damage = {WithContext(names.status(), dir_)}, .end_lost = true};
+      return SalvagedWal{.damage = {WithContext(names.status(), dir_)},
+                         .end_lost = true,
+                         .auth_unknown = Index(UINT64_MAX)};
     }
     RETURN_IF_ERROR(names.status());
     for (const wal::SegmentName& name : wal::SelectSegments(*names, start_).value_or(*names)) {
@@ -46,6 +54,10 @@ class WalSalvage {
     }
     FinishPending();
     RETURN_IF_ERROR(failure_);
+    if (result_.committed > last_read_) result_.auth_unknown = result_.committed;
+    if (result_.auth_unknown < auth_confirmed_) result_.auth_unknown = Index(0);
+    result_.end_lost |= result_.last < replica_.index();
+    if (result_.end_lost) result_.auth_unknown = Index(UINT64_MAX);
     return std::move(result_);
   }
 
@@ -56,6 +68,7 @@ class WalSalvage {
     ASSIGN_OR_RETURN(const auto inputs, wal::DecoderInputs(files));
     const wal::DecoderInput& segment = inputs.front();
     const size_t damaged_before = result_.damage.size();
+    std::map<uint64_t, uint64_t> marks;
     uint64_t offset = 0;
     do {
       wal::Decoder decoder(inputs);
@@ -65,7 +78,7 @@ class WalSalvage {
       offset = decoder.valid_bytes();
       if (damage.ok() || wal::IsUnexpectedEof(damage)) {
         damage = offset == 0 ? absl::DataLossError("wal: no metadata record")
-                             : wal::ReadSegmentTail(segment, offset).status();
+                             : CheckTail(segment, offset);
       }
       if (damage.ok()) {
         crc_ = decoder.crc();
@@ -73,13 +86,30 @@ class WalSalvage {
       }
       if (result_.damage.size() == damaged_before) {
         result_.damage.push_back(decoder.WithPosition(damage, dir_));
+        ASSIGN_OR_RETURN(marks, FindSyncMarks(segment));
       }
       OnGap();
       // If only the chain from the previous segment is broken, this segment is read from its start.
       if (std::exchange(crc_, 0) != 0 && offset == 0) continue;
-      ASSIGN_OR_RETURN(offset, NextSyncMark(segment, offset));
+      // A damaged padding length leaves `offset` on either side of the next frame's start.
+      const auto next = marks.upper_bound(
+          offset % wal::kFrameWordBytes == 0 ? offset : offset - wal::kFrameWordBytes);
+      offset = next == marks.end() ? segment.size : next->first;
     } while (offset < segment.size);
     return absl::OkStatus();
+  }
+
+  // Fails unless the segment ends at `offset`, cleanly or with a write that a crash has torn.
+  Status CheckTail(const wal::DecoderInput& segment, uint64_t offset) {
+    ASSIGN_OR_RETURN(const wal::SegmentTail tail, wal::ReadSegmentTail(segment, offset));
+    result_.torn = false;
+    if (!tail.has_remains()) return absl::OkStatus();
+    // Without marks, nothing shows that the records after the gap were not synced.
+    ASSIGN_OR_RETURN(const bool unmarked, wal::EndsWithoutSyncMarks(segment, tail, vote_));
+    ASSIGN_OR_RETURN(const bool continues, wal::HasLaterHardState(segment, tail));
+    result_.torn = !unmarked || !continues;
+    return result_.torn ? absl::OkStatus()
+                        : absl::DataLossError("wal: unreadable record, which others follow");
   }
 
   // Reads to the end of the segment, or returns the damage that prevents it.
@@ -92,6 +122,7 @@ class WalSalvage {
         OnEntry(std::move(entry));
       } else if (record.type == wal::RecordType::kState) {
         ASSIGN_OR_RETURN(const HardState state, wal::DecodeState(record.data));
+        vote_ = state.vote;
         OnCommit(state.commit);
       } else if (record.type == wal::RecordType::kSnapshot) {
         ASSIGN_OR_RETURN(const wal::WalSnapshot snapshot, wal::DecodeSnapshot(record.data));
@@ -106,7 +137,8 @@ class WalSalvage {
   }
 
   void OnEntry(LogEntry entry) {
-    result_.last = entry.index;
+    if (entry.index > last_read_ + 1) result_.auth_unknown = Index(entry.index.value() - 1);
+    result_.last = last_read_ = entry.index;
     result_.end_lost = false;
     if (entry.index <= received_.index) received_ = {};  // A crash has prevented its installation.
     while (!pending_.empty() && pending_.back().index >= entry.index) pending_.pop_back();
@@ -143,6 +175,7 @@ class WalSalvage {
 
   void OnGap() {
     result_.end_lost = true;
+    last_read_ = Index(0);
     FinishPending();  // The unreadable records may have overwritten them.
     // They may also include the record of a restore, which follows the founders' entries.
     if (start_ == Index(0) && replica_.term() <= Term(1)) {
@@ -173,7 +206,8 @@ class WalSalvage {
     }
   }
 
-  // A request carries the auth revision of its time, and a login shows that auth was enabled.
+  // A request carries the auth revision of its time, and a login shows that auth was enabled. No
+  // request shows that it was disabled, because anonymous ones are denied only when applied.
   void Examine(const LogEntry& entry) {
     etcdserverpb::InternalRaftRequest request;
     if (entry.type != EntryType::kNormal || !server::ParseLeniently(entry.data.view(), &request)) {
@@ -184,6 +218,8 @@ class WalSalvage {
         request.header().auth_revision() > auth.revision() ||
         (request.has_authenticate() && !auth.enabled())) {
       result_.auth_change = std::max(result_.auth_change, entry.index);
+    } else if (auth.enabled() && request.header().auth_revision() == auth.revision()) {
+      auth_confirmed_ = entry.index;
     }
   }
 
@@ -199,7 +235,10 @@ class WalSalvage {
   Term start_term_ = replica_.term();  // The term at `start_` according to the WAL, if it has one.
   bool apply_;
   uint32_t crc_ = 0;
-  wal::WalSnapshot received_;     // A leader's snapshot that no hard state has confirmed yet.
+  MemberId vote_;
+  Index last_read_;            // The last entry, or 0 if damage follows it.
+  Index auth_confirmed_;       // The last unapplied request that has the replica's auth revision.
+  wal::WalSnapshot received_;  // A leader's snapshot that no hard state has confirmed yet.
   std::deque<LogEntry> pending_;  // The entries after the commit index and the replica's index.
   Status failure_;                // An error of the replica's backend.
   SalvagedWal result_;

@@ -23,10 +23,14 @@ struct SalvagedWal {
   Index last;                  // The last entry that is known to have existed.
   Index committed;             // The last recorded commit index.
   bool end_lost = false;       // True if damage may hide later entries.
+  bool torn = false;           // True if the last segment ends with an incomplete write.
   Index last_snapshot;         // The backend had been flushed up to this entry.
   // The last unapplied entry that changes users, roles or the enabled flag, or that shows an
   // earlier change which the replica lacks.
   Index auth_change;
+  // The last entry that may be unreadable or missing, unless a later request shows that auth is
+  // still as in the replica. It is the highest possible index if the end of the WAL is lost.
+  Index auth_unknown;
 };
 
 // With `apply` false, it only examines the entries after the replica's index.

@@ -141,7 +141,7 @@ func TestRemediesForADirectoryThatEtcdHasUsed(t *testing.T) {
 	expectSuccess(t, utl, "snapshot", "restore", m.DataDir+"/member/snap/db", "--data-dir", t.TempDir()+"/data",
 		regexp.MustCompile(`restore it with (\S+)`).FindStringSubmatch(refusal)[1])
 
-	expectPart(t, refusal, "start kvorum there once and stop it")
+	expectPart(t, refusal, "start kvorum there, and stop it")
 	m.Start()
 	m.Stop()
 	expectSuccess(t, utl, save...)

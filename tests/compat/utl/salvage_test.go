@@ -30,7 +30,7 @@ type patient struct {
 	*peers.Server
 	utl    tool
 	random *rand.ChaCha8
-	walDir string // If set, it replaces the member's WAL directory.
+	walDir string // If set, it replaces the member's WAL directory, and the salvage discards auth.
 }
 
 func newPatient(t *testing.T) *patient {
@@ -121,6 +121,14 @@ func (p *patient) trimWAL(t *testing.T) {
 	}
 }
 
+// zeroOldEntries leaves the WAL's first and last records, so it hides nothing and rebuilds nothing.
+func (p *patient) zeroOldEntries(t *testing.T) {
+	path := p.files(t, "wal/*.wal")[0]
+	content := readFile(t, path)
+	clear(content[512 : len(bytes.TrimRight(content, "\x00"))-8000])
+	writeFile(t, path, content)
+}
+
 func (p *patient) contents(t *testing.T) map[string]string {
 	all := map[string]string{}
 	must(0, filepath.WalkDir(p.DataDir, func(path string, entry fs.DirEntry, err error) error {
@@ -138,6 +146,9 @@ func (p *patient) save(t *testing.T, flags ...string) (result, string) {
 	t.Helper()
 	before, dir := p.contents(t), t.TempDir()
 	path := filepath.Join(dir, "saved.db")
+	if p.walDir != "" && slices.Contains(flags, "--salvage") {
+		flags = append(flags, "--discard-auth")
+	}
 	got := p.utl.run(t, "/", append([]string{"snapshot", "save", path, "--data-dir", p.DataDir,
 		"--wal-dir=" + p.walDir}, flags...)...)
 	if !maps.Equal(before, p.contents(t)) {
@@ -218,6 +229,9 @@ func (p *patient) outcome(t *testing.T, want rows, path string, intact []byte) (
 	if !named {
 		t.Errorf("the report does not name %s: %s", path, got.Stderr)
 	}
+	if p.walDir != "" {
+		have["auth"]["authRevision"] = want["auth"]["authRevision"] // It may be lost, and is unused.
+	}
 	for _, bucket := range []string{"auth", "authUsers", "authRoles"} {
 		if !maps.Equal(want[bucket], have[bucket]) {
 			t.Errorf("bucket %s is %q instead of %q: %s", bucket, have[bucket], want[bucket], got.Stderr)
@@ -238,10 +252,24 @@ func (p *patient) outcome(t *testing.T, want rows, path string, intact []byte) (
 			t.Errorf("the record %q differs: %s", key, got.Stderr)
 		}
 	}
+	newest, present := map[string]string{}, map[string]bool{}
+	for key, record := range want["key"] {
+		name := string(keyValue(t, record).Key)
+		newest[name] = max(newest[name], key)
+	}
+	for _, record := range have["key"] {
+		present[string(keyValue(t, record).Key)] = true
+	}
+	compacted := strings.Contains(got.Stderr, "was compacted at its last revision")
 	for key, record := range want["key"] {
 		revision := int(binary.BigEndian.Uint64([]byte(key)))
 		wantedLast = max(wantedLast, revision)
 		if have["key"][key] == record {
+			continue
+		}
+		// The compaction removes superseded records, and all records of a deleted key.
+		if kv := keyValue(t, record); compacted &&
+			(key != newest[string(kv.Key)] || kv.Version == 0 && !present[string(kv.Key)]) {
 			continue
 		}
 		// A tombstone has no value by which to find it.
@@ -274,10 +302,13 @@ func (p *patient) sweep(t *testing.T) map[string]int {
 	p.Stop()
 	p.trimWAL(t)
 	_, ordinary := p.mustSave(t)
-	if _, salvaged := p.mustSave(t, "--salvage"); !bytes.Equal(readFile(t, ordinary), readFile(t, salvaged)) {
+	want, counts := readDatabase(t, ordinary), map[string]int{}
+	if _, salvaged := p.mustSave(t, "--salvage"); p.walDir != "" {
+		clear(want["authUsers"])
+		clear(want["authRoles"])
+	} else if !bytes.Equal(readFile(t, ordinary), readFile(t, salvaged)) {
 		t.Error("without damage, the salvage differs from the ordinary snapshot")
 	}
-	want, counts := readDatabase(t, ordinary), map[string]int{}
 	for _, path := range append(p.files(t, "store-*/*"), p.files(t, "STORE")...) {
 		intact := readFile(t, path)
 		try := func(what string) result {
@@ -335,10 +366,11 @@ func TestSalvageOfEachDamagedBlock(t *testing.T) {
 			t.Errorf("%v", counts)
 		}
 	})
-	t.Run("the WAL is lost", func(t *testing.T) {
+	t.Run("the WAL has only its last entries", func(t *testing.T) {
 		p := newPatient(t)
 		p.fill(t, p.restart)
-		p.walDir = t.TempDir()
+		p.Stop()
+		p.zeroOldEntries(t)
 		if counts := p.sweep(t); counts["partial"] < 10 || counts["refused"] == 0 {
 			t.Errorf("%v", counts)
 		}
@@ -389,6 +421,31 @@ func TestBothServersServeASalvagedSnapshot(t *testing.T) {
 				t.Errorf("only %d keys are served", keys)
 			}
 		})
+	}
+}
+
+// etcd counts a key's records at startup, so a gap would give it another version than kvorum has.
+func TestServersAgreeOnVersionsAfterLostRevisions(t *testing.T) {
+	p := newPatient(t)
+	p.fill(t, p.restart)
+	p.put(t, "hot", 20)
+	p.put(t, "hot", 20)
+	middle := middleOf(t, readDatabase(t, save(t, p.Server)), "hot10")
+	p.put(t, "hot", 20)
+	p.put(t, "last", 10)
+	p.Stop()
+	p.zeroOldEntries(t)
+	path, offset := p.fileWith(t, "store-*/*.sst", middle)
+	flipBit(t, path, offset)
+	_, saved := p.mustSave(t, "--salvage")
+	for _, s := range []*peers.Server{peers.StartReference(t), p.Server} {
+		restoreAs(t, p.utl, s, saved, "--bump-revision=1000", "--mark-compacted")
+		s.Start()
+		c, ctx := s.Client(t), peers.WithTimeout(t)
+		must(c.Put(ctx, "hot10", "new"))(t)
+		if got, err := c.Get(ctx, "hot10"); err != nil || got.Kvs[0].Version != 4 {
+			t.Errorf("%s: %v, %v", s.Name, got, err)
+		}
 	}
 }
 
@@ -443,11 +500,11 @@ func TestSalvageAfterACrash(t *testing.T) {
 	want := readDatabase(t, save(t, p.Server))
 	p.Kill()
 	p.trimWAL(t)
-	salvage := func(t *testing.T, pattern, key string) (result, string) {
+	salvage := func(t *testing.T, pattern, key string, flags ...string) (result, string) {
 		path, offset := p.fileWith(t, pattern, middleOf(t, want, key))
 		flipBit(t, path, offset)
 		defer flipBit(t, path, offset)
-		got, saved := p.save(t, "--salvage")
+		got, saved := p.save(t, append(flags, "--salvage")...)
 		if !strings.Contains(got.Stderr, path) {
 			t.Errorf("the report does not name %s: %+v", path, got)
 		}
@@ -473,10 +530,15 @@ func TestSalvageAfterACrash(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	})
-	t.Run("later damage keeps the prefix", func(t *testing.T) {
-		got, saved := salvage(t, "wal/*.wal", "f1")
+	t.Run("later damage keeps the prefix, but only with --discard-auth", func(t *testing.T) {
+		got, _ := salvage(t, "wal/*.wal", "f1")
+		_, flag, _ := strings.Cut(strings.TrimSpace(got.Stderr), "authentication disabled, add ")
+		if got.Status != 1 || flag == "" {
+			t.Fatalf("%+v", got)
+		}
+		got, saved := salvage(t, "wal/*.wal", "f1", flag)
 		have := readDatabase(t, saved)
-		if len(have["key"]) != len(want["key"])-2 || len(have["authUsers"]) != 0 ||
+		if len(have["key"]) != len(want["key"])-2 || len(have["authRoles"]) != 0 ||
 			!strings.Contains(got.Stderr, "All later writes are missing") {
 			t.Errorf("%d of %d records: %+v", len(have["key"]), len(want["key"]), got)
 		}
@@ -488,4 +550,28 @@ func TestSalvageAfterACrash(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	})
+}
+
+func TestRemedyForAnOutdatedBackendNeedsNoQuorum(t *testing.T) {
+	s := peers.StartKvorum(t, "--snap-db-on-stop", "--strict-reconfig-check=false", "--name=m1")
+	s.Stop()
+	etcd := peers.StartReference(t, "--strict-reconfig-check=false", "--name=m1", "--data-dir="+s.DataDir)
+	must(etcd.Client(t).MemberAdd(peers.WithTimeout(t), []string{"http://" + peers.FreeAddr(t)}))(t)
+	etcd.Stop()
+	p := &patient{Server: s, utl: tool{"kvorumutl", peers.Kvorumutl(t)}}
+	got, _ := p.save(t, "--salvage")
+	line := regexp.MustCompile(`stop it once it logs "(.*)"`).FindStringSubmatch(got.Stderr)
+	if line == nil {
+		t.Fatalf("%+v", got)
+	}
+	before := s.Logged(line[1])
+	s.Launch()
+	peers.Eventually(t, func() string {
+		if s.Logged(line[1]) == before {
+			return line[1]
+		}
+		return ""
+	})
+	s.Stop()
+	p.mustSave(t, "--salvage")
 }

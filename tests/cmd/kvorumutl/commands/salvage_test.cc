@@ -11,6 +11,7 @@
 #include "base/strings.h"
 #include "proto/raft_internal.pb.h"
 #include "tests/cmd/kvorumutl/member_fixture.h"
+#include "wal/sync_mark.h"
 
 namespace kvorum::utl {
 namespace {
@@ -18,7 +19,9 @@ namespace {
 using ::testing::AllOf;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+using ::testing::IsEmpty;
 using ::testing::Not;
+using ::testing::SizeIs;
 
 // The real file system, on which reads of the bytes in `bad` fail with EIO.
 class FailingDisk final : public Env {
@@ -66,17 +69,23 @@ class SalvageTest : public MemberTest {
  protected:
   Env& disk() override { return disk_; }
 
-  int RunSalvage() {
-    return RunOurs({"snapshot", "save", "--salvage", saved_, "--data-dir", data_});
+  int RunSalvage(bool discard_auth = false) {
+    CHECK_OK(PosixEnv().RemoveAll(saved_));
+    return RunOurs({"snapshot", "save", "--salvage", saved_, "--data-dir", data_,
+                    discard_auth ? "--discard-auth" : "--discard-auth=false"});
   }
-  // Returns the keys of the snapshot's records, after the three of SmallDatabase.
+  void ExpectRefusalForAuth() {
+    EXPECT_EQ(RunSalvage(), 1) << err();
+    EXPECT_THAT(err(), AllOf(HasSubstr("weaker authentication"), HasSubstr("add --discard-auth")));
+  }
+  Buckets Saved() { return *ReadImage(*PosixEnv().ReadFile(saved_)); }
+  // Returns the keys of the snapshot's records, except for those of SmallDatabase.
   std::vector<std::string> SavedKeys() {
     std::vector<std::string> keys;
-    const Buckets buckets = *ReadImage(*PosixEnv().ReadFile(saved_));
+    const Buckets buckets = Saved();
     for (const auto& [revision, row] : buckets.at("key")) {
-      keys.emplace_back(mvcc::KeyValueView::Parse(row)->key);
+      if (ReadBigEndian64(revision) > 4) keys.emplace_back(mvcc::KeyValueView::Parse(row)->key);
     }
-    keys.erase(keys.begin(), keys.begin() + 3);
     return keys;
   }
   static LogEntry PutEntry(uint64_t index, uint64_t term, const std::string& key,
@@ -92,6 +101,40 @@ class SalvageTest : public MemberTest {
   }
   static void Log(wal::Wal& log, const LogEntry& entry, uint64_t commit) {
     CHECK_OK(log.Save({.term = entry.term, .commit = Index(commit)}, {&entry, 1}));
+  }
+  // Logs the entries 2 to 9, of 1 KB each, and returns the segment.
+  std::string LogEight(uint64_t auth_revision = 0) {
+    const server::Recovered member = Start();
+    for (int i = 2; i < 10; ++i) {
+      Log(*member.wal, PutEntry(i, 2, StrCat("key", i), auth_revision, 1000), i);
+    }
+    return Segments().back();
+  }
+  // Changes the backend without a new WAL entry, and returns the new SST file.
+  template <typename Change>
+  std::string Flush(const Change& change) {
+    server::Recovered member = Start();
+    const auto store = *mvcc::Store::Open(std::move(member.backend), {});
+    change(*store);
+    CHECK_OK(store->Commit(store->opened_at()));
+    CHECK_OK(store->backend().Flush());
+    return Files(paths_.member + "/store-1", ".sst").back();
+  }
+  static size_t Find(const std::string& path, std::string_view text) {
+    return PosixEnv().ReadFile(path)->find(text);
+  }
+  static void Zero(const std::string& path, size_t offset, size_t count) {
+    const auto file = *PosixEnv().Open(path, OpenMode::kReadWrite);
+    CHECK_OK(file->WriteAt(offset, std::string(count, '\0')));
+  }
+  // Rewrites the segment as etcd would have written it.
+  static void RemoveSyncMarks(const std::string& path) {
+    std::string bytes = *PosixEnv().ReadFile(path);
+    for (size_t at = 0; at < bytes.size(); at += 8) {
+      const std::string_view rest = std::string_view(bytes).substr(at);
+      if (wal::ParseSyncMark(rest)) bytes[at + rest.rfind(wal::kSyncMarkTag, 22) + 1] ^= 1;
+    }
+    CHECK_OK(PosixEnv().WriteFile(path, bytes));
   }
 
   FailingDisk disk_;
@@ -112,7 +155,7 @@ TEST_F(SalvageTest, ReadErrorsLoseOnlyTheirBlocks) {
       txn.Put(StrCat("k", i), value, LeaseId(0));
       txn.End();
     }
-    ASSERT_OK(store->Commit({.index = Index(2), .term = Term(2)}));
+    ASSERT_OK(store->Commit(store->opened_at()));
     ASSERT_OK(store->backend().Flush());
   }
   const std::string file = Files(paths_.member + "/store-1", ".sst").back();
@@ -134,7 +177,8 @@ TEST_F(SalvageTest, ReadErrorInTheWalKeepsTheEntriesBeforeIt) {
   }
   const std::string segment = Segments().back();
   disk_.bad[segment] = {PosixEnv().ReadFile(segment)->find("unreadable") + 6000};
-  ASSERT_EQ(RunSalvage(), 0) << err();
+  ExpectRefusalForAuth();
+  ASSERT_EQ(RunSalvage(/*discard_auth=*/true), 0) << err();
   EXPECT_THAT(SavedKeys(), ElementsAre("kept"));
   EXPECT_THAT(err(), AllOf(HasSubstr(segment), HasSubstr("the WAL entries 3 to 4 are unreadable")));
 }
@@ -152,6 +196,115 @@ TEST_F(SalvageTest, RefusesIfALaterRequestShowsALostAuthChange) {
   EXPECT_THAT(*PosixEnv().List(dir_.path()), ElementsAre("data", "saved"));
 }
 
+TEST_F(SalvageTest, DamageToTheFirstRecordOfASegmentLosesNothing) {
+  const std::string segment = LogEight();
+  for (size_t offset = 0; offset < 24; ++offset) {
+    FlipBit(segment, offset);
+    ASSERT_EQ(RunSalvage(), 0) << offset << err();
+    EXPECT_THAT(SavedKeys(), SizeIs(8)) << offset << err();
+    FlipBit(segment, offset);
+  }
+}
+
+TEST_F(SalvageTest, RefusesIfUnreadableEntriesCouldHideAnAuthChange) {
+  const std::string segment = LogEight();
+  const std::string intact = *PosixEnv().ReadFile(segment);
+  for (const bool marks : {true, false}) {
+    for (const size_t offset : {0, 4096}) {
+      ASSERT_OK(PosixEnv().WriteFile(segment, intact));
+      if (!marks) RemoveSyncMarks(segment);
+      Zero(segment, offset, 2048);
+      ExpectRefusalForAuth();
+      ASSERT_EQ(RunSalvage(/*discard_auth=*/true), 0) << err();
+      EXPECT_THAT(err(), AllOf(HasSubstr(segment), HasSubstr("All later writes are missing")));
+    }
+  }
+  ASSERT_OK(PosixEnv().RemoveFile(segment));
+  ExpectRefusalForAuth();
+}
+
+TEST_F(SalvageTest, ALaterRequestShowsThatAuthIsUnchanged) {
+  Flush([](mvcc::Store& store) {
+    store.backend().batch().Put(mvcc::Bucket::kAuth, mvcc::kAuthEnabledKey, "\1");
+  });
+  const std::string segment = LogEight(/*auth_revision=*/4);
+  FlipBit(segment, Find(segment, "key4"));
+  ASSERT_EQ(RunSalvage(), 0) << err();
+  EXPECT_EQ(Saved().at("auth").at("authEnabled"), "\1");
+
+  FlipBit(segment, Find(segment, "key9"));
+  ExpectRefusalForAuth();
+  ASSERT_EQ(RunSalvage(/*discard_auth=*/true), 0) << err();
+  EXPECT_THAT(err(), HasSubstr("no users and no roles, and authentication is disabled"));
+  EXPECT_FALSE(Saved().at("auth").contains("authEnabled"));
+  EXPECT_THAT(Saved().at("authUsers"), IsEmpty());
+}
+
+TEST_F(SalvageTest, DiscardAuthRequiresSalvage) {
+  EXPECT_EQ(RunOurs({"snapshot", "save", "--discard-auth", saved_, "--data-dir", data_}), 1);
+  EXPECT_THAT(err(), HasSubstr("--discard-auth requires --salvage"));
+}
+
+TEST_F(SalvageTest, WarnsOfATornTail) {
+  const std::string segment = LogEight();
+  const size_t sector = (Find(segment, "key9") / 512 + 1) * 512;
+  Zero(segment, sector, 2048);
+  for (const bool marks : {true, false}) {
+    if (!marks) RemoveSyncMarks(segment);
+    ASSERT_EQ(RunSalvage(), 0) << err();
+    EXPECT_THAT(SavedKeys(), SizeIs(7));
+    EXPECT_THAT(err(), HasSubstr("the WAL ends with an incomplete record after entry 8"));
+  }
+}
+
+TEST_F(SalvageTest, IgnoresAMemberIdThatADamagedFileMayReplace) {
+  std::string file;
+  {
+    // A follower adds the second file to the leader's checkpoint.
+    const server::Recovered member = Start();
+    const std::string own = **member.backend->Get(mvcc::Bucket::kLocal, mvcc::kMemberIdKey);
+    const mvcc::Counters counters =
+        *mvcc::Counters::Parse(**member.backend->Get(mvcc::Bucket::kLocal, mvcc::kCountersKey));
+    for (const std::string& id : {BigEndian(77), own}) {
+      member.backend->batch().Put(mvcc::Bucket::kLocal, mvcc::kMemberIdKey, id);
+      ASSERT_OK(member.backend->Commit({}, counters));
+      ASSERT_OK(member.backend->Flush());
+    }
+    file = Files(paths_.member + "/store-1", ".sst").back();
+  }
+  FlipBit(file, 5);
+  EXPECT_EQ(RunSalvage(), 0) << err();
+  EXPECT_THAT(err(), HasSubstr(file));
+}
+
+TEST_F(SalvageTest, LeavesNoGapInTheHistoryOfAKey) {
+  std::vector<std::string> values;
+  const std::string file = Flush([&values](mvcc::Store& store) {
+    std::mt19937 random(1);
+    const auto write = [&](std::string_view put, std::string_view deleted) {
+      std::string& value = values.emplace_back(20'000, '\0');
+      for (char& c : value) c = static_cast<char>(random());
+      mvcc::WriteTxn txn = store.Begin();
+      if (!deleted.empty()) (void)txn.DeleteRange({.key = deleted});
+      txn.Put(put, value, LeaseId(0));
+      txn.End();
+    };
+    write("updated", "");
+    write("recreated", "");
+    write("updated", "recreated");  // It is lost.
+    write("twice deleted", "");
+    write("updated", "twice deleted");
+    write("twice deleted", "");  // It is lost.
+    write("recreated", "twice deleted");
+    write("updated", "");
+  });
+  Log(*Start().wal, PutEntry(2, 2, "recreated"), 2);
+  for (const int i : {2, 5}) FlipBit(file, Find(file, values[i].substr(10'000, 32)));
+  ASSERT_EQ(RunSalvage(), 0) << err();
+  EXPECT_THAT(SavedKeys(), ElementsAre("updated", "recreated"));
+  EXPECT_THAT(err(), HasSubstr("compacted at its last revision, 13"));
+}
+
 TEST_F(SalvageTest, AppliesNoEntryThatALeaderHasReplaced) {
   {
     const server::Recovered member = Start();
@@ -162,7 +315,8 @@ TEST_F(SalvageTest, AppliesNoEntryThatALeaderHasReplaced) {
         {.index = Index(9), .term = Term(4), .conf_state = raftpb::ConfState()}));
     Log(*member.wal, PutEntry(10, 4, "after the snapshot"), 10);
   }
-  ASSERT_EQ(RunSalvage(), 0) << err();
+  ExpectRefusalForAuth();
+  ASSERT_EQ(RunSalvage(/*discard_auth=*/true), 0) << err();
   EXPECT_THAT(SavedKeys(), ElementsAre("committed"));
   EXPECT_THAT(err(), AllOf(HasSubstr("the WAL entries 3 to 10"), Not(HasSubstr("lost revisions"))));
 }
