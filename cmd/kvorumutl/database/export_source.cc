@@ -21,7 +21,7 @@ constexpr char kReplayOrExport[] =
 
 // The start replaces the backend before it waits for a quorum.
 constexpr char kStopOnceReplaced[] =
-    "stop it once it logs \"kvstore restored\", which needs no quorum";
+    "stop it once it serves or, without a quorum, once it logs \"kvstore restored\"";
 
 Status SupersededByEtcd(const server::DataPaths& paths) {
   return absl::FailedPreconditionError(StrCat(

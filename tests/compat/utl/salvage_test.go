@@ -560,7 +560,7 @@ func TestRemedyForAnOutdatedBackendNeedsNoQuorum(t *testing.T) {
 	etcd.Stop()
 	p := &patient{Server: s, utl: tool{"kvorumutl", peers.Kvorumutl(t)}}
 	got, _ := p.save(t, "--salvage")
-	line := regexp.MustCompile(`stop it once it logs "(.*)"`).FindStringSubmatch(got.Stderr)
+	line := regexp.MustCompile(`without a quorum, once it logs "(.*)"`).FindStringSubmatch(got.Stderr)
 	if line == nil {
 		t.Fatalf("%+v", got)
 	}
