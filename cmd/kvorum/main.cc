@@ -226,10 +226,10 @@ StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, Feature
                            RecoveryRestart& restart) {
   const bool ready = member.WaitReady();
   if (!ready && !guard.lost()) return 0;
+  signals.SetReady();  // A member that has responded to a client must stop gracefully.
   RETURN_IF_ERROR(front.Start(&member));
   features.OnServing();
   const absl::Cleanup stopping = [&features] { features.OnStopping(); };
-  signals.SetReady();
   if (ready) {
     LOG_INFO("ready to serve client requests");
     NotifyInitDaemon();
