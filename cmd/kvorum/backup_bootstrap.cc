@@ -81,7 +81,7 @@ Status CheckMayHaveRevision(backup::ObjectStore& store, const std::string& timel
     }
   }
   return absl::OutOfRangeError(StrCat("revision ", revision.value(), " of timeline ", timeline,
-                                      " is not restorable; see `kvorumutl backup list`"));
+                                      " is not restorable; see `kvorumutl backup list URL`"));
 }
 
 std::string ProgressText(const backup::RestoreProgress& progress) {

@@ -71,7 +71,8 @@ Status HasMemberError(server::Server& member, bool recovered) {
       "this host runs a member of cluster ", HexId(member.cluster_id()), " at revision ",
       member.revision().value(),
       ". A recovery never replaces data. Check the cluster with `kvorumctl status`. If it has lost "
-      "its quorum, use `kvorumutl recover-quorum`. To replace its data, see docs/restore.md"));
+      "its quorum, use `kvorumutl recover-quorum`. To replace its data, see docs/restore.md",
+      recovered ? "#cancel-a-recovery" : ""));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <future>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -25,12 +26,16 @@ constexpr size_t kObservedSegments = 64;
 // Segments that end more than this many entries before the survivor's state are not listed.
 constexpr uint64_t kObservedBacklog = 512;
 
-// Runs `work`, and cancels `store` permanently after `timeout`.
+// Runs `work`, and cancels `store` permanently after `timeout`, or once `query` is cancelled.
 template <typename Work>
-auto WithinTimeout(backup::ObjectStore& store, Duration timeout, const Work& work) {
+auto WithinTimeout(backup::ObjectStore& store, Duration timeout, const recovery::BackupQuery& query,
+                   const Work& work) {
   Notification done;
+  const TimePoint deadline = SystemClock().Now() + timeout;
   const std::future<void> watchdog = std::async(std::launch::async, [&] {
-    if (!done.WaitFor(timeout)) store.Cancel();
+    while (!done.WaitFor(std::chrono::milliseconds(100))) {
+      if (query.cancelled() || SystemClock().Now() >= deadline) return store.Cancel();
+    }
   });
   auto result = work();
   done.Notify();
@@ -40,20 +45,63 @@ auto WithinTimeout(backup::ObjectStore& store, Duration timeout, const Work& wor
   return result;
 }
 
-// Member IDs repeat in clones and after a second bootstrap, so they are only the second choice.
+// The newest objects of a timeline.
+struct Tail {
+  std::vector<backup::BaseName> bases;
+  std::vector<backup::SegmentName> segments;
+  std::map<std::string, MemberId> uploads;
+  Index last;
+};
+
+StatusOr<Tail> ListTail(backup::ObjectStore& store, const std::string& timeline, Index from) {
+  Tail tail;
+  ASSIGN_OR_RETURN(tail.bases, backup::ListBases(store, timeline));
+  ASSIGN_OR_RETURN(tail.segments,
+                   backup::ListNewestSegments(store, timeline, from, kObservedSegments));
+  for (const auto& base : tail.bases) tail.uploads[base.Path(timeline)] = base.upload.member;
+  for (const auto& one : tail.segments) tail.uploads[one.Path(timeline)] = one.upload.member;
+  if (!tail.bases.empty()) tail.last = tail.bases.back().index;
+  if (!tail.segments.empty()) tail.last = std::max(tail.last, tail.segments.back().last);
+  return tail;
+}
+
+// Returns true if a known member has written `timeline`, or its writer has left `previous` for it.
+// Member IDs repeat in clones and after a second bootstrap, so the request IDs must not differ.
+StatusOr<bool> MayBeOwn(backup::ObjectStore& store, const std::string& timeline, const Tail& tail,
+                        const std::string& previous, const recovery::BackupQuery& query) {
+  const auto is_known = [&](const auto& upload) { return query.members.contains(upload.second); };
+  if (std::ranges::none_of(tail.uploads, is_known)) {
+    ASSIGN_OR_RETURN(const auto notices, backup::ListNotices(store, timeline));
+    const auto has_left = [&](const backup::NoticeName& notice) {
+      return notice.kind != backup::NoticeName::Kind::kShared && notice.other == previous;
+    };
+    if (std::ranges::none_of(notices, has_left)) return false;
+  }
+  if (query.requests.empty()) return true;
+  ASSIGN_OR_RETURN(const auto shared,
+                   backup::ListSegmentsNear(store, timeline, query.requests.begin()->first,
+                                            query.requests.rbegin()->first));
+  return std::ranges::none_of(shared, [&](const backup::SegmentName& segment) {
+    const auto own = query.requests.find(segment.last);
+    return own != query.requests.end() && segment.request != 0 && segment.request != own->second;
+  });
+}
+
+// If the recorded timeline has vanished, the cluster may have returned to an older one.
 StatusOr<std::string> FindOwnTimeline(backup::ObjectStore& store,
                                       const std::vector<std::string>& timelines,
                                       const std::string& recorded,
-                                      const std::set<MemberId>& members) {
+                                      const recovery::BackupQuery& query) {
   if (std::ranges::count(timelines, recorded) > 0) return recorded;
-  for (auto name = timelines.rbegin(); name != timelines.rend() && *name > recorded; ++name) {
-    ASSIGN_OR_RETURN(const auto newest,
-                     backup::ListNewestSegments(store, *name, Index(0), kObservedSegments));
-    for (const backup::SegmentName& segment : newest) {
-      if (members.contains(segment.upload.member)) return *name;
-    }
+  StatusOr<std::string> found = absl::NotFoundError("the target has no timeline of this cluster");
+  for (auto name = timelines.rbegin(); name != timelines.rend(); ++name) {
+    ASSIGN_OR_RETURN(const Tail tail, ListTail(store, *name, Index(0)));
+    ASSIGN_OR_RETURN(const bool own, MayBeOwn(store, *name, tail, recorded, query));
+    if (!own) continue;
+    found = *name;
+    if (!tail.bases.empty()) break;  // A timeline without one must not hide a restorable timeline.
   }
-  return absl::NotFoundError("the target has no timeline of this cluster");
+  return found;
 }
 
 // Entries without a request, which elections append, change no data.
@@ -61,7 +109,8 @@ std::optional<server::BackupListing::End> RestorableEnd(backup::ObjectStore& sto
                                                         const std::string& timeline,
                                                         const backup::BaseName& base,
                                                         std::vector<backup::SegmentName> newest,
-                                                        const recovery::BackupQuery& query) {
+                                                        const recovery::BackupQuery& query,
+                                                        bool is_successor) {
   if (!newest.empty() && newest.back().last > query.applied) {
     // If a listing fails now, the segments that were already seen must still count.
     const StatusOr<backup::Chain> chain = backup::FollowChain(store, timeline, base);
@@ -72,11 +121,14 @@ std::optional<server::BackupListing::End> RestorableEnd(backup::ObjectStore& sto
       std::erase_if(newest, [&](const auto& segment) { return segment.last > chain->last; });
     }
   }
-  // A base snapshot can overtake the segments.
-  if ((newest.empty() || newest.back().last < base.index) && base.revision > query.revision) {
+  // A base snapshot can overtake the segments. In a successor, its revision proves nothing, because
+  // another survivor may have recovered with other data.
+  const bool overtakes = newest.empty() || newest.back().last < base.index;
+  std::erase_if(newest, [](const auto& segment) { return segment.request == 0; });
+  if (is_successor ? newest.empty() || newest.back().last < base.index
+                   : overtakes && base.revision > query.revision) {
     return {{.index = base.index, .revision = base.revision}};
   }
-  std::erase_if(newest, [](const auto& segment) { return segment.request == 0; });
   if (newest.empty()) return std::nullopt;
   const backup::SegmentName& last = newest.back();
   return {{.index = last.last, .request = last.request, .revision = last.revision}};
@@ -90,16 +142,31 @@ StatusOr<server::BackupListing> ListOwnTimeline(backup::ObjectStore& store,
   ASSIGN_OR_RETURN(const auto timelines, backup::ListTimelines(store, recorded));
   std::string timeline = query.timeline;
   if (timeline.empty()) {
-    ASSIGN_OR_RETURN(timeline, FindOwnTimeline(store, timelines, recorded, query.members));
+    ASSIGN_OR_RETURN(timeline, FindOwnTimeline(store, timelines, recorded, query));
   }
   const Index from = query.applied - std::min(query.applied.value(), kObservedBacklog);
-  ASSIGN_OR_RETURN(const auto bases, backup::ListBases(store, timeline));
-  ASSIGN_OR_RETURN(const auto newest,
-                   backup::ListNewestSegments(store, timeline, from, kObservedSegments));
-  server::BackupListing listing{.timeline = timeline, .description = "timeline " + timeline};
-  for (const auto& base : bases) listing.uploads[base.Path(timeline)] = base.upload.member;
-  for (const auto& one : newest) listing.uploads[one.Path(timeline)] = one.upload.member;
-  if (!bases.empty()) listing.end = RestorableEnd(store, timeline, bases.back(), newest, query);
+  ASSIGN_OR_RETURN(Tail own, ListTail(store, timeline, from));
+  server::BackupListing listing{.uploads = own.uploads};
+  // The cluster may have left the timeline while the survivor was down, after a fork or a recovery.
+  for (const std::string& later : timelines) {
+    if (later <= timeline) continue;
+    ASSIGN_OR_RETURN(const Tail tail, ListTail(store, later, from));
+    if (tail.last <= query.applied) continue;
+    ASSIGN_OR_RETURN(const bool continues, MayBeOwn(store, later, tail, timeline, query));
+    if (!continues) continue;
+    listing.uploads.insert(tail.uploads.begin(), tail.uploads.end());
+    if (tail.bases.empty() || !query.timeline.empty()) continue;
+    timeline = later;
+    own = tail;
+  }
+  listing.timeline = timeline;
+  listing.is_inferred = timeline != recorded;
+  listing.description = StrCat("timeline ", timeline, listing.is_inferred ? " (inferred)" : "");
+  if (!own.bases.empty()) {
+    const bool is_successor = listing.is_inferred && std::ranges::count(timelines, recorded) > 0;
+    listing.end =
+        RestorableEnd(store, timeline, own.bases.back(), own.segments, query, is_successor);
+  }
   if (listing.end) {
     StrAppend(&listing.description, ": restorable up to index ", listing.end->index.value(),
               ", revision ", listing.end->revision.value());
@@ -121,14 +188,14 @@ recovery::BackupWitness NewBackupWitness(const flags::Outcome& flags) {
     ASSIGN_OR_RETURN(const auto store,
                      backup::OpenObjectStore(
                          flags.backup.url, {.use_proxy_environment = flags.use_proxy_environment}));
-    RETURN_IF_ERROR(WithinTimeout(*store, kFirstListingTimeout, [&] {
+    RETURN_IF_ERROR(WithinTimeout(*store, kFirstListingTimeout, query, [&] {
                       return store->List(std::string(backup::kLayoutDirectory), "");
                     }).status());
     const server::StateFile file(PosixEnv(), server::DataPaths::Of(*flags.config).member,
                                  backup::kTimelineFile);
     std::string recorded = file.Read().value_or(std::nullopt).value_or("");
     if (!backup::TimelineStart(recorded)) recorded.clear();
-    return WithinTimeout(*store, kTimelineListingTimeout,
+    return WithinTimeout(*store, kTimelineListingTimeout, query,
                          [&] { return ListOwnTimeline(*store, recorded, query); });
   };
   return {.url = flags.backup.url,

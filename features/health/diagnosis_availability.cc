@@ -221,7 +221,8 @@ Finding Unstarted(const ClusterView& view, const Voters& voters, const Member& m
                         ") was added but has never started",
                         member.is_learner ? "." : ", and already counts towards the quorum."));
   StrAppend(&finding.remedy, " It needs --initial-cluster-state=existing and --initial-cluster=",
-            InitialClusterOf(view, member), " with its --name as NAME.");
+            InitialClusterOf(view, member), " with its --name as NAME. If it sets ",
+            "ETCD_INITIAL_CLUSTER or ETCD_INITIAL_CLUSTER_STATE, change that variable instead.");
   finding.remedy +=
       HasQuorum(view, voters) && CanWrite(view, voters)
           ? StrCat(" If it is not wanted, run `etcdctl member remove ", HexId(member.id), "`.")
@@ -337,9 +338,10 @@ void DiagnoseClusterSize(const ClusterView& view, Findings* findings) {
   if (voters.total == 2) {
     finding.severity = Severity::kWarning;
     finding.summary = "The cluster has only 2 voting members, so the failure of either stops it.";
-    finding.remedy =
-        "Add a learner and promote it, or finish the replacement or scaling that is in progress. "
-        "Until then, a restart of either voter interrupts the service.";
+    finding.remedy = StrCat(
+        UsesAutoJoin(view) ? "Start another host with --auto-join" : "Add a learner and promote it",
+        ", or finish the replacement or scaling that is in progress. Until then, a restart of "
+        "either voter interrupts the service.");
   }
   findings->push_back(finding);
 }

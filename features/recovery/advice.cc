@@ -30,8 +30,9 @@ void AppendToClusterList(const std::string& name, const std::vector<std::string>
 }  // namespace
 
 std::string HowToRestore(const server::Config& config, const server::MemberInfo& self,
-                         const BackupWitness& backup, const std::string& timeline,
+                         const BackupWitness& backup, const server::BackupListing& listing,
                          uint64_t bump_revision) {
+  const std::string& timeline = listing.timeline;
   // The data directory itself may be a mount point, so only its contents move.
   const std::string data = AsPathWord(server::DataPaths::Of(config).data);
   const std::string aside = StrCat(data, "/before-recovery-", timeline);
@@ -43,13 +44,24 @@ std::string HowToRestore(const server::Config& config, const server::MemberInfo&
     StrAppend(&move, " &&\n  mkdir -p ", aside, "/member/wal &&\n  mv ", wal, "/*.wal ", aside,
               "/member/wal/");
   }
-  const std::string stop =
-      "If the other members are permanently gone, restore the backup instead. Stop this server and "
-      "all other survivors, and run this as the server's user";
+  const std::string chown = StrCat(" &&\n  chown -R --reference=", aside, "/member ", aside);
+  std::string intro =
+      "If the other members still exist, start them or repair the network, which loses nothing. If "
+      "they are permanently gone, restore the backup.\n";
+  if (listing.is_inferred) {
+    StrAppend(
+        &intro, "This member has not recorded that timeline, which may belong to a clone or ",
+        "an earlier cluster. Before the restore, check its times with `kvorumutl backup list ",
+        ShellWord(backup.url), "`.\n");
+  }
+  // Once no host has data, --backup-bootstrap could found a cluster before the operator does.
   if (config.external_bootstrap) {
-    return StrCat(stop, ":\n", move, "\nStart this server, and run:\n",
-                  "  kvorumutl recover-from-backup --data-dir ", data, " --timeline ", timeline,
-                  bump, "\nHosts with empty data directories then join by themselves.");
+    return StrCat(
+        intro, "Stop the servers on all other hosts, including empty ones, and then this ",
+        "server. Run this as root or the server's user:\n", move, chown,
+        "\nStart only this server, with --cluster-exists (ETCD_CLUSTER_EXISTS=true), and ",
+        "run:\n  kvorumutl recover-from-backup --data-dir ", data, " --timeline ", timeline, bump,
+        "\nThen start the other hosts with empty data directories. They join by themselves.");
   }
   const auto& urls =
       config.has_explicit_peer_urls ? config.initial_advertise_peer_urls : self.peer_urls;
@@ -57,7 +69,9 @@ std::string HowToRestore(const server::Config& config, const server::MemberInfo&
   AppendToClusterList(config.name, urls, &list);
   const std::string file = data + "/restored.db";
   const std::string restored = data + "/restored";
-  return StrCat(stop, ", with its credentials for the backup:\n  kvorumutl backup restore ",
+  return StrCat(intro,
+                "Stop this server and all other survivors. Run this as root or the server's ",
+                "user, with the server's credentials for the backup:\n  kvorumutl backup restore ",
                 ShellWord(backup.url), " --timeline ", timeline,
                 backup.key_file.empty() ? "" : " --key-file " + AsPathWord(backup.key_file),
                 " --output ", file, " &&\n  kvorumutl snapshot restore ", file, " --data-dir ",
@@ -66,6 +80,7 @@ std::string HowToRestore(const server::Config& config, const server::MemberInfo&
                 " --initial-cluster-token ", timeline, bump, " &&\n", move,
                 wal.empty() ? "" : StrCat(" &&\n  mv ", restored, "/member/wal/*.wal ", wal, "/"),
                 " &&\n  mv ", restored, "/member ", data, "/ &&\n  rm -r ", file, " ", restored,
+                chown, " ", data, "/member", wal.empty() ? "" : StrCat(" ", wal, "/*.wal"),
                 "\nStart this server, and add learners with empty data directories; see "
                 "docs/cluster.md#add-a-learner.");
 }
@@ -76,6 +91,10 @@ std::string HowToRegrow(const server::Config& config, const server::MemberInfo& 
     return "Hosts with --auto-join and empty data directories now join by themselves, so do not "
            "run `member add`. On other survivors, move the data aside, and start them again.";
   }
+  if (former.front().info.peer_urls != self.peer_urls) {
+    return "Add the other hosts as learners, with their new peer URLs; see "
+           "docs/cluster.md#add-a-member.";
+  }
   std::vector<server::MemberInfo> others;
   for (const ComparedMember& member : former) {
     if (member.info.id != self.id && !member.info.name.empty()) others.push_back(member.info);
@@ -85,7 +104,9 @@ std::string HowToRegrow(const server::Config& config, const server::MemberInfo& 
   if (others.empty()) return "Add members as learners; see docs/cluster.md#add-a-learner.";
   std::string text = StrCat(
       "Add the former members one at a time, as learners, which cannot cost the quorum. Use your "
-      "usual client credentials, and repeat a command that fails in the first seconds.\n",
+      "usual client credentials, and repeat a command that fails in the first seconds. If a host ",
+      "sets ETCD_INITIAL_CLUSTER or ETCD_INITIAL_CLUSTER_STATE, change that variable instead of ",
+      "adding its flag.\n",
       "  export ETCDCTL_ENDPOINTS=", ShellWord(absl::StrJoin(config.advertise_client_urls, ",")));
   std::string list;
   AppendToClusterList(config.name, self.peer_urls, &list);

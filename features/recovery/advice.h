@@ -10,9 +10,9 @@
 
 namespace kvorum::recovery {
 
-// Returns the steps that replace the survivor `self` with the end of `timeline`, and keep its data.
+// Returns the steps that replace the survivor `self` with the end of `listing`, and keep its data.
 std::string HowToRestore(const server::Config& config, const server::MemberInfo& self,
-                         const BackupWitness& backup, const std::string& timeline,
+                         const BackupWitness& backup, const server::BackupListing& listing,
                          uint64_t bump_revision);
 
 // Returns the steps that add the other members of `former` to the recovered member `self` again.

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 
@@ -15,10 +16,12 @@ namespace kvorum::recovery {
 
 struct BackupQuery {
   std::string timeline;        // Empty in the first query, which determines it.
-  std::set<MemberId> members;  // They identify the timeline if the survivor has not recorded it.
+  std::set<MemberId> members;  // They identify the timeline if it is not the recorded one.
   // The survivor's state at the beginning of the recovery.
   Index applied;
   Revision revision;
+  std::map<Index, uint64_t> requests;  // The request IDs of some of its last committed entries.
+  std::function<bool()> cancelled = [] { return false; };
 };
 
 struct BackupWitness {

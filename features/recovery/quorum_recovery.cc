@@ -29,6 +29,9 @@ constexpr int kComparisonAttempts = 5;
 // A leader uploads each write within a second, and retries within three. Earlier writes of a hidden
 // majority make the backup newer, so a longer observation would find little more.
 constexpr Duration kObservationTime = std::chrono::seconds(3);
+// Bounds of the committed entries whose request IDs tell this cluster's timelines from a clone's.
+constexpr uint64_t kComparedEntries = 4096;
+constexpr uint64_t kComparedBytes = 16 << 20;
 
 Position WithRaftState(Position position, const server::RaftLoop& loop) {
   position.last = loop.node().log().LastEntryId();
@@ -50,10 +53,38 @@ std::vector<server::MemberInfo> PendingMembers(const std::vector<LogEntry>& unco
   return members;
 }
 
+bool IsCancelled(const server::LocalRequest& request) {
+  return request.state() == server::LocalRequest::State::kCancelled;
+}
+
+BackupQuery NewBackupQuery(const server::ExtensionHost& host, const BackupWitness& backup,
+                           const std::shared_ptr<server::LocalRequest>& request) {
+  BackupQuery query{.applied = host.apply.applied(),
+                    .revision = host.server.revision(),
+                    .cancelled = [request] { return IsCancelled(*request); }};
+  for (const auto& member : host.server.Members()) query.members.insert(member.id);
+  std::vector<LogEntry> entries;
+  Notification done;
+  const auto read = [&](raft::RawNode& node) {
+    const raft::RaftLog& log = node.log();
+    const Index recent = query.applied - std::min(query.applied.value(), kComparedEntries);
+    Index from = std::max(recent, log.FirstIndex());
+    while (from <= query.applied && log.IsOnDisk(from)) from = from + 1;
+    if (from <= query.applied) entries = log.Entries(from, kComparedBytes).value_or(entries);
+    done.Notify();
+  };
+  if (host.raft.Run(read)) done.Wait();
+  for (const LogEntry& entry : entries) {
+    if (entry.index <= query.applied) query.requests[entry.index] = backup.request_id(entry);
+  }
+  return query;
+}
+
 // Adds the result of ListBackup to the evidence. A target that has failed is not listed again.
 void AwaitListing(std::future<StatusOr<server::BackupListing>> pending, ConfirmedRecovery* run) {
   if (!pending.valid()) return;
   const StatusOr<server::BackupListing> listing = pending.get();
+  if (IsCancelled(*run->request)) return;
   const bool is_first = run->query->timeline.empty();
   if (!listing.ok()) {
     run->request->Say(StrCat("Backup:       NOT COMPARED",
@@ -126,11 +157,12 @@ StatusOr<Comparison> QuorumRecovery::ReadLocalState(server::SurvivorLog* log) {
   }
   Position own{.cluster = host_->server.cluster_id(), .id = host_->server.member_id()};
   std::vector<LogEntry> uncommitted;
+  const Revision revision = host_->server.revision();
   bool settled = false;
   Notification done;
   const auto read = [&](raft::RawNode& node) {
     own = WithRaftState(own, host_->raft);
-    *log = {.committed = node.committed()};
+    *log = {.committed = node.committed(), .revision = revision};
     uncommitted = node.log()
                       .Entries(node.committed() + 1, raft::Config::kNoLimit)
                       .value_or(std::vector<LogEntry>());
@@ -252,10 +284,7 @@ Status QuorumRecovery::Discuss(ConfirmedRecovery* run) {
   }
   const server::Config& config = host_->server.config();
   const uint64_t bump = request.command().Number("bump-revision");
-  if (backup_.list) {
-    run->query = {.applied = host_->apply.applied(), .revision = host_->server.revision()};
-    for (const auto& member : host_->server.Members()) run->query->members.insert(member.id);
-  }
+  if (backup_.list) run->query = NewBackupQuery(*host_, backup_, run->request);
   auto listing = ListBackup(*run, TimePoint());
   const Status verdict = Compare(config, run);
   for (const ComparedMember& member : run->members) {
@@ -267,7 +296,7 @@ Status QuorumRecovery::Discuss(ConfirmedRecovery* run) {
   const TimePoint observe_until = SystemClock().Now() + kObservationTime;
   if (run->query) {
     run->evidence.how_to_restore =
-        HowToRestore(config, run->members.front().info, backup_, run->query->timeline, bump);
+        HowToRestore(config, run->members.front().info, backup_, run->evidence.first, bump);
   }
   if (!WeighAndReport(run).ok()) {
     // The remedy depends on whether the other members are running.
@@ -294,7 +323,10 @@ Status QuorumRecovery::Discuss(ConfirmedRecovery* run) {
   Status still = CompareAgain(config, observe_until, run);
   if (still.ok() && run->losses.size() > accepted) still = request.Confirm("Give that up too?");
   still.Update(check_local());
-  if (still.ok()) still = request.Commit();
+  if (IsCancelled(request)) {
+    still = absl::CancelledError(
+        "the command was interrupted or the server is stopping, so nothing was changed");
+  }
   if (!still.ok()) route_->Publish(own, /*recovering=*/false);
   return still;
 }
@@ -328,6 +360,7 @@ Status QuorumRecovery::Execute(const ConfirmedRecovery& confirmed, const server:
   const auto last_checks = [&]() -> Status {
     ConfirmedRecovery run = confirmed;
     RETURN_IF_ERROR(CompareAgain(config, TimePoint(), &run));
+    RETURN_IF_ERROR(run.request->Commit());
     return before_commit();
   };
   const server::ForcedSnapshotOptions options{

@@ -39,7 +39,7 @@ class QuorumRecovery {
   // Compares the survivors, and asks the operator. It changes nothing, and finishes the request
   // unless it returns a value. REQUIRES: the member is running.
   std::optional<ConfirmedRecovery> Confirm(const std::shared_ptr<server::LocalRequest>& request);
-  // Rewrites the data directory. `before_commit` is the last step that can cancel the recovery.
+  // Rewrites the data directory. `before_commit` runs once the operator can no longer cancel.
   // REQUIRES: the directory is locked, and the member is not open.
   Status Execute(const ConfirmedRecovery& confirmed, const server::Config& config,
                  const server::Dependencies& deps, const std::function<Status()>& before_commit);

@@ -29,7 +29,9 @@ std::string ListFlag(const std::string& name, const std::vector<std::string>& ur
     const bool usable = IsPlainName(member.name) && !list.contains(member.name);
     list[usable ? member.name : HexId(member.id)] = member.peer_urls;
   }
-  return "start this member with --initial-cluster=" + TextOf(list);
+  return "start this member with this list, in ETCD_INITIAL_CLUSTER if that is set, or else as "
+         "--initial-cluster=" +
+         TextOf(list);
 }
 
 // Closer matches come first, because the names of two members can share an address.

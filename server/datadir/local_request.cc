@@ -99,9 +99,13 @@ class SocketRequest final : public LocalRequest {
     }
   }
 
+  // The request then outlives the listener, which the restart for recover-quorum destroys.
+  void OnHandlerReturned() { in_handler_ = false; }
+
   const LocalCommand& command() const override { return command_; }
   void Say(std::string_view line) override { SendPacket(fd_.get(), Packet::kLine, line); }
   Status Confirm(std::string_view question) override {
+    if (IsStopping()) return absl::CancelledError("the server is stopping, so nothing was changed");
     if (ToolKnowsCommit()) SendPacket(fd_.get(), Packet::kCancellable);
     SendPacket(fd_.get(), Packet::kQuestion, question);
     if (AwaitPacket().first == Packet::kYes) return absl::OkStatus();
@@ -111,9 +115,10 @@ class SocketRequest final : public LocalRequest {
     pollfd closed = {.fd = fd_.get(), .events = POLLRDHUP};
     const bool is_closed = poll(&closed, 1, 0) > 0;
     if (committed_) return State::kCommitted;
-    return is_closed ? State::kCancelled : State::kOpen;
+    return is_closed || IsStopping() ? State::kCancelled : State::kOpen;
   }
   Status Commit() override {
+    if (state() == State::kCancelled) return RequestCancelled();
     committed_ = SendPacket(fd_.get(), ToolKnowsCommit() ? Packet::kCommit : Packet::kLine,
                             "The point of no return has passed. The recovery continues if this "
                             "command is interrupted.");
@@ -125,6 +130,7 @@ class SocketRequest final : public LocalRequest {
 
  private:
   bool ToolKnowsCommit() const { return command_.flags.contains(kKnowsCommit); }
+  bool IsStopping() const { return in_handler_ && stop_->WaitFor(Duration::zero()); }
   std::pair<Packet, std::string> AwaitPacket() const {
     while (!BecomesReadable(fd_.get(), kPollInterval)) {
       if (stop_->WaitFor(Duration::zero())) return {};
@@ -136,6 +142,7 @@ class SocketRequest final : public LocalRequest {
   const OwnedFd fd_ = NewPacketSocket();
   LocalCommand command_;
   std::atomic<bool> committed_ = false;
+  std::atomic<bool> in_handler_ = true;
 };
 
 // Explains why no server has connected. It tests the server's lock without taking it.
@@ -270,6 +277,7 @@ LocalRequestListener::LocalRequestListener(std::string member_dir, Handler handl
           if (access(JoinPath(dir, kRequestSocket).c_str(), F_OK) != 0) continue;
           const auto request = std::make_shared<SocketRequest>(stop);
           if (request->Receive(dir)) handle(request);
+          request->OnHandlerReturned();
         }
       });
   pthread_setname_np(impl_->thread.native_handle(), "local-requests");

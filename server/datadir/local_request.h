@@ -60,7 +60,7 @@ class LocalRequestListener {
   using Handler = std::function<void(const std::shared_ptr<LocalRequest>&)>;
 
   LocalRequestListener(std::string member_dir, Handler handler);
-  ~LocalRequestListener();  // Waits for the handler.
+  ~LocalRequestListener();  // Cancels the request of a running handler, and waits for it.
 
  private:
   struct Impl;

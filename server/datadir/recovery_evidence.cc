@@ -37,12 +37,12 @@ std::vector<Objection> ObjectionsOf(const RecoveryEvidence& evidence) {
   for (const auto& [peer, error] : evidence.unreached) {
     if (!tls::IsCertificateFailure(error)) continue;
     objections.push_back(
-        {StrCat("a server runs at ", peer, ", but the TLS handshake fails on a certificate (",
-                error.message(), ")"),
+        {StrCat("a server runs at ", peer, ", but the TLS handshake fails (", error.message(), ")"),
          StrCat("any data of the server at ", peer, ", whose TLS handshake fails"),
          "The server logs of both hosts give the reason. Correct the peer certificate, the CA "
-         "bundle or the CRL (docs/tls.md), and this host rejoins any running cluster. If that "
-         "server has no useful data, stop it, and repeat the command."});
+         "bundle, the CRL, the TLS versions or the cipher suites (docs/tls.md), and this host "
+         "rejoins any running cluster. If that server has no useful data, stop it, and repeat the "
+         "command."});
   }
   if (HasNewUpload(evidence)) {
     objections.push_back(
@@ -56,7 +56,11 @@ std::vector<Objection> ObjectionsOf(const RecoveryEvidence& evidence) {
     const std::string point =
         StrCat("entry ", end->index.value(), " (revision ", end->revision.value(), ") of timeline ",
                evidence.latest.timeline);
-    objections.push_back({"the backup is newer than this member, which lacks " + point,
+    const char* const doubt =
+        end->revision > evidence.survivor->revision
+            ? ""
+            : ". This member has that revision, so the missing entries may change no key";
+    objections.push_back({"the backup is newer than this member, which lacks " + point + doubt,
                           "the acknowledged writes that only the backup has, up to " + point,
                           evidence.how_to_restore});
   }
@@ -70,16 +74,19 @@ StatusOr<std::vector<std::string>> WeighEvidence(const RecoveryEvidence& evidenc
   const std::vector<Objection> objections = ObjectionsOf(evidence);
   std::vector<std::string> losses;
   std::string causes;
+  std::string price;
   for (const Objection& objection : objections) {
     losses.push_back(StrCat("--", kDiscardFlag, " GIVES UP ", objection.loss, "."));
     StrAppend(&causes, causes.empty() ? "" : ".\nAlso, ", objection.cause);
+    StrAppend(&price, price.empty() ? "" : ", and ", objection.loss);
   }
   // The tool sends every flag that it knows.
   const std::string flag = command.Text(kDiscardFlag);
   if (objections.empty() || flag == "true") return losses;
-  return absl::FailedPreconditionError(StrCat(
-      causes, ".\n", objections.front().remedy, "\nTo give up that data instead, add --",
-      kDiscardFlag, flag.empty() ? ", which requires a kvorumutl of the server's release" : ""));
+  return absl::FailedPreconditionError(
+      StrCat(causes, ".\n", objections.front().remedy, "\nTo recover anyway and give up ", price,
+             ", add --", kDiscardFlag,
+             flag.empty() ? ", which requires a kvorumutl of the server's release" : ""));
 }
 
 }  // namespace kvorum::server

@@ -29,6 +29,7 @@ struct BackupListing {
   };
 
   std::string timeline;
+  bool is_inferred = false;  // The survivor has recorded another timeline, or none.
   // The newest objects with entries or data, and the ID of each one's uploader or 0.
   std::map<std::string, MemberId> uploads;
   std::optional<End> end;
@@ -39,6 +40,7 @@ struct BackupListing {
 struct SurvivorLog {
   Index committed;
   std::vector<uint64_t> uncommitted;  // The request IDs of the entries after `committed`.
+  Revision revision;
 };
 
 struct RecoveryEvidence {

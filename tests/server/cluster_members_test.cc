@@ -493,8 +493,9 @@ TEST_F(JoinAdviceTest, EveryMismatchGivesTheListAlsoWithOtherUnstartedMembers) {
   ASSERT_EQ(Change(Kind::kAddLearner, kNew, ClusterHarness::UrlOf(3)), Error::kOk);
   const std::string founders = Entry(0) + "," + Entry(1) + "," + Entry(2);
   const std::string advice =
-      "; start this member with --initial-cluster=1002=" + ClusterHarness::UrlOf(8) + "," +
-      founders + "," + Entry(3);
+      "; start this member with this list, in ETCD_INITIAL_CLUSTER if that is set, or else as "
+      "--initial-cluster=1002=" +
+      ClusterHarness::UrlOf(8) + "," + founders + "," + Entry(3);
   EXPECT_EQ(Refusal(founders),
             "couldn't find local name \"m3\" in the initial cluster configuration" + advice);
   const std::string unmatched = Refusal(founders + "," + Entry(8) + ",m3=http://10.0.0.4:1");

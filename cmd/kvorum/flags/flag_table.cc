@@ -150,7 +150,8 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "Comma-separated name=true|false pairs that enable or disable experimental features."},
 
       {kClustering, "initial-advertise-peer-urls", Urls(&config.initial_advertise_peer_urls),
-       "Peer URLs of this member to advertise to the cluster at bootstrap."},
+       "Peer URLs of this member to advertise to the cluster at bootstrap. Later starts use them "
+       "to detect an outdated peer URL."},
       {kClustering, "initial-cluster", CommaText(&config.initial_cluster),
        "All members of the cluster at bootstrap, as name=url,name=url,...",
        {.unset_in_file = Defaults().config.initial_cluster}},

@@ -1,5 +1,6 @@
 #include "cmd/kvorumutl/commands/recover_command.h"
 
+#include <signal.h>
 #include <unistd.h>
 
 #include <utility>
@@ -50,6 +51,10 @@ cli::Ending RunInServer(const cli::Invocation& invocation, const cli::CommandCon
     return yes;
   };
   const Duration timeout = flags.Time("timeout");
+  // Under nohup, the reader of a pipe ends with the session, which must not cancel the recovery.
+  struct sigaction hangup = {};
+  sigaction(SIGHUP, nullptr, &hangup);
+  if (hangup.sa_handler == SIG_IGN) signal(SIGPIPE, SIG_IGN);
   const InterruptWatcher interrupts([] {});
   const Status result =
       server::SendLocalRequest(JoinPath(flags.Text("data-dir"), "member"), command,

@@ -1,6 +1,6 @@
 #pragma once
-// Distinguishes a server that runs, but fails the TLS handshake on a certificate, from a missing
-// one. The distinction travels in a payload of the connection's Status.
+// Distinguishes a server that runs, but fails the TLS handshake, from a missing one. The
+// distinction travels in a payload of the connection's Status.
 
 #include <absl/strings/cord.h>
 
@@ -11,9 +11,10 @@ namespace kvorum::tls {
 class Session;
 
 // Returns true if a client's session has ended because its own certificate is unusable, or because
-// either side has rejected the other's. That includes a close between the handshake and the first
-// byte of a response, which is all that shows of the checks that follow the handshake: the client's
-// address (SAN), and in etcd also the CRL.
+// either side has rejected the other's, or the server has rejected the TLS versions or cipher
+// suites. That includes a close between the handshake and the first byte of a response, which is
+// all that shows of the checks that follow the handshake: the client's address (SAN), and in etcd
+// also the CRL.
 bool FailedOnCertificate(const Session& session);
 
 inline constexpr char kCertificateFailurePayload[] = "kvorum/certificate-failure";

@@ -217,11 +217,10 @@ bool SessionImpl::FailedOnCertificate() const {
     case SSL_AD_ACCESS_DENIED:
     case SSL_AD_DECRYPT_ERROR:  // A signature is invalid.
     case SSL_AD_CERTIFICATE_REQUIRED:
+    case SSL_AD_HANDSHAKE_FAILURE:  // No shared cipher suite, or in TLS 1.2 no client certificate.
+    case SSL_AD_PROTOCOL_VERSION:
+    case SSL_AD_INSUFFICIENT_SECURITY:
       return true;
-    case SSL_AD_HANDSHAKE_FAILURE:
-      // TLS 1.2 reports a missing client certificate so. The parameters have been agreed on by the
-      // time that the server sends its own.
-      return SSL_get_peer_cert_chain(ssl_.get()) != nullptr;
     default:
       return false;
   }

@@ -22,8 +22,8 @@ class SurvivorBackupTest : public testing::Test {
     absl::MutexLock lock(&bucket_->mutex);
     bucket_->objects[path] = "";
   }
-  void AddBase(uint64_t index, int64_t revision) {
-    Add(backup::BaseName{.index = Index(index), .revision = Revision(revision)}.Path(kFirst));
+  void AddBase(uint64_t index, int64_t revision, const char* timeline = kFirst) {
+    Add(backup::BaseName{.index = Index(index), .revision = Revision(revision)}.Path(timeline));
   }
   void AddSegment(uint64_t first, uint64_t last, uint64_t request = 7,
                   const char* timeline = kFirst, uint64_t member = 2) {
@@ -34,9 +34,11 @@ class SurvivorBackupTest : public testing::Test {
             .Path(timeline));
   }
   StatusOr<server::BackupListing> List(const std::string& recorded = kFirst) {
-    return ListOwnTimeline(
-        store_, recorded,
-        {.members = {MemberId(1), MemberId(2)}, .applied = Index(10), .revision = Revision(10)});
+    return ListOwnTimeline(store_, recorded,
+                           {.members = {MemberId(1), MemberId(2)},
+                            .applied = Index(10),
+                            .revision = Revision(10),
+                            .requests = {{Index(9), 90}}});
   }
   uint64_t End() { return List().value().end.value_or(server::BackupListing::End()).index.value(); }
 
@@ -65,18 +67,55 @@ TEST_F(SurvivorBackupTest, ABaseSnapshotAfterAnElectionIsNotNewer) {
   EXPECT_EQ(End(), 10);
 }
 
-TEST_F(SurvivorBackupTest, ComparesOnlyTheTimelineOfItsCluster) {
+TEST_F(SurvivorBackupTest, IgnoresTheTimelineOfAnotherCluster) {
+  AddBase(4, 4, kSecond);
   AddSegment(5, 50, 7, kSecond, /*member=*/9);
   EXPECT_TRUE(absl::IsNotFound(List("").status()));
   AddSegment(5, 12);
   EXPECT_EQ(List("").value().timeline, kFirst);
-  EXPECT_THAT(List().value().description, testing::HasSubstr("NOT COMPARED"));
-  AddSegment(51, 52, 7, kSecond);
   EXPECT_EQ(List().value().timeline, kFirst);
-  EXPECT_EQ(List("").value().timeline, kSecond);
-  // A timeline that has vanished may have a successor, but no earlier one replaces it.
-  EXPECT_EQ(List("20260101T120000Z-00000000").value().timeline, kSecond);
-  EXPECT_TRUE(absl::IsNotFound(List("20260103T000000Z-00000000").status()));
+  EXPECT_EQ(List().value().uploads.size(), 1);
+  EXPECT_FALSE(List().value().is_inferred);
+  EXPECT_THAT(List().value().description, testing::HasSubstr("NOT COMPARED"));
+}
+
+TEST_F(SurvivorBackupTest, IgnoresAClusterWithTheSameMemberIdsButOtherRequests) {
+  AddBase(4, 4, kSecond);
+  AddSegment(5, 9, /*request=*/91, kSecond);
+  AddSegment(10, 50, 7, kSecond);
+  EXPECT_TRUE(absl::IsNotFound(List("").status()));
+  AddSegment(5, 9, /*request=*/90);
+  EXPECT_EQ(List("").value().timeline, kFirst);
+  EXPECT_EQ(List().value().timeline, kFirst);
+}
+
+TEST_F(SurvivorBackupTest, AnOlderTimelineReplacesOneThatHasVanished) {
+  AddBase(4, 4);
+  AddSegment(5, 50);
+  const server::BackupListing listing = List(kSecond).value();
+  EXPECT_EQ(listing.end.value().index, Index(50));
+  EXPECT_TRUE(listing.is_inferred);
+}
+
+TEST_F(SurvivorBackupTest, FollowsAForkByMembersThatItDoesNotKnow) {
+  AddBase(4, 4);
+  AddSegment(5, 19);
+  AddBase(12, 12, kSecond);
+  AddSegment(13, 50, 7, kSecond, /*member=*/9);
+  EXPECT_EQ(End(), 19);
+  Add(backup::NoticeName{.kind = backup::NoticeName::Kind::kForked, .other = kFirst}.Path(kSecond));
+  EXPECT_EQ(End(), 50);
+}
+
+TEST_F(SurvivorBackupTest, FollowsAnotherSurvivorThatHasRecovered) {
+  AddBase(4, 4);
+  AddSegment(5, 12);
+  AddSegment(1000, 1000, /*request=*/0, kSecond);
+  // Its uploads count at once, but its timeline is not restorable yet.
+  EXPECT_EQ(List().value().uploads.size(), 3);
+  EXPECT_EQ(End(), 12);
+  AddBase(1000, 10, kSecond);
+  EXPECT_EQ(End(), 1000);
 }
 
 TEST_F(SurvivorBackupTest, OnlyEntriesAndBaseSnapshotsAreUploads) {

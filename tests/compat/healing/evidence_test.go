@@ -23,7 +23,7 @@ const (
 	discardNewer     = " --discard-newer-data"
 	backupIsNewer    = "the backup is newer than this member"
 	backupIsWritten  = "the backup is still being written"
-	certificateFails = ", but the TLS handshake fails on a certificate"
+	certificateFails = ", but the TLS handshake fails"
 )
 
 // paste runs a script with the tools in its PATH, and returns all its output.
@@ -88,20 +88,32 @@ func TestRecoverQuorumAdvisesANewerBackup(t *testing.T) {
 			must(t, os.WriteFile(keys, []byte(strings.Repeat("7", 64)+"\n"), 0o600))
 			for _, m := range c.members {
 				if name == "AutoJoin" {
-					m.AddFlags("--auto-join")
+					m.AddFlags("--auto-join", "--backup-bootstrap=empty")
 				} else if name != "Manual" {
 					m.AddFlags("--wal-dir="+filepath.Join(t.TempDir(), "the wal"), "--backup-key-file="+keys)
 				}
 			}
 			survivor, revision := c.start().outliveNewerMembers()
 			steps := advisedScripts(survivor.runRecovery("recover-quorum --yes --bump-revision=1000 --mark-compacted",
-				false, backupIsNewer, fmt.Sprintf("(revision %d)", revision), discardNewer))
+				false, backupIsNewer, fmt.Sprintf("(revision %d)", revision), discardNewer,
+				"start them or repair the network", map[bool]string{true: "with --cluster-exists"}[name == "AutoJoin"]))
 
 			survivor.Stop()
+			// If the test runs as root, the server's user is another one.
+			owner := os.Getuid()
+			if owner == 0 {
+				owner = 990
+				must(t, os.Chown(filepath.Join(survivor.DataDir, "member"), owner, owner))
+			}
 			mustPaste(t, steps[0])
+			if name == "AutoJoin" {
+				survivor.AddFlags("--cluster-exists")
+			} else {
+				mustPaste(t, fmt.Sprintf("! find %s/member ! -uid %d | grep .", survivor.DataDir, owner))
+			}
 			survivor.Launch()
 			if name == "AutoJoin" {
-				survivor.awaitWaiting("peer_unreachable")
+				survivor.awaitWaiting("cluster_exists")
 				mustPaste(t, strings.TrimSpace(steps[1])+" --yes")
 			}
 			survivor.expectValue("key", "new")
@@ -132,10 +144,39 @@ func TestRecoverQuorumDiscardsANewerBackupOnRequest(t *testing.T) {
 	survivor.Stop()
 	must(t, os.RemoveAll(filepath.Join(survivor.DataDir, "member", "BACKUP")))
 	survivor.Launch()
-	survivor.runRecovery("recover-quorum --yes", false, backupIsNewer)
+	survivor.runRecovery("recover-quorum --yes", false, backupIsNewer, "has not recorded that timeline")
 	survivor.runRecovery("recover-quorum --yes"+discardNewer, true, "GIVES UP the acknowledged writes",
 		fmt.Sprintf("(revision %d)", revision), "join by themselves")
 	survivor.expectValue("key", "old")
+}
+
+func TestRecoverQuorumSeesTheTimelineOfAnotherRecoveredSurvivor(t *testing.T) {
+	t.Parallel()
+	c := newClusterAt(t, plainSite, kvorums(3), "--backup-url="+newDirectoryTarget(t).url).start()
+	first, others := c.leader()
+	first.putBackedUp("key", "old")
+	second := others[0]
+	second.hash()
+	second.Stop()
+	others[1].Kill()
+	first.runRecovery("recover-quorum --yes", true)
+	revision := first.putBackedUp("key", "new")
+	first.Kill()
+	second.Launch()
+	second.runRecovery("recover-quorum --yes", false, backupIsNewer, fmt.Sprintf("(revision %d)", revision))
+}
+
+func TestRecoverQuorumPrintsNoOldAddressAfterAMove(t *testing.T) {
+	t.Parallel()
+	c := newClusterAt(t, plainSite, kvorums(2)).start()
+	m, moved := c.members[0], "http://"+peers.FreeAddr(t)
+	c.members[1].Kill()
+	m.Kill()
+	m.AddFlags("--listen-peer-urls="+moved, "--initial-advertise-peer-urls="+moved)
+	m.Launch()
+	if len(advisedScripts(m.runRecovery("recover-quorum --yes", true, "with their new peer URLs"))) > 0 {
+		t.Error("the command advises the old addresses")
+	}
 }
 
 // The isolated leader appends more entries than the majority commits.
@@ -266,6 +307,17 @@ func TestRecoverQuorumRefusesAPeerThatFailsOnACertificate(t *testing.T) {
 		listenAt(t, strings.TrimPrefix(other.PeerURL, "https://"), i == 0)
 	}
 	m.runRecovery("recover-quorum --yes", true)
+}
+
+func TestRecoverQuorumRefusesAPeerWithAnotherTLSVersion(t *testing.T) {
+	t.Parallel()
+	c := newClusterAt(t, mainCA(t).Site, append(kvorums(2), peers.EtcdProgram), "--tls-min-version=TLS1.3").start()
+	m := c.members[0]
+	m.Kill()
+	m.AddFlags("--tls-min-version=TLS1.2", "--tls-max-version=TLS1.2")
+	m.Launch()
+	m.runRecovery("recover-quorum --yes", false, "the TLS versions",
+		c.members[1].PeerURL+")"+certificateFails, c.members[2].PeerURL+")"+certificateFails)
 }
 
 func TestRecoverFromBackupRefusesAPeerThatFailsOnACertificate(t *testing.T) {

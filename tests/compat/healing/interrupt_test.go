@@ -117,6 +117,15 @@ func TestRecoverFromBackupIsCancelledUntilThePointOfNoReturn(t *testing.T) {
 	m.expectValue("key", "late")
 }
 
+func TestRecoveryUnderNohupOutlivesTheReaderOfItsOutput(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2).start()
+	c.members[1].Kill()
+	mustPaste(t, "set -o pipefail; nohup kvorumutl recover-quorum --yes --timeout=1m --data-dir "+
+		c.members[0].DataDir+" 2>&1 | true")
+	c.members[0].put("key", "value")
+}
+
 func TestRecoverQuorumIsCancelledDuringItsSecondComparison(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2).start()
@@ -131,6 +140,14 @@ func TestRecoverQuorumIsCancelledDuringItsSecondComparison(t *testing.T) {
 	dialogue.send("Y")
 	must(t, dialogue.Close())
 	survivor.awaitLog("refused a recovery", 1)
+
+	// The last comparison follows the restart, and can still refuse.
+	output := survivor.startRecovery("recover-quorum --yes", nil).await("Restarting the member").
+		signal(syscall.SIGINT).expect(130, "is cancelled")
+	if strings.Contains(output, "has passed") {
+		t.Error("the command has announced the point of no return")
+	}
+	survivor.awaitLog("the recovery from quorum loss has failed", 0)
 	frozen.Resume()
 	awaitVoters(t, c.members...)
 }

@@ -271,6 +271,9 @@ TEST_F(DiagnosisTest, ALearnerWithAFullDiskIsNotToBePromoted) {
 TEST_F(DiagnosisTest, TwoVotersAreAWarningEvenWithALearner) {
   view_.members[2].is_learner = true;
   EXPECT_EQ(Codes(), "even-voters! learner");
+  EXPECT_THAT(RemedyOf("even-voters"), StartsWith("Add a learner"));
+  for (size_t i = 0; i < 3; ++i) state(i).auto_join = true;
+  EXPECT_THAT(RemedyOf("even-voters"), StartsWith("Start another host"));
   view_ = HealthyView(4);
   EXPECT_EQ(Codes(), "even-voters");
 }

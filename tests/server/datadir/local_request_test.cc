@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
+#include <thread>
 
 #include "base/files/env.h"
 #include "base/threads/notification.h"
@@ -99,6 +100,29 @@ TEST_F(LocalRequestTest, BothEndsAgreeOnWhetherAnInterruptionHasCancelled) {
     listener_.reset();
     EXPECT_THAT(result.ToString(), HasSubstr(commits_first ? "NOT cancelled" : "is cancelled"));
     EXPECT_EQ(printed_.starts_with("The point of no return"), commits_first);
+  }
+}
+
+TEST_F(LocalRequestTest, AStopCancelsOnlyTheRequestOfARunningHandler) {
+  for (const bool handler_waits : {false, true}) {
+    std::shared_ptr<LocalRequest> kept;
+    Notification confirmed;
+    listener_.emplace(dir_, [&](const std::shared_ptr<LocalRequest>& request) {
+      EXPECT_TRUE(request->Confirm("Sure?").ok());
+      kept = request;
+      confirmed.Notify();
+      if (!handler_waits) return;
+      while (request->state() == LocalRequest::State::kOpen) std::this_thread::yield();
+      EXPECT_THAT(request->Confirm("Again?").ToString(), HasSubstr("the server is stopping"));
+      EXPECT_TRUE(absl::IsCancelled(request->Commit()));
+    });
+    std::thread server([&] {
+      confirmed.Wait();
+      listener_.reset();
+      kept->Finish(handler_waits ? RequestCancelled() : kept->Commit());
+    });
+    EXPECT_EQ(Send([] { return true; }).ok(), !handler_waits);
+    server.join();
   }
 }
 

@@ -89,6 +89,16 @@ TEST(RecoveryEvidenceTest, RefusesOnlyOnProofAndOnlyItsFlagOverrides) {
   }
 }
 
+TEST(RecoveryEvidenceTest, SaysWhatTheFlagGivesUpAndWhetherTheRevisionIsNewer) {
+  RecoveryEvidence evidence = HarmlessEvidence();
+  EndBackupAt(evidence, 13, 130);
+  const auto refusal = [&] { return WeighEvidence(evidence, {}).status().ToString(); };
+  EXPECT_THAT(refusal(), HasSubstr("give up the acknowledged writes that only the backup has"));
+  EXPECT_THAT(refusal(), HasSubstr("may change no key"));
+  evidence.latest.end->revision = Revision(1);
+  EXPECT_THAT(refusal(), testing::Not(HasSubstr("may change no key")));
+}
+
 TEST(RecoveryEvidenceTest, AnOlderToolLearnsThatItLacksTheFlag) {
   RecoveryEvidence evidence = HarmlessEvidence();
   RejectCertificate(evidence);
