@@ -207,7 +207,10 @@ bool SessionImpl::FailedOnCertificate() const {
   if (material_->server || (phase_ != Phase::kFailed && !read_ended_)) return false;
   // A client has no SSL object if its files are unusable, and only OnVerify sets its refusal.
   if (ssl_ == nullptr || !refusal_.empty() || awaits_data_) return true;
-  switch (alert_received_.value_or(SSL_AD_CLOSE_NOTIFY)) {
+  // OpenSSL never sees an alert in the first record; see socket_bio.cc.
+  const RecordMeter& meter = socket_.received;
+  const bool is_alert = meter.has_first_alert() && meter.first_type() == SSL3_RT_ALERT;
+  switch (alert_received_.value_or(is_alert ? meter.first_alert() : SSL_AD_CLOSE_NOTIFY)) {
     case SSL_AD_BAD_CERTIFICATE:
     case SSL_AD_UNSUPPORTED_CERTIFICATE:
     case SSL_AD_CERTIFICATE_REVOKED:

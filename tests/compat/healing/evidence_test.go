@@ -157,6 +157,12 @@ func TestRecoverQuorumSeesTheTimelineOfAnotherRecoveredSurvivor(t *testing.T) {
 	first.putBackedUp("key", "old")
 	second := others[0]
 	second.hash()
+	peers.Eventually(t, func() string {
+		if name, _ := os.ReadFile(filepath.Join(second.DataDir, "member", "BACKUP")); len(name) == 0 {
+			return "the member has not recorded its timeline"
+		}
+		return ""
+	})
 	second.Stop()
 	others[1].Kill()
 	first.runRecovery("recover-quorum --yes", true)
@@ -309,15 +315,22 @@ func TestRecoverQuorumRefusesAPeerThatFailsOnACertificate(t *testing.T) {
 	m.runRecovery("recover-quorum --yes", true)
 }
 
-func TestRecoverQuorumRefusesAPeerWithAnotherTLSVersion(t *testing.T) {
+func TestRecoverQuorumRefusesAPeerWithOtherTLSSettings(t *testing.T) {
 	t.Parallel()
-	c := newClusterAt(t, mainCA(t).Site, append(kvorums(2), peers.EtcdProgram), "--tls-min-version=TLS1.3").start()
+	const suites = "--cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_%[1]s,TLS_ECDHE_RSA_WITH_AES_%[1]s"
+	c := newClusterAt(t, mainCA(t).Site, append(kvorums(2), peers.EtcdProgram), "--tls-max-version=TLS1.2",
+		fmt.Sprintf(suites, "128_GCM_SHA256")).start()
 	m := c.members[0]
-	m.Kill()
-	m.AddFlags("--tls-min-version=TLS1.2", "--tls-max-version=TLS1.2")
-	m.Launch()
-	m.runRecovery("recover-quorum --yes", false, "the TLS versions",
-		c.members[1].PeerURL+")"+certificateFails, c.members[2].PeerURL+")"+certificateFails)
+	for _, flags := range [][]string{
+		{fmt.Sprintf(suites, "256_GCM_SHA384")},
+		{"--cipher-suites=", "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.3"},
+	} {
+		m.Kill()
+		m.AddFlags(flags...)
+		m.Launch()
+		m.runRecovery("recover-quorum --yes", false, "the TLS versions or the cipher suites",
+			c.members[1].PeerURL+")"+certificateFails, c.members[2].PeerURL+")"+certificateFails)
+	}
 }
 
 func TestRecoverFromBackupRefusesAPeerThatFailsOnACertificate(t *testing.T) {
