@@ -42,13 +42,13 @@ std::vector<Objection> ObjectionsOf(const RecoveryEvidence& evidence) {
          "The server logs of both hosts give the reason. Correct the peer certificate, the CA "
          "bundle, the CRL, the TLS versions or the cipher suites (docs/tls.md), and this host "
          "rejoins any running cluster. If that server has no useful data, stop it, and repeat the "
-         "command."});
+         "command. A TLS proxy without a backend looks the same, so stop its listener."});
   }
   if (HasNewUpload(evidence)) {
     objections.push_back(
         {"the backup is still being written, so members that this host cannot reach are running",
          "all further writes of the running members that still write the backup",
-         "Repair the network, and this host rejoins them without any loss. To recover in spite of "
+         "Repair the network, which loses none of their writes. To recover in spite of "
          "them, stop them, and repeat the command."});
   }
   const std::optional<BackupListing::End>& end = evidence.latest.end;

@@ -51,10 +51,7 @@ cli::Ending RunInServer(const cli::Invocation& invocation, const cli::CommandCon
     return yes;
   };
   const Duration timeout = flags.Time("timeout");
-  // Under nohup, the reader of a pipe ends with the session, which must not cancel the recovery.
-  struct sigaction hangup = {};
-  sigaction(SIGHUP, nullptr, &hangup);
-  if (hangup.sa_handler == SIG_IGN) signal(SIGPIPE, SIG_IGN);
+  signal(SIGPIPE, SIG_IGN);  // A reader that has exited, such as `grep -q`, cancels nothing.
   const InterruptWatcher interrupts([] {});
   const Status result =
       server::SendLocalRequest(JoinPath(flags.Text("data-dir"), "member"), command,

@@ -117,11 +117,11 @@ func TestRecoverFromBackupIsCancelledUntilThePointOfNoReturn(t *testing.T) {
 	m.expectValue("key", "late")
 }
 
-func TestRecoveryUnderNohupOutlivesTheReaderOfItsOutput(t *testing.T) {
+func TestRecoveryOutlivesTheReaderOfItsOutput(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2).start()
 	c.members[1].Kill()
-	mustPaste(t, "nohup kvorumutl recover-quorum --yes --timeout=1m --data-dir "+
+	mustPaste(t, "kvorumutl recover-quorum --yes --timeout=1m --data-dir "+
 		c.members[0].DataDir+" 2>&1 | true")
 	c.members[0].put("key", "value")
 }
