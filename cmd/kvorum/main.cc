@@ -56,7 +56,7 @@
 #include "server/exit_on_corruption.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/memory_limit.h"
-#include "server/peer/transport.h"
+#include "server/peer/transport/transport.h"
 #include "server/server.h"
 #include "server/version.h"
 

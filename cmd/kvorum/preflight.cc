@@ -10,7 +10,7 @@
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/start_plan.h"
 #include "server/bootstrap/takeover_plan.h"
-#include "server/peer/peer_client.h"
+#include "server/peer/requests/peer_client.h"
 #include "wal/inspect.h"
 
 namespace kvorum {

@@ -3,7 +3,7 @@
 #include <absl/strings/str_split.h>
 
 #include "base/strings.h"
-#include "server/peer/routes.h"
+#include "server/peer/transport/routes.h"
 #include "server/version.h"
 
 namespace kvorum::join {

@@ -7,7 +7,7 @@
 
 #include "features/join/join_port.h"
 #include "features/join/join_route.h"
-#include "server/peer/transport.h"
+#include "server/peer/transport/transport.h"
 
 namespace kvorum::join {
 

@@ -16,7 +16,7 @@
 #include "features/recovery/comparison.h"
 #include "server/datadir/local_request.h"
 #include "server/extension/host.h"
-#include "server/peer/transport.h"
+#include "server/peer/transport/transport.h"
 
 namespace kvorum::recovery {
 

@@ -12,7 +12,7 @@
 #include "features/relay/environment.h"
 #include "net/http/client.h"
 #include "net/http/io_loop.h"
-#include "server/peer/url_picker.h"
+#include "server/peer/link/url_picker.h"
 #include "server/server.h"
 
 namespace kvorum::relay {

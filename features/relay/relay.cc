@@ -4,7 +4,7 @@
 
 #include "api/wire/errors.h"
 #include "features/relay/relay_service.h"
-#include "server/peer/routes.h"
+#include "server/peer/transport/routes.h"
 
 namespace kvorum::relay {
 namespace {

@@ -21,7 +21,7 @@
 #include "features/relay/sender.h"
 #include "net/http/exchange.h"
 #include "net/http/io_loop.h"
-#include "server/peer/transport.h"
+#include "server/peer/transport/transport.h"
 
 namespace kvorum::relay {
 

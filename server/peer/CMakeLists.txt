@@ -1,35 +1,35 @@
-# The peer protocol. Start reading at transport.h.
+# The peer protocol. Start reading at transport/transport.h.
 kvorum_library(kvorum_server_peer
   SOURCES
-    responses.cc
-    checkpoint_codec.cc
-    checkpoint_upload.cc
-    codec.cc
+    codec/checkpoint_codec.cc
+    codec/codec.cc
+    codec/renewal_codec.cc
+    codec/stream_codec.cc
     digest_report.cc
-    duplicate_guard.cc
-    duplicate_reports.cc
-    http_upload.cc
     identity.cc
-    message_queue.cc
-    metrics.cc
-    peer.cc
-    peer_client.cc
-    peer_context.cc
-    peer_status.cc
-    pipeline.cc
-    prober.cc
-    raft_routes.cc
-    renewal_batcher.cc
-    renewal_codec.cc
-    renewal_receiver.cc
-    routes.cc
-    snapshot_receiver.cc
-    snapshot_sender.cc
-    stream_codec.cc
-    stream_reader.cc
-    stream_writer.cc
+    link/duplicate_reports.cc
+    link/metrics.cc
+    link/peer_context.cc
+    link/peer_status.cc
+    messages/duplicate_guard.cc
+    messages/message_queue.cc
+    messages/peer.cc
+    messages/pipeline.cc
+    messages/prober.cc
+    messages/stream_reader.cc
+    messages/stream_writer.cc
+    requests/peer_client.cc
+    requests/renewal_batcher.cc
+    requests/renewal_receiver.cc
+    responses.cc
+    snapshots/checkpoint_upload.cc
+    snapshots/http_upload.cc
+    snapshots/snapshot_receiver.cc
+    snapshots/snapshot_sender.cc
     topics.cc
-    transport.cc
+    transport/raft_routes.cc
+    transport/routes.cc
+    transport/transport.cc
   DEPS
     kvorum_server_member kvorum_http kvorum_raft kvorum_proto kvorum_base absl::strings
     absl::synchronization)

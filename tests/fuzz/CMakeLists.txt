@@ -29,8 +29,8 @@ kvorum_fuzz(checkpoint_fuzz.cc
     mvcc/backend/checkpoint_dir.cc
     mvcc/backend/counters.cc
     mvcc/backend/manifest_format.cc
-    server/peer/checkpoint_codec.cc
-    server/peer/codec.cc
+    server/peer/codec/checkpoint_codec.cc
+    server/peer/codec/codec.cc
     tests/testing/fault_env.cc
     tests/testing/sparse_image.cc
     tests/testing/unsynced.cc)
@@ -67,7 +67,7 @@ kvorum_fuzz(relay_fuzz.cc
     features/relay/protocol.cc
     net/http/message.cc
     server/peer/identity.cc)
-kvorum_fuzz(renewal_fuzz.cc SOURCES server/peer/renewal_codec.cc)
+kvorum_fuzz(renewal_fuzz.cc SOURCES server/peer/codec/renewal_codec.cc)
 kvorum_fuzz(request_fuzz.cc
   DEPS kvorum_server kvorum_testing GTest::gtest
   SOURCES api/wire/validate.cc)

@@ -13,7 +13,7 @@
 #include "mvcc/backend/corruption.h"
 #include "mvcc/backend/manifest_format.h"
 #include "mvcc/backend/verify_sst.h"
-#include "server/peer/checkpoint_codec.h"
+#include "server/peer/codec/checkpoint_codec.h"
 #include "tests/fuzz/target.h"
 #include "tests/testing/fault_env.h"
 

@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "server/member.h"
-#include "server/peer/codec.h"
-#include "server/peer/stream_codec.h"
+#include "server/peer/codec/codec.h"
+#include "server/peer/codec/stream_codec.h"
 #include "tests/fuzz/target.h"
 
 namespace kvorum::server::peer::peer_fuzz {

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "server/peer/renewal_codec.h"
+#include "server/peer/codec/renewal_codec.h"
 #include "tests/fuzz/target.h"
 
 namespace kvorum::server::peer::renewal_fuzz {

@@ -1,6 +1,6 @@
 #pragma once
-// Network connects the members of a simulated cluster, in place of server/peer/transport.h. Raft
-// messages pass through the production codec.
+// Network connects the members of a simulated cluster, in place of
+// server/peer/transport/transport.h. Raft messages pass through the production codec.
 //
 // A healthy link delivers messages in order after a random latency. A faulty link also drops,
 // duplicates and delays them, which reorders them. Proposals are never duplicated: the real

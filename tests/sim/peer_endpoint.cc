@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/strings.h"
-#include "server/peer/codec.h"
+#include "server/peer/codec/codec.h"
 #include "tests/sim/coverage.h"
 
 namespace kvorum::sim {

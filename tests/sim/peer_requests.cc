@@ -1,9 +1,9 @@
 // The requests and snapshot transfers of Network::PeerEndpoint.
 
 #include "base/threads/notification.h"
-#include "server/peer/checkpoint_codec.h"
-#include "server/peer/checkpoint_upload.h"
-#include "server/peer/codec.h"
+#include "server/peer/codec/checkpoint_codec.h"
+#include "server/peer/codec/codec.h"
+#include "server/peer/snapshots/checkpoint_upload.h"
 #include "tests/sim/coverage.h"
 #include "tests/sim/peer_endpoint.h"
 

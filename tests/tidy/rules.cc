@@ -106,7 +106,8 @@ bool FeatureMayInclude(std::string_view feature, std::string_view path) {
          (feature == "features/usage" && path == "features/prefix_quota/options.h");
 }
 
-// Lists the subfolders of each folder that has any, lowest first.
+// Lists the subfolders of each folder that has any, lowest first. A subfolder that has its own list
+// counts as one folder in the list of its parent.
 const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders() {
   static const std::map<std::string_view, std::vector<std::string_view>> orders = {
       {"base", {"", "go", "files", "net", "metrics", "threads", "log", "failpoint"}},
@@ -120,6 +121,7 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
        {"", "extension", "wait", "membership", "lease", "alarm", "auth", "peer", "datadir",
         "bootstrap", "apply", "discovery", "stages", "health", "snapshot", "calls", "jobs",
         "corruption", "etcdserver"}},
+      {"server/peer", {"", "codec", "link", "messages", "snapshots", "requests", "transport"}},
       {"api",
        {"", "async", "wire", "listener", "transport", "tracing", "rpc", "services", "http",
         "http/gateway", "main"}},
@@ -134,6 +136,9 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
 
 // Returns the folder of `path` relative to `root`, which must contain it.
 std::string_view SubfolderOf(std::string_view path, std::string_view root) {
+  for (const auto& [inner, order] : SubfolderOrders()) {
+    if (IsUnder(inner, root) && IsUnder(path, inner)) return inner.substr(root.size() + 1);
+  }
   return Folder(path.substr(root.size() + 1));
 }
 

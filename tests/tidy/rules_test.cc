@@ -82,7 +82,13 @@ TEST(Layers, SubfoldersIncludeOnlyLowerSubfolders) {
   EXPECT_EQ(count("base/a.h", "base/log/log.h"), 1u);
   EXPECT_EQ(count("cmd/kvorumutl/database/a.cc", "cmd/kvorumutl/utl.h"), 1u);
   EXPECT_EQ(count("api/unlisted/a.cc", "base/status.h"), 1u);
+  EXPECT_EQ(count("server/peer/a.h", "server/peer/codec/codec.h"), 1u);
+  EXPECT_EQ(count("server/peer/codec/a.cc", "server/stages/stage.h"), 1u);
+  EXPECT_EQ(count("server/lease/a.cc", "server/peer/codec/codec.h"), 1u);
+  EXPECT_EQ(count("server/peer/unlisted/a.cc", "base/status.h"), 1u);
 
+  EXPECT_EQ(count("server/peer/transport/a.cc", "server/peer/codec/codec.h"), 0u);
+  EXPECT_EQ(count("server/stages/a.cc", "server/peer/codec/codec.h"), 0u);
   EXPECT_EQ(count("api/rpc/a.cc", "api/transport/routes.h"), 0u);
   EXPECT_EQ(count("api/rpc/a.cc", "api/rpc/call.h"), 0u);
   EXPECT_EQ(count("api/async/a.cc", "server/etcdserver/etcd_server.h"), 0u);

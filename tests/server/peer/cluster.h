@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/peer/transport.h"
+#include "server/peer/transport/transport.h"
 #include "tests/server/peer/fake_handler.h"
 
 namespace kvorum::server::peer {

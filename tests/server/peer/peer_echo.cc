@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "server/peer/transport.h"
+#include "server/peer/transport/transport.h"
 #include "tests/server/peer/fake_handler.h"
 
 namespace kvorum::server::peer {

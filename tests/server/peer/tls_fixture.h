@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "net/tls/session/context.h"
-#include "server/peer/peer_client.h"
+#include "server/peer/requests/peer_client.h"
 #include "tests/server/peer/cluster.h"
 #include "tests/testing/certificates.h"
 #include "tests/testing/temp_dir.h"

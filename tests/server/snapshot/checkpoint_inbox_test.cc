@@ -16,7 +16,7 @@
 #include "base/log/log.h"
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/received_snapshot.h"
-#include "server/peer/checkpoint_codec.h"
+#include "server/peer/codec/checkpoint_codec.h"
 #include "server/snapshot/checkpoint_source.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
