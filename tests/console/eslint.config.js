@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import js from "@eslint/js";
 import globals from "globals";
 import typescript from "typescript-eslint";
+import { noImportCycle } from "./harness/import_cycles.js";
 
 // Keys, values and names are users' text, so the source never hands a string to the HTML parser.
 const htmlSinks = [
@@ -41,6 +42,7 @@ export default [
   ...typescript.config({
     files: ["features/console/web/**/*.ts"],
     extends: [typescript.configs.strictTypeChecked],
+    plugins: { kvorum: { rules: { "no-import-cycle": noImportCycle } } },
     languageOptions: {
       globals: globals.browser,
       parserOptions: {
@@ -49,6 +51,7 @@ export default [
       },
     },
     rules: {
+      "kvorum/no-import-cycle": "error",
       "no-eval": "error",
       "no-new-func": "error",
       "no-script-url": "error",

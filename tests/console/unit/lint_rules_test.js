@@ -1,4 +1,4 @@
-// Checks that the ESLint configuration rejects HTML sinks in the console's source.
+// Checks that the ESLint configuration rejects HTML sinks and import cycles in the console's source.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -41,4 +41,16 @@ test("the source may not parse strings as HTML", async () => {
 test("the source may not run strings as code", async () => {
   assert.deepEqual(await violatedRules("window.eval(s)"), ["no-eval"]);
   assert.deepEqual(await violatedRules("new Function(s)"), ["no-new-func"]);
+});
+
+test("imports may not form a cycle", async () => {
+  const messagesIfErrorsImports = async (name) => {
+    const filePath = "features/console/web/api/errors.ts";
+    const [{ messages }] = await eslint.lintText(`export type * from "${name}";`, { filePath });
+    return messages.map(({ message }) => message);
+  };
+  assert.deepEqual(await messagesIfErrorsImports("../lib/async"), []);
+  assert.deepEqual(await messagesIfErrorsImports("./host"), [
+    "The imports form a cycle: errors.ts -> host.ts -> transport.ts -> errors.ts.",
+  ]);
 });

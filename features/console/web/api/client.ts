@@ -14,9 +14,9 @@ import {
   isTemporary,
   needsLogin,
 } from "./errors";
-import type { Host } from "./host";
+import { type Host, sendTo } from "./host";
 import type { Responses, Rpc, WatchResponse } from "./messages";
-import { type RequestOptions, readJson, readStream, sendTo } from "./transport";
+import { type RequestOptions, readJson, readStream } from "./transport";
 
 /** A member that rejects every token must not cause a login for each request. */
 const MIN_RENEWAL_INTERVAL_MS = 1000;

@@ -3,9 +3,9 @@
 
 import { hexId } from "../lib/format";
 import { Code, ConnectionError, OtherClusterError, needsLogin, onCode } from "./errors";
-import { type Host, readConfig } from "./host";
+import { type Host, readConfig, sendTo } from "./host";
 import type { Header } from "./messages";
-import { readJson, sendTo } from "./transport";
+import { readJson } from "./transport";
 
 const PROBE_TIMEOUT_MS = 3000;
 

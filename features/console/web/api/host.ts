@@ -2,7 +2,7 @@
 // Every request goes to the page's own origin. A member serves it itself, and the proxy forwards it
 // to an endpoint, which is the client URL of a member.
 
-import { readJson, send } from "./transport";
+import { type RequestOptions, readJson, send } from "./transport";
 
 export interface Host {
   readonly kind: "member" | "proxy";
@@ -107,4 +107,15 @@ export async function connectToHost(): Promise<Host> {
   return config.host === "member"
     ? memberHost(config)
     : proxyHost(config, await openProxySession(token));
+}
+
+/** Sends a request to a path of a member, such as "/metrics". */
+export function sendTo<T>(
+  host: Host,
+  endpoint: string,
+  path: string,
+  options: RequestOptions & { body?: object; token?: string },
+  read: (response: Response) => Promise<T>,
+): Promise<T> {
+  return send({ ...options, ...host.route(endpoint, path, options.token ?? "") }, read);
 }

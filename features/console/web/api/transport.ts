@@ -3,7 +3,6 @@
 
 import { childController } from "../lib/async";
 import { ApiError, Code, ConnectionError } from "./errors";
-import type { Host } from "./host";
 
 export interface RequestOptions {
   readonly signal?: AbortSignal;
@@ -124,15 +123,4 @@ export async function send<T>(
     clearTimeout(timer);
     abort();
   }
-}
-
-/** Sends a request to a path of a member, such as "/metrics". */
-export function sendTo<T>(
-  host: Host,
-  endpoint: string,
-  path: string,
-  options: RequestOptions & { body?: object; token?: string },
-  read: (response: Response) => Promise<T>,
-): Promise<T> {
-  return send({ ...options, ...host.route(endpoint, path, options.token ?? "") }, read);
 }
