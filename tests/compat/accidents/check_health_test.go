@@ -154,17 +154,16 @@ var alertConditions = map[string]func(value float64) bool{
 // firingSeries returns the series of a /metrics response that meet the condition of an alert.
 func firingSeries(metrics string) []string { return seriesMeeting(alertConditions, metrics) }
 
-func seriesMeeting(conditions map[string]func(float64) bool, metrics string) []string {
+func seriesMeeting(conditions map[string]func(float64) bool, text string) []string {
 	var firing []string
-	for line := range strings.Lines(metrics) {
-		series, text, _ := strings.Cut(strings.TrimSpace(line), " ")
+	metrics, _ := peers.ParseMetrics(text) // A member with a fault may respond with an error.
+	for series, value := range metrics {
 		name, _, _ := strings.Cut(series, "{")
-		if condition := conditions[name]; condition != nil {
-			if value, err := strconv.ParseFloat(text, 64); err == nil && condition(value) {
-				firing = append(firing, series)
-			}
+		if condition := conditions[name]; condition != nil && condition(value) {
+			firing = append(firing, series)
 		}
 	}
+	slices.Sort(firing)
 	return firing
 }
 

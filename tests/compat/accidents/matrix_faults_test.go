@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +17,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"kvorum/tests/compat/accidents/volumes"
+	"kvorum/tests/compat/peers"
 )
 
 // fault is something that happens to one member of three.
@@ -139,15 +139,15 @@ func slowVictimsDisk(mt *matrixTrial) activeFault {
 
 // walSyncs returns the total duration and the number of the victim's WAL syncs.
 func (mt *matrixTrial) walSyncs() (seconds, count float64) {
-	_, metrics := get(mt.victim, "/metrics", scrapeTimeout)
-	read := func(suffix string) float64 {
-		_, rest, _ := strings.Cut(metrics, "\netcd_disk_wal_fsync_duration_seconds_"+suffix+" ")
-		line, _, _ := strings.Cut(rest, "\n")
-		value, err := strconv.ParseFloat(line, 64)
-		mt.must(err)
-		return value
+	_, text := get(mt.victim, "/metrics", scrapeTimeout)
+	metrics, err := peers.ParseMetrics(text)
+	mt.must(err)
+	const name = "etcd_disk_wal_fsync_duration_seconds"
+	count, found := metrics[name+"_count"]
+	if !found {
+		mt.must(fmt.Errorf("the victim does not export %s", name))
 	}
-	return read("sum"), read("count")
+	return metrics[name+"_sum"], count
 }
 
 // starveVictim throttles the process as an exhausted CPU quota does. Signals need no cgroup, and

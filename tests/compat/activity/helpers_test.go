@@ -26,16 +26,6 @@ const (
 	asAlice  = "--user=alice:" + password
 )
 
-func check[T any](value T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return value
-	}
-}
-
 // command returns a kvorumctl command for one endpoint, with timeouts that suit a loaded host.
 func command(t *testing.T, m *peers.Server, args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
@@ -79,20 +69,20 @@ func expectParts(t *testing.T, text string, parts ...string) {
 func enableAuth(t *testing.T, m *peers.Server) {
 	t.Helper()
 	client, ctx := m.Client(t), peers.WithTimeout(t)
-	check(client.RoleAdd(ctx, "root"))(t)
-	check(client.RoleAdd(ctx, "app"))(t)
+	peers.MustValue(client.RoleAdd(ctx, "root"))(t)
+	peers.MustValue(client.RoleAdd(ctx, "app"))(t)
 	readWrite := clientv3.PermissionType(clientv3.PermReadWrite)
-	check(client.RoleGrantPermission(ctx, "app", "/app/", "/app0", readWrite))(t)
+	peers.MustValue(client.RoleGrantPermission(ctx, "app", "/app/", "/app0", readWrite))(t)
 	for user, role := range map[string]string{"root": "root", "alice": "app", "bob": "app"} {
-		check(client.UserAdd(ctx, user, password))(t)
-		check(client.UserGrantRole(ctx, user, role))(t)
+		peers.MustValue(client.UserAdd(ctx, user, password))(t)
+		peers.MustValue(client.UserGrantRole(ctx, user, role))(t)
 	}
-	check(client.AuthEnable(ctx))(t)
+	peers.MustValue(client.AuthEnable(ctx))(t)
 }
 
 func logIn(t *testing.T, m *peers.Server, user string) *clientv3.Client {
 	t.Helper()
-	client := check(clientv3.New(clientv3.Config{
+	client := peers.MustValue(clientv3.New(clientv3.Config{
 		Endpoints: []string{m.URL()}, Username: user, Password: password, TLS: m.ClientTLS(),
 		DialTimeout: peers.CallTimeout, Logger: zap.NewNop(),
 	}))(t)

@@ -54,24 +54,24 @@ func TestHistoryFromMVCC(t *testing.T) {
 			const key = "k\xff\n"
 			client, ctx := m.Client(t), t.Context()
 			expectHistory(t, m, "", key)
-			check(client.Put(ctx, key, "a"))(t)
-			check(client.Put(ctx, key, "abc"))(t)
-			check(client.Put(ctx, key+"2", ""))(t)
-			check(client.Delete(ctx, "k", clientv3.WithPrefix()))(t)
+			peers.MustValue(client.Put(ctx, key, "a"))(t)
+			peers.MustValue(client.Put(ctx, key, "abc"))(t)
+			peers.MustValue(client.Put(ctx, key+"2", ""))(t)
+			peers.MustValue(client.Delete(ctx, "k", clientv3.WithPrefix()))(t)
 			r := expectHistory(t, m, "5 delete, 3 put, 2 put", key)
 			if c := r.Changes[1]; c.Version != 2 || c.ValueSize != 3 {
 				t.Errorf("%+v", c)
 			}
-			check(client.Put(ctx, key, ""))(t)
+			peers.MustValue(client.Put(ctx, key, ""))(t)
 			expectHistory(t, m, "6 put, 5 delete, ...", key, "--limit=2")
 			expectHistory(t, m, "3 put, 2 put", key, "--limit=2", "--rev=4")
-			check(client.Compact(ctx, 4, clientv3.WithCompactPhysical()))(t)
+			peers.MustValue(client.Compact(ctx, 4, clientv3.WithCompactPhysical()))(t)
 			expectHistory(t, m, "6 put, 5 delete, 3 put", key)
 			expectHistory(t, m, "", key, "--rev=2")
 			expectParts(t, run(t, m, 0, "history", key), "before revision 3 are compacted", "--audit-log, which is not set on member")
 			expectParts(t, run(t, m, 1, "history", key, "--rev=99"), "future revision")
-			check(client.Delete(ctx, key))(t)
-			check(client.Compact(ctx, 7, clientv3.WithCompactPhysical()))(t)
+			peers.MustValue(client.Delete(ctx, key))(t)
+			peers.MustValue(client.Compact(ctx, 7, clientv3.WithCompactPhysical()))(t)
 			expectHistory(t, m, "7 delete", key)
 		})
 	}
@@ -87,16 +87,16 @@ func TestHistoryJoinsTheAuditLogsOfAllMembers(t *testing.T) {
 	root, alice, bob := logIn(t, m[0], "root"), logIn(t, m[1], "alice"), logIn(t, m[2], "bob")
 	const key = "/app/k"
 	ctx, begin := t.Context(), time.Now().Truncate(time.Second)
-	check(alice.Put(ctx, key, "v"))(t)
-	check(bob.Delete(ctx, "/app/", clientv3.WithPrefix()))(t)
-	check(alice.Put(ctx, "/app/other", "v"))(t)
-	check(root.Delete(ctx, "/app/", clientv3.WithPrefix()))(t) // The key is already deleted.
-	lease := check(alice.Grant(ctx, 600))(t).ID
+	peers.MustValue(alice.Put(ctx, key, "v"))(t)
+	peers.MustValue(bob.Delete(ctx, "/app/", clientv3.WithPrefix()))(t)
+	peers.MustValue(alice.Put(ctx, "/app/other", "v"))(t)
+	peers.MustValue(root.Delete(ctx, "/app/", clientv3.WithPrefix()))(t) // The key is already deleted.
+	lease := peers.MustValue(alice.Grant(ctx, 600))(t).ID
 	put := clientv3.OpPut(key, "v", clientv3.WithLease(lease))
-	check(alice.Txn(ctx).Then(clientv3.OpTxn(nil, []clientv3.Op{put}, nil)).Commit())(t)
-	check(root.Revoke(ctx, lease))(t)
+	peers.MustValue(alice.Txn(ctx).Then(clientv3.OpTxn(nil, []clientv3.Op{put}, nil)).Commit())(t)
+	peers.MustValue(root.Revoke(ctx, lease))(t)
 	peers.Eventually(t, func() string { // On a slow host, the lease can expire before the put.
-		if _, err := bob.Put(ctx, key, "v", clientv3.WithLease(check(bob.Grant(ctx, 1))(t).ID)); err != nil {
+		if _, err := bob.Put(ctx, key, "v", clientv3.WithLease(peers.MustValue(bob.Grant(ctx, 1))(t).ID)); err != nil {
 			return err.Error()
 		}
 		return ""
@@ -115,7 +115,7 @@ func TestHistoryJoinsTheAuditLogsOfAllMembers(t *testing.T) {
 	expectParts(t, run(t, m[0], 1, "history", "/secret", asAlice), "permission denied")
 	expectParts(t, run(t, m[0], 1, "history", key), "user name is empty")
 
-	check(root.Compact(ctx, check(root.Put(ctx, "last", ""))(t).Header.Revision))(t)
+	peers.MustValue(root.Compact(ctx, peers.MustValue(root.Put(ctx, "last", ""))(t).Header.Revision))(t)
 	expectHistory(t, m[0], want, key, asRoot)
 	expectHistory(t, m[0], "3 delete-range bob, ...", key, asRoot, "--rev=5", "--limit=1")
 	expectHistory(t, m[0], "", key, asAlice)

@@ -34,7 +34,7 @@ func runUndo(t *testing.T, m *peers.Server, output string, environment ...string
 	if text, err := shell.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", line, err, text)
 	}
-	if files := check(os.ReadDir(shell.Dir))(t); len(files) > 0 {
+	if files := peers.MustValue(os.ReadDir(shell.Dir))(t); len(files) > 0 {
 		t.Errorf("%s has created %v", line, files)
 	}
 }
@@ -44,14 +44,14 @@ func TestHistoryOfAPrefixByTimeAndUser(t *testing.T) {
 	m := peers.StartKvorum(t, "--bcrypt-cost=4", "--audit-log="+filepath.Join(t.TempDir(), "audit.log"))
 	enableAuth(t, m)
 	root, alice, bob, ctx := logIn(t, m, "root"), logIn(t, m, "alice"), logIn(t, m, "bob"), t.Context()
-	check(alice.Put(ctx, "/app/a", "v"))(t)
-	lease := check(alice.Grant(ctx, 600))(t).ID
-	check(alice.Put(ctx, "/app/leased", "v", clientv3.WithLease(lease)))(t)
-	check(root.Put(ctx, "/other", "v"))(t)
+	peers.MustValue(alice.Put(ctx, "/app/a", "v"))(t)
+	lease := peers.MustValue(alice.Grant(ctx, 600))(t).ID
+	peers.MustValue(alice.Put(ctx, "/app/leased", "v", clientv3.WithLease(lease)))(t)
+	peers.MustValue(root.Put(ctx, "/other", "v"))(t)
 	middle := time.Now().Format(time.RFC3339Nano)
-	check(alice.Revoke(ctx, lease))(t)
-	check(bob.Delete(ctx, "/app/", clientv3.WithPrefix()))(t)
-	check(root.Delete(ctx, "/", clientv3.WithPrefix()))(t) // No key is left under /app/.
+	peers.MustValue(alice.Revoke(ctx, lease))(t)
+	peers.MustValue(bob.Delete(ctx, "/app/", clientv3.WithPrefix()))(t)
+	peers.MustValue(root.Delete(ctx, "/", clientv3.WithPrefix()))(t) // No key is left under /app/.
 
 	const late, early = "6 delete-range bob, 5 lease-revoke alice", "3 put alice, 2 put alice"
 	expectParts(t, run(t, m, 0, "history", "/app/", asRoot), "add --prefix")
@@ -71,7 +71,7 @@ func TestHistoryOfAPrefixByTimeAndUser(t *testing.T) {
 		t.Errorf("the output has the password:\n%s", output)
 	}
 	runUndo(t, m, output, "ETCDCTL_PASSWORD="+password)
-	if got := check(root.Get(ctx, "/", clientv3.WithPrefix()))(t).Kvs; len(got) != 1 || string(got[0].Key) != "/app/a" {
+	if got := peers.MustValue(root.Get(ctx, "/", clientv3.WithPrefix()))(t).Kvs; len(got) != 1 || string(got[0].Key) != "/app/a" {
 		t.Errorf("the undo has restored %v", got)
 	}
 }
@@ -83,7 +83,7 @@ func TestUndoRestoresExactlyTheKeysOfItsDelete(t *testing.T) {
 		client, ctx := m.Client(t), t.Context()
 		expectKeys := func(want int64) {
 			t.Helper()
-			if got := check(client.Get(ctx, "/", clientv3.WithPrefix()))(t); got.Count != want {
+			if got := peers.MustValue(client.Get(ctx, "/", clientv3.WithPrefix()))(t); got.Count != want {
 				t.Fatalf("%s has %d keys, want %d", m.Name, got.Count, want)
 			}
 		}
@@ -93,13 +93,13 @@ func TestUndoRestoresExactlyTheKeysOfItsDelete(t *testing.T) {
 			key := fmt.Sprintf("/%c/%d", 'a'+i/25, i)
 			puts, deletes = append(puts, clientv3.OpPut(key, "v")), append(deletes, clientv3.OpDelete(key))
 		}
-		check(client.Txn(ctx).Then(puts...).Commit())(t)
-		check(client.Txn(ctx).Then(deletes...).Commit())(t)
-		check(client.Delete(ctx, "/a/later"))(t)
+		peers.MustValue(client.Txn(ctx).Then(puts...).Commit())(t)
+		peers.MustValue(client.Txn(ctx).Then(deletes...).Commit())(t)
+		peers.MustValue(client.Delete(ctx, "/a/later"))(t)
 		runUndo(t, m, run(t, m, 0, "history", "/", "--prefix", "--rev=3"))
 		expectKeys(50)
 
-		last := check(client.Delete(ctx, "/", clientv3.WithPrefix()))(t).Header.Revision
+		last := peers.MustValue(client.Delete(ctx, "/", clientv3.WithPrefix()))(t).Header.Revision
 		run(t, m, 0, "restore-keys", "/a/1", "--from-revision=2", "--yes")
 		expectKeys(1)
 		run(t, m, 0, "restore-keys", "/a/2", "--deleted-at=3", "--yes")
@@ -110,7 +110,7 @@ func TestUndoRestoresExactlyTheKeysOfItsDelete(t *testing.T) {
 		expectKeys(51)
 		expectParts(t, run(t, m, 1, "restore-keys", "--deleted-at=2"), "deleted none")
 		expectParts(t, run(t, m, 1, "restore-keys", "--deleted-at=999"), "future revision")
-		check(client.Compact(ctx, last))(t)
+		peers.MustValue(client.Compact(ctx, last))(t)
 		expectParts(t, run(t, m, 1, "restore-keys", fmt.Sprint("--deleted-at=", last)), "--from-snapshot")
 	}
 }
@@ -122,19 +122,19 @@ func TestHistoryAfterTheRemovalOfAMember(t *testing.T) {
 	}
 	m := peers.StartClusterAt(t, site, []peers.Program{ours, ours}, "--strict-reconfig-check=false").Members
 	client, ctx := m[0].Client(t), t.Context()
-	if status := check(client.Status(ctx, m[0].URL()))(t); status.Leader != status.Header.MemberId {
+	if status := peers.MustValue(client.Status(ctx, m[0].URL()))(t); status.Leader != status.Header.MemberId {
 		m, client = []*peers.Server{m[1], m[0]}, m[1].Client(t)
 	}
-	gone := check(m[1].Client(t).Put(ctx, "/k", "v"))(t).Header.MemberId
-	check(client.MemberRemove(ctx, gone))(t)
+	gone := peers.MustValue(m[1].Client(t).Put(ctx, "/k", "v"))(t).Header.MemberId
+	peers.MustValue(client.MemberRemove(ctx, gone))(t)
 	m[1].WaitExit()
 	afterwards := "--since=" + time.Now().Format(time.RFC3339Nano)
-	check(client.Put(ctx, "/k", "v"))(t)
+	peers.MustValue(client.Put(ctx, "/k", "v"))(t)
 	expectHistory(t, m[0], "3 put, 2 put", "/", "--prefix")
 	expectHistory(t, m[0], "3 put", afterwards)
 	const warning = "WARNING: The audit logs of removed members"
 	expectParts(t, run(t, m[0], 10, "history", "--since=1h"), warning)
-	check(client.Compact(ctx, 3))(t)
+	peers.MustValue(client.Compact(ctx, 3))(t)
 	expectParts(t, run(t, m[0], 10, "history", "/", "--prefix"), warning)
 	expectParts(t, run(t, m[0], 10, "history", "/k"), warning)
 }
@@ -156,7 +156,7 @@ func TestKvorumctlRunsNoExitHandlers(t *testing.T) {
 	t.Parallel()
 	cmd := exec.Command(filepath.Join(filepath.Dir(peers.Kvorum(t)), "kvorumctl"), "version")
 	cmd.Env = []string{"LD_DEBUG=files"}
-	output := string(check(cmd.CombinedOutput())(t))
+	output := string(peers.MustValue(cmd.CombinedOutput())(t))
 	expectParts(t, output, "kvorumctl version")
 	if !strings.Contains(output, "calling init") {
 		t.Skip("the program is linked statically")
@@ -173,14 +173,14 @@ func TestHistoryQuotesItsUndoForAShell(t *testing.T) {
 	client, ctx := logIn(t, m, "root"), t.Context()
 	readWrite := clientv3.PermissionType(clientv3.PermReadWrite)
 	for _, prefix := range []string{"a b'c\"\\$(>x)`>y`;*!/", "-\n\x1b'\xff7\u202e>z/"} {
-		check(client.RoleGrantPermission(ctx, "app", prefix, clientv3.GetPrefixRangeEnd(prefix), readWrite))(t)
-		check(client.Put(ctx, prefix+"1", "v"))(t)
-		check(client.Put(ctx, prefix+"2", "v"))(t)
-		check(client.Delete(ctx, prefix, clientv3.WithPrefix()))(t)
+		peers.MustValue(client.RoleGrantPermission(ctx, "app", prefix, clientv3.GetPrefixRangeEnd(prefix), readWrite))(t)
+		peers.MustValue(client.Put(ctx, prefix+"1", "v"))(t)
+		peers.MustValue(client.Put(ctx, prefix+"2", "v"))(t)
+		peers.MustValue(client.Delete(ctx, prefix, clientv3.WithPrefix()))(t)
 		output := run(t, m, 0, "history", asAlice, "--prefix", "--", prefix)
 		expectParts(t, output, "2 keys under", "only the searched ones")
 		runUndo(t, m, output, "ETCDCTL_PASSWORD="+password)
-		if count := check(client.Get(ctx, prefix, clientv3.WithPrefix()))(t).Count; count != 2 {
+		if count := peers.MustValue(client.Get(ctx, prefix, clientv3.WithPrefix()))(t).Count; count != 2 {
 			t.Errorf("%d keys are restored after:\n%s", count, output)
 		}
 	}
@@ -195,7 +195,7 @@ func TestHistoryNamesTheRecordsThatLogrotateHasTaken(t *testing.T) {
 		func() error { return os.Truncate(path, 0) },
 		func() error { return os.Remove(path) },
 		func() error { // The new file has the old size, so only its inode differs.
-			size := check(os.Stat(path))(t).Size()
+			size := peers.MustValue(os.Stat(path))(t).Size()
 			if err := os.Rename(path, path+".1"); err != nil {
 				return err
 			}
@@ -203,12 +203,12 @@ func TestHistoryNamesTheRecordsThatLogrotateHasTaken(t *testing.T) {
 		},
 	} {
 		key := fmt.Sprint("k", i)
-		check(client.Put(ctx, key, "v"))(t)
-		deleted := check(client.Delete(ctx, key))(t).Header.Revision
-		last := check(client.Put(ctx, "other", "v"))(t).Header.Revision
-		check(client.Compact(ctx, last))(t)
+		peers.MustValue(client.Put(ctx, key, "v"))(t)
+		deleted := peers.MustValue(client.Delete(ctx, key))(t).Header.Revision
+		last := peers.MustValue(client.Put(ctx, "other", "v"))(t).Header.Revision
+		peers.MustValue(client.Compact(ctx, last))(t)
 		peers.Eventually(t, func() string {
-			if !strings.Contains(string(check(os.ReadFile(path))(t)), fmt.Sprint(`"compact_revision":`, last)) {
+			if !strings.Contains(string(peers.MustValue(os.ReadFile(path))(t)), fmt.Sprint(`"compact_revision":`, last)) {
 				return "the compaction is not recorded"
 			}
 			return ""
@@ -223,7 +223,7 @@ func TestHistoryNamesTheRecordsThatLogrotateHasTaken(t *testing.T) {
 func TestHistoryOfAMemberThatLogsToStandardOutput(t *testing.T) {
 	t.Parallel()
 	m := peers.StartKvorum(t, "--audit-log=/dev/stdout")
-	check(m.Client(t).Put(t.Context(), "k", "v"))(t)
+	peers.MustValue(m.Client(t).Put(t.Context(), "k", "v"))(t)
 	expectParts(t, run(t, m, 0, "history", "k"), "standard output cannot be searched")
 	expectParts(t, run(t, m, 0, "status"), "is healthy")
 	m.Stop()
@@ -236,10 +236,10 @@ func TestStatusShowsAnIneffectiveSettingAndNoPassword(t *testing.T) {
 	t.Parallel()
 	const flag = "--prefix-quota=/a/=1MB /b/=1MB"
 	m := peers.StartKvorum(t, flag, "--listen-metrics-urls=http://anna:hunter2@"+peers.FreeAddr(t))
-	vars := check(http.Get(m.URL() + "/debug/vars"))(t).Body
+	vars := peers.MustValue(http.Get(m.URL() + "/debug/vars"))(t).Body
 	defer vars.Close()
-	expectParts(t, string(check(io.ReadAll(vars))(t)), "--listen-metrics-urls=http://***@")
-	check(m.Client(t).MemberAddAsLearner(t.Context(), []string{"http://anna:hunter2@" + peers.FreeAddr(t)}))(t)
+	expectParts(t, string(peers.MustValue(io.ReadAll(vars))(t)), "--listen-metrics-urls=http://***@")
+	peers.MustValue(m.Client(t).MemberAddAsLearner(t.Context(), []string{"http://anna:hunter2@" + peers.FreeAddr(t)}))(t)
 	for _, format := range []string{"-w=table", "-w=json"} {
 		output := run(t, m, 10, "status", format)
 		expectParts(t, output, "Separate the entries with commas", "http://***@")

@@ -18,13 +18,9 @@ import (
 
 const samplePath = "/v3/kvorum/activity"
 
-// fetch returns the body of the response, or the error. A request with a body is a POST.
+// fetch sends a POST request, and returns the body of the response or the error.
 func fetch(ctx context.Context, m *peers.Server, path, body string) string {
-	method := http.MethodPost
-	if body == "" {
-		method = http.MethodGet
-	}
-	request, _ := http.NewRequestWithContext(ctx, method, m.URL()+path, strings.NewReader(body))
+	request, _ := http.NewRequestWithContext(ctx, http.MethodPost, m.URL()+path, strings.NewReader(body))
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return err.Error()
@@ -36,14 +32,8 @@ func fetch(ctx context.Context, m *peers.Server, path, body string) string {
 
 // startSample returns when the member has received the request. The channel yields the response.
 func startSample(ctx context.Context, t *testing.T, m *peers.Server, d time.Duration) <-chan string {
-	received := func() string {
-		for line := range strings.Lines(fetch(ctx, m, "/metrics", "")) {
-			if strings.HasPrefix(line, `grpc_server_msg_received_total{grpc_method="Sample"`) &&
-				!strings.HasSuffix(line, " 0\n") {
-				return line
-			}
-		}
-		return ""
+	received := func() float64 {
+		return m.Metrics(t).Sum("grpc_server_msg_received_total", `grpc_method="Sample"`)
 	}
 	before, response := received(), make(chan string, 1)
 	go func() {
@@ -60,19 +50,19 @@ func startSample(ctx context.Context, t *testing.T, m *peers.Server, d time.Dura
 
 func sendEachKindOfRequest(t *testing.T, m *peers.Server) {
 	client, ctx := m.Client(t), peers.WithTimeout(t)
-	check(client.Put(ctx, "small", "12345"))(t)
-	check(client.Put(ctx, "large", strings.Repeat("v", 200_000)))(t)
-	check(client.Get(ctx, "large"))(t)
-	check(client.Delete(ctx, "range/", clientv3.WithPrefix()))(t)
+	peers.MustValue(client.Put(ctx, "small", "12345"))(t)
+	peers.MustValue(client.Put(ctx, "large", strings.Repeat("v", 200_000)))(t)
+	peers.MustValue(client.Get(ctx, "large"))(t)
+	peers.MustValue(client.Delete(ctx, "range/", clientv3.WithPrefix()))(t)
 	if _, err := client.Put(ctx, "rejected", "", clientv3.WithLease(1)); err == nil {
 		t.Fatal("the lease exists")
 	}
 	never, skipped := clientv3.Compare(clientv3.Version("compared"), "=", 9), clientv3.OpPut("skipped", "")
 	nested := clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpPut("txn/a", "1"), clientv3.OpGet("txn/a")}, nil)
-	check(client.Txn(ctx).If(never).Then(skipped).Else(nested, clientv3.OpDelete("txn/b")).Commit())(t)
-	check(client.Txn(ctx).If(never).Then(skipped).Commit())(t)
-	check(client.Txn(ctx).Then(clientv3.OpGet("txn/a")).Commit())(t)
-	chunks := check(pb.NewKVClient(client.ActiveConnection()).RangeStream(ctx,
+	peers.MustValue(client.Txn(ctx).If(never).Then(skipped).Else(nested, clientv3.OpDelete("txn/b")).Commit())(t)
+	peers.MustValue(client.Txn(ctx).If(never).Then(skipped).Commit())(t)
+	peers.MustValue(client.Txn(ctx).Then(clientv3.OpGet("txn/a")).Commit())(t)
+	chunks := peers.MustValue(pb.NewKVClient(client.ActiveConnection()).RangeStream(ctx,
 		&pb.RangeRequest{Key: []byte("stream/"), RangeEnd: []byte("stream0")}))(t)
 	for err := error(nil); err == nil; {
 		_, err = chunks.Recv()
@@ -90,7 +80,7 @@ func TestSampleCountsEachKindOfRequestExactly(t *testing.T) {
 	for i := range 50 { // RangeStream needs several chunks for these.
 		puts = append(puts, clientv3.OpPut(fmt.Sprint("stream/", i), ""))
 	}
-	check(m.Client(t).Txn(peers.WithTimeout(t)).Then(puts...).Commit())(t)
+	peers.MustValue(m.Client(t).Txn(peers.WithTimeout(t)).Then(puts...).Commit())(t)
 	type counts struct {
 		Writes     int `json:",string"`
 		WriteBytes int `json:"write_bytes,string"`

@@ -63,7 +63,7 @@ func TestTopReportsKnownRates(t *testing.T) {
 	enableAuth(t, m[0])
 	alice := []*clientv3.Client{logIn(t, m[0], "alice"), logIn(t, m[1], "alice")}
 	bob, value := logIn(t, m[2], "bob"), strings.Repeat("v", 4000)
-	check(bob.Put(peers.WithTimeout(t), "/app/config/c", value))(t)
+	peers.MustValue(bob.Put(peers.WithTimeout(t), "/app/config/c", value))(t)
 	for range 2 {
 		events := bob.Watch(t.Context(), "/app/jobs/", clientv3.WithPrefix())
 		go func() {
@@ -126,18 +126,18 @@ func TestTopFindsTheWatcherThatDoesNotRead(t *testing.T) {
 	m := peers.StartKvorum(t)
 	client := m.Client(t)
 	// clientv3 would buffer all events, and so would a growing flow control window.
-	conn := check(grpc.NewClient(m.Addr, grpc.WithTransportCredentials(insecure.NewCredentials()),
+	conn := peers.MustValue(grpc.NewClient(m.Addr, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithStaticStreamWindowSize(64<<10)))(t)
 	defer conn.Close()
-	stalled := check(pb.NewWatchClient(conn).Watch(t.Context()))(t)
-	check(0, stalled.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+	stalled := peers.MustValue(pb.NewWatchClient(conn).Watch(t.Context()))(t)
+	peers.MustValue(0, stalled.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("k"), WatchId: 7},
 	}}))(t)
-	check(stalled.Recv())(t)
+	peers.MustValue(stalled.Recv())(t)
 	healthy := client.Watch(t.Context(), "k", clientv3.WithRev(1))
 	const puts = 40
 	for range puts {
-		check(client.Put(peers.WithTimeout(t), "k", strings.Repeat("v", 100_000)))(t)
+		peers.MustValue(client.Put(peers.WithTimeout(t), "k", strings.Repeat("v", 100_000)))(t)
 		<-healthy
 	}
 
@@ -150,7 +150,7 @@ func TestTopFindsTheWatcherThatDoesNotRead(t *testing.T) {
 		t.Errorf("%+v", w)
 	}
 	for received := 0; received < puts; {
-		received += len(check(stalled.Recv())(t).Events)
+		received += len(peers.MustValue(stalled.Recv())(t).Events)
 	}
 	if slow := top(t, m, "--interval=100ms").SlowWatchers; len(slow) != 0 {
 		t.Errorf("the watcher has caught up: %+v", slow)
@@ -172,8 +172,8 @@ func TestTopSurvivesARestartAndAnInvalidatedToken(t *testing.T) {
 	m := peers.StartKvorum(t, "--bcrypt-cost=4")
 	enableAuth(t, m)
 	cmd := command(t, m, "top", "-w=json", "--interval=100ms", asRoot)
-	lines := bufio.NewScanner(check(cmd.StdoutPipe())(t))
-	check(0, cmd.Start())(t)
+	lines := bufio.NewScanner(peers.MustValue(cmd.StdoutPipe())(t))
+	peers.Must(t, cmd.Start())
 	t.Cleanup(func() { cmd.Wait() })
 	await := func(matches func(member row) bool) {
 		t.Helper()
@@ -188,7 +188,7 @@ func TestTopSurvivesARestartAndAnInvalidatedToken(t *testing.T) {
 	m.Stop()
 	await(func(member row) bool { return member.Error != "" })
 	m.Start()
-	check(logIn(t, m, "root").UserChangePassword(peers.WithTimeout(t), "root", password))(t)
+	peers.MustValue(logIn(t, m, "root").UserChangePassword(peers.WithTimeout(t), "root", password))(t)
 	bob := logIn(t, m, "bob")
 	pace(t, 20, func(ctx context.Context, _ int) { bob.Get(ctx, "/app/k") })
 	await(func(member row) bool { return member.Reads > 0 })

@@ -20,17 +20,12 @@ import (
 type Scrape map[string]string
 
 // Add records the response of an instance to /metrics.
-func (s Scrape) Add(instance, metrics string) {
-	for line := range strings.Lines(metrics) {
-		space := strings.LastIndexByte(line, ' ')
-		if space < 0 || line[0] == '#' {
-			continue
-		}
-		if value, err := strconv.ParseFloat(strings.TrimSpace(line[space:]), 64); err == nil {
-			name, labels, _ := strings.Cut(line[:space], "{")
-			series := fmt.Sprintf(`%s{job="etcd",instance=%q,%s`, name, instance, cmp.Or(labels, "}"))
-			s[series] = strconv.FormatFloat(value, 'f', -1, 64)
-		}
+func (s Scrape) Add(instance, text string) {
+	metrics, _ := peers.ParseMetrics(text) // A member with a fault may respond with an error.
+	for series, value := range metrics {
+		name, labels, _ := strings.Cut(series, "{")
+		labeled := fmt.Sprintf(`%s{job="etcd",instance=%q,%s`, name, instance, cmp.Or(labels, "}"))
+		s[labeled] = strconv.FormatFloat(value, 'f', -1, 64)
 	}
 }
 

@@ -30,7 +30,7 @@ func TestDenialsNameTheirTarget(t *testing.T) {
 	} {
 		expectPart(t, post(t, http.DefaultClient, m.URL()+"/v3/"+c.route, "", c.body), "user name is empty")
 		peers.Eventually(t, func() string {
-			if log := string(check(os.ReadFile(paths[0]))(t)); !strings.Contains(log, c.want) {
+			if log := string(peers.MustValue(os.ReadFile(paths[0]))(t)); !strings.Contains(log, c.want) {
 				return c.route + ": " + c.want + " is missing in " + log
 			}
 			return ""

@@ -49,23 +49,13 @@ func (r record) String() string {
 	return strings.TrimSuffix(strings.Join(strings.Fields(text), " "), " []")
 }
 
-func check[T any](value T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return value
-	}
-}
-
 func newLogPath(t *testing.T) string { return filepath.Join(t.TempDir(), "audit.log") }
 
 // readLog returns the complete lines of the rotated files and the current file, oldest first.
 func readLog(t *testing.T, path string) (records []record) {
 	t.Helper()
-	for _, name := range append(check(filepath.Glob(path+".*"))(t), path) {
-		for line := range bytes.Lines(check(os.ReadFile(name))(t)) {
+	for _, name := range append(peers.MustValue(filepath.Glob(path+".*"))(t), path) {
+		for line := range bytes.Lines(peers.MustValue(os.ReadFile(name))(t)) {
 			if bytes.Contains(line, []byte(secret)) {
 				t.Fatalf("the log contains a secret: %s", line)
 			}
@@ -95,20 +85,20 @@ func startCluster(t *testing.T, size int, flags ...string) (*peers.Cluster, []st
 func enableAuth(t *testing.T, client *clientv3.Client, users ...string) {
 	t.Helper()
 	ctx := peers.WithTimeout(t)
-	check(client.RoleAdd(ctx, "writer"))(t)
-	check(client.RoleGrantPermission(ctx, "writer", "/", "0", clientv3.PermissionType(clientv3.PermReadWrite)))(t)
+	peers.MustValue(client.RoleAdd(ctx, "writer"))(t)
+	peers.MustValue(client.RoleGrantPermission(ctx, "writer", "/", "0", clientv3.PermissionType(clientv3.PermReadWrite)))(t)
 	for _, user := range users {
-		check(client.UserAdd(ctx, user, secret))(t)
-		check(client.UserGrantRole(ctx, user, "writer"))(t)
+		peers.MustValue(client.UserAdd(ctx, user, secret))(t)
+		peers.MustValue(client.UserGrantRole(ctx, user, "writer"))(t)
 	}
-	check(client.UserAdd(ctx, "root", secret))(t)
-	check(client.UserGrantRole(ctx, "root", "root"))(t)
-	check(client.AuthEnable(ctx))(t)
+	peers.MustValue(client.UserAdd(ctx, "root", secret))(t)
+	peers.MustValue(client.UserGrantRole(ctx, "root", "root"))(t)
+	peers.MustValue(client.AuthEnable(ctx))(t)
 }
 
 func login(t *testing.T, m *peers.Server, user string) *clientv3.Client {
 	t.Helper()
-	client := check(clientv3.New(clientv3.Config{
+	client := peers.MustValue(clientv3.New(clientv3.Config{
 		Endpoints: []string{m.URL()}, Username: user, Password: secret, Logger: zap.NewNop(),
 	}))(t)
 	t.Cleanup(func() { client.Close() })
@@ -120,16 +110,16 @@ type object = map[string]any
 // post sends a request to the JSON gateway, with forged address headers, and returns the response.
 func post(t *testing.T, client *http.Client, url, token string, body object) string {
 	t.Helper()
-	encoded := bytes.NewReader(check(json.Marshal(body))(t))
-	request := check(http.NewRequestWithContext(peers.WithTimeout(t), "POST", url, encoded))(t)
+	encoded := bytes.NewReader(peers.MustValue(json.Marshal(body))(t))
+	request := peers.MustValue(http.NewRequestWithContext(peers.WithTimeout(t), "POST", url, encoded))(t)
 	request.Header.Set("X-Forwarded-For", "forged")
 	request.Header.Set("Grpc-Metadata-X-Forwarded-For", "forged")
 	if token != "" {
 		request.Header.Set("Authorization", token)
 	}
-	response := check(client.Do(request))(t)
+	response := peers.MustValue(client.Do(request))(t)
 	defer response.Body.Close()
-	return string(check(io.ReadAll(response.Body))(t))
+	return string(peers.MustValue(io.ReadAll(response.Body))(t))
 }
 
 func expectPart(t *testing.T, got any, part string) {

@@ -30,24 +30,24 @@ func TestRecordsOfEachKindOfRequest(t *testing.T) {
 		"change UserAdd ok alice", "change UserGrantRole ok alice writer",
 		"change UserAdd ok root", "change UserGrantRole ok root root", "change AuthEnable ok")
 	alice, root := login(t, m, "alice"), login(t, m, "root")
-	token := check(alice.Authenticate(ctx, "alice", secret))(t).Token
-	rootToken := check(root.Authenticate(ctx, "root", secret))(t).Token
+	token := peers.MustValue(alice.Authenticate(ctx, "alice", secret))(t).Token
+	rootToken := peers.MustValue(root.Authenticate(ctx, "root", secret))(t).Token
 
 	t.Log("exclusions and requests without an effect")
-	check(alice.Put(ctx, "/x/k", secret))(t)
-	check(alice.Delete(ctx, "/missing"))(t)
-	check(alice.Get(ctx, "/other"))(t)
-	check(root.AlarmList(ctx))(t)
-	check(alice.Txn(ctx).Then(clientv3.OpPut("/x/k", secret), clientv3.OpPut("/s/k", secret)).Commit())(t)
+	peers.MustValue(alice.Put(ctx, "/x/k", secret))(t)
+	peers.MustValue(alice.Delete(ctx, "/missing"))(t)
+	peers.MustValue(alice.Get(ctx, "/other"))(t)
+	peers.MustValue(root.AlarmList(ctx))(t)
+	peers.MustValue(alice.Txn(ctx).Then(clientv3.OpPut("/x/k", secret), clientv3.OpPut("/s/k", secret)).Commit())(t)
 	expect("change alice Txn ok [put /s/k]")
 
 	t.Log("reads")
 	get := clientv3.OpGet("/s/k")
-	check(alice.Get(ctx, "/", clientv3.WithPrefix()))(t)
-	check(alice.Txn(ctx).If(clientv3.Compare(clientv3.Value("/s/c"), "=", secret)).Else(get).Commit())(t)
-	check(alice.Txn(ctx).Then(clientv3.OpTxn(nil, []clientv3.Op{get}, nil)).Commit())(t)
+	peers.MustValue(alice.Get(ctx, "/", clientv3.WithPrefix()))(t)
+	peers.MustValue(alice.Txn(ctx).If(clientv3.Compare(clientv3.Value("/s/c"), "=", secret)).Else(get).Commit())(t)
+	peers.MustValue(alice.Txn(ctx).Then(clientv3.OpTxn(nil, []clientv3.Op{get}, nil)).Commit())(t)
 	<-alice.Watch(ctx, "/s/k", clientv3.WithCreatedNotify())
-	check(alice.Delete(ctx, "/s/", clientv3.WithPrefix(), clientv3.WithPrevKV()))(t)
+	peers.MustValue(alice.Delete(ctx, "/s/", clientv3.WithPrefix(), clientv3.WithPrevKV()))(t)
 	expect("read alice Range ok [read /..0]", "read alice Txn ok [read /s/c read /s/k]",
 		"read alice Txn ok [read /s/k]", "read alice Watch ok [read /s/k]",
 		"read alice DeleteRange ok [read /s/../s0]", "change alice DeleteRange ok [delete /s/../s0]")
@@ -57,7 +57,7 @@ func TestRecordsOfEachKindOfRequest(t *testing.T) {
 	call("lock/lock", token, object{"name": []byte("/l"), "lease": 10})
 	call("lock/unlock", token, object{"key": []byte("/l/a")})
 	call("election/campaign", token, object{"name": []byte("/e"), "lease": 10, "value": []byte(secret)})
-	check(alice.Revoke(ctx, 10))(t)
+	peers.MustValue(alice.Revoke(ctx, 10))(t)
 	expect("change alice LeaseGrant ok 000000000000000a", "change alice Lock ok [put /l/a]",
 		"change alice Unlock ok [delete /l/a]", "change alice Campaign ok [put /e/a]",
 		"change alice LeaseRevoke ok 000000000000000a [delete /e/a]")
@@ -102,19 +102,19 @@ func TestRecordsOfEachKindOfRequest(t *testing.T) {
 	expectPart(t, call("kvorum/audit/search", rootToken, object{}), "key is not provided")
 
 	t.Log("administration")
-	check(io.Copy(io.Discard, check(root.SnapshotWithVersion(ctx))(t).Snapshot))(t)
-	check(root.Compact(ctx, 2))(t)
+	peers.MustValue(io.Copy(io.Discard, peers.MustValue(root.SnapshotWithVersion(ctx))(t).Snapshot))(t)
+	peers.MustValue(root.Compact(ctx, 2))(t)
 	call("maintenance/alarm", rootToken, object{"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": 1})
-	check(root.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: 1, Alarm: pb.AlarmType_NOSPACE}))(t)
-	added := check(root.MemberAddAsLearner(ctx, []string{"http://user:" + secret + "@" + peers.FreeAddr(t)}))(t)
-	check(root.MemberRemove(ctx, added.Member.ID))(t)
-	check(root.UserChangePassword(ctx, "alice", secret))(t)
+	peers.MustValue(root.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: 1, Alarm: pb.AlarmType_NOSPACE}))(t)
+	added := peers.MustValue(root.MemberAddAsLearner(ctx, []string{"http://user:" + secret + "@" + peers.FreeAddr(t)}))(t)
+	peers.MustValue(root.MemberRemove(ctx, added.Member.ID))(t)
+	peers.MustValue(root.UserChangePassword(ctx, "alice", secret))(t)
 	m.Stop()
 	expect("backup root Snapshot ok", "change root Compact ok",
 		"change root Alarm ok ACTIVATE", "change root Alarm ok DEACTIVATE",
 		"intent root MemberAdd", "change root MemberAdd ok", "intent root MemberRemove", "removal", "change root MemberRemove ok",
 		"change root UserChangePassword ok alice", "stop")
-	if strings.Contains(string(check(os.ReadFile(path))(t)), token) {
+	if strings.Contains(string(peers.MustValue(os.ReadFile(path))(t)), token) {
 		t.Error("the log contains a token")
 	}
 }
@@ -123,7 +123,7 @@ func TestCertificateAndAddressOverEveryProtocol(t *testing.T) {
 	t.Parallel()
 	path := newLogPath(t)
 	m := peers.StartKvorumAt(t, peers.NewAuthority(t).Site(0), "--audit-log="+path, "--audit-log-read-prefixes=k")
-	check(m.Client(t).Put(peers.WithTimeout(t), "k", secret))(t)
+	peers.MustValue(m.Client(t).Put(peers.WithTimeout(t), "k", secret))(t)
 	url, body := m.URL()+"/v3/kv/put", object{"key": []byte("k")}
 	for _, http2 := range []bool{false, true} {
 		transport := &http.Transport{TLSClientConfig: m.ClientTLS(), ForceAttemptHTTP2: http2}
@@ -132,8 +132,8 @@ func TestCertificateAndAddressOverEveryProtocol(t *testing.T) {
 	}
 	dialer := websocket.Dialer{TLSClientConfig: m.ClientTLS()}
 	socket, _, err := dialer.Dial("wss://"+m.Addr+"/v3/watch", nil)
-	defer check(socket, err)(t).Close()
-	check(0, socket.WriteJSON(object{"create_request": body}))(t)
+	defer peers.MustValue(socket, err)(t).Close()
+	peers.Must(t, socket.WriteJSON(object{"create_request": body}))
 
 	const put = "change Put ok [put k]"
 	records := follow(t, path)("start", put, put, put, "read Watch ok [read k]")
@@ -158,7 +158,7 @@ func TestForwardedPromotionNamesItsUser(t *testing.T) {
 		follower = 1
 	}
 	learner, client := cluster.NewMember(peers.KvorumProgram, cluster.Members...), cluster.Members[follower].Client(t)
-	added := check(client.MemberAddAsLearner(peers.WithTimeout(t), []string{learner.PeerURL}))(t)
+	added := peers.MustValue(client.MemberAddAsLearner(peers.WithTimeout(t), []string{learner.PeerURL}))(t)
 	enableAuth(t, client)
 	learner.Launch()
 	root := login(t, cluster.Members[follower], "root")
@@ -179,23 +179,21 @@ func TestStrictModeWithAnUnwritableLog(t *testing.T) {
 	path := newLogPath(t)
 	m := peers.StartKvorum(t, "--audit-log="+path, "--audit-log-strict")
 	client, ctx := m.Client(t), peers.WithTimeout(t)
-	kept, expiring := check(client.Grant(ctx, 600))(t).ID, check(client.Grant(ctx, 3))(t).ID
-	put := check(client.Put(ctx, "leased", secret, clientv3.WithLease(expiring)))(t)
+	kept, expiring := peers.MustValue(client.Grant(ctx, 600))(t).ID, peers.MustValue(client.Grant(ctx, 3))(t).ID
+	put := peers.MustValue(client.Put(ctx, "leased", secret, clientv3.WithLease(expiring)))(t)
 	// The search waits until the queued records are written.
 	expectPart(t, post(t, http.DefaultClient, m.URL()+"/v3/kvorum/audit/search", "",
 		object{"key": []byte("leased")}), `"method":"Put"`)
-	check(0, errors.Join(os.Remove(path), os.Mkdir(path, 0o700)))(t)
+	peers.Must(t, errors.Join(os.Remove(path), os.Mkdir(path, 0o700)))
 
 	const rejected = "etcdserver: the audit log cannot be written"
 	_, err := client.Put(ctx, "k", secret)
 	expectPart(t, err, rejected)
 	_, err = client.MemberAddAsLearner(ctx, []string{"http://" + peers.FreeAddr(t)})
 	expectPart(t, err, rejected)
-	check(client.KeepAliveOnce(ctx, kept))(t)
+	peers.MustValue(client.KeepAliveOnce(ctx, kept))(t)
 	peers.Eventually(t, func() string {
-		response := check(http.Get(m.URL() + "/metrics"))(t)
-		defer response.Body.Close()
-		text := string(check(io.ReadAll(response.Body))(t))
+		text := m.MetricsText(t)
 		for _, sample := range []string{"lost_records_total 1\n", "rejected_requests_total 2\n"} {
 			if !strings.Contains(text, "kvorum_audit_"+sample) {
 				return "no sample " + sample
@@ -203,13 +201,13 @@ func TestStrictModeWithAnUnwritableLog(t *testing.T) {
 		}
 		return ""
 	})
-	if left := check(client.Get(ctx, "", clientv3.WithPrefix()))(t); left.Count != 0 {
+	if left := peers.MustValue(client.Get(ctx, "", clientv3.WithPrefix()))(t); left.Count != 0 {
 		t.Errorf("the lease has not expired, or the rejected put was applied: %v", left.Kvs)
 	}
 
-	check(0, os.Remove(path))(t)
-	check(client.Put(ctx, "k", secret))(t)
-	check(client.Delete(ctx, "none"))(t)
+	peers.Must(t, os.Remove(path))
+	peers.MustValue(client.Put(ctx, "k", secret))(t)
+	peers.MustValue(client.Delete(ctx, "none"))(t)
 	records := follow(t, path)("gap", "gap", "intent Put [put k]", "change Put ok [put k]",
 		"intent DeleteRange [delete none]", "unchanged DeleteRange ok")
 	expectPart(t, records[0].Reason, "file lost")

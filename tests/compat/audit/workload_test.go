@@ -109,13 +109,13 @@ func testWorkload(t *testing.T, mode string) {
 	// After these linearizable reads, every member has applied the lowest revision that they return.
 	last := int64(1 << 62)
 	for _, m := range cluster.Members {
-		last = min(last, check(login(t, m, "root").Get(peers.WithTimeout(t), "/"))(t).Header.Revision)
+		last = min(last, peers.MustValue(login(t, m, "root").Get(peers.WithTimeout(t), "/"))(t).Header.Revision)
 	}
 
 	logged := map[int64][]string{}
 	for i, m := range cluster.Members {
 		m.Stop()
-		if len(check(filepath.Glob(paths[i]+".*"))(t)) == 0 {
+		if len(peers.MustValue(filepath.Glob(paths[i]+".*"))(t)) == 0 {
 			t.Errorf("member %d has not rotated its log", i)
 		}
 		for _, r := range readLog(t, paths[i]) {
@@ -145,7 +145,7 @@ func TestKilledMemberRecordsAGapAndNoDuplicate(t *testing.T) {
 	for range 3 {
 		client := m.Client(t)
 		for range 100 {
-			last = check(client.Put(peers.WithTimeout(t), "k", secret))(t).Header.Revision
+			last = peers.MustValue(client.Put(peers.WithTimeout(t), "k", secret))(t).Header.Revision
 		}
 		m.Kill()
 		m.Start()

@@ -72,8 +72,8 @@ func connect(t *testing.T, kubeconfig string) *apiServer {
 		Users    []struct{ User struct{ Token string } }
 	}
 	text, err := os.ReadFile(kubeconfig)
-	check(t, err)
-	check(t, yaml.Unmarshal(text, &config))
+	peers.Must(t, err)
+	peers.Must(t, yaml.Unmarshal(text, &config))
 	transport := &http.Transport{
 		TLSClientConfig:   peers.Trusting(filepath.Join(filepath.Dir(kubeconfig), "apiserver.crt")),
 		ForceAttemptHTTP2: true, DisableCompression: true,

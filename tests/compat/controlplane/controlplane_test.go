@@ -37,13 +37,13 @@ func resultPath(part string) string { return buildPath(part + ".json") }
 
 // discard removes an earlier result, so that it cannot stand in for a part that fails.
 func discard(t *testing.T, part string) {
-	check(t, os.RemoveAll(resultPath(part)))
+	peers.Must(t, os.RemoveAll(resultPath(part)))
 }
 
 func save(t *testing.T, part string, result any) {
 	text, err := json.MarshalIndent(result, "", "  ")
-	check(t, err)
-	check(t, os.WriteFile(resultPath(part), text, 0o644))
+	peers.Must(t, err)
+	peers.Must(t, os.WriteFile(resultPath(part), text, 0o644))
 }
 
 func load[T any](t *testing.T, part string) T {
@@ -52,7 +52,7 @@ func load[T any](t *testing.T, part string) T {
 	if err != nil {
 		t.Fatalf("the part %q has no result: %v", part, err)
 	}
-	check(t, json.Unmarshal(text, &result))
+	peers.Must(t, json.Unmarshal(text, &result))
 	return result
 }
 
@@ -95,7 +95,7 @@ func testFaults(t *testing.T, part string, store peers.Program, binary string) {
 		t.Fatalf("cannot run with %d nodes", nodes)
 	}
 	version, err := exec.Command(binary, "--version").Output()
-	check(t, err)
+	peers.Must(t, err)
 
 	var result outcome
 	host := measureHost(t, "schedule", func(t *testing.T) {
@@ -116,5 +116,5 @@ func TestComparison(t *testing.T) {
 		t.Error(failure)
 		report += "\nFAILED: " + failure + "\n"
 	}
-	check(t, os.WriteFile(buildPath("report.md"), []byte(report), 0o644))
+	peers.Must(t, os.WriteFile(buildPath("report.md"), []byte(report), 0o644))
 }

@@ -15,7 +15,7 @@ func TestDamageIsDetected(t *testing.T) {
 	const nodes = 4
 	// The API server's compactor would panic after the rollback has removed its key.
 	p := startPlane(t, logDir("damage"), "--etcd-compaction-interval=0")
-	check(t, p.grow(nodes))
+	peers.Must(t, p.grow(nodes))
 	copies := t.TempDir()
 
 	// The store is copied, and stays down until both controllers have lost their leadership.
@@ -23,25 +23,25 @@ func TestDamageIsDetected(t *testing.T) {
 		member.Kill()
 	}
 	for _, member := range p.cluster.Members {
-		check(t, os.CopyFS(filepath.Join(copies, member.Name), os.DirFS(member.DataDir)))
+		peers.Must(t, os.CopyFS(filepath.Join(copies, member.Name), os.DirFS(member.DataDir)))
 	}
-	check(t, p.await("lost leaderships", func(clusterStatus) bool { return p.lostLeaderships() >= 2 }))
+	peers.Must(t, p.await("lost leaderships", func(clusterStatus) bool { return p.lostLeaderships() >= 2 }))
 	p.cluster.Start()
 
 	// The nodes stop renewing their leases.
-	check(t, p.kwok.process.Load().Signal(syscall.SIGSTOP))
-	check(t, p.await("NotReady nodes", func(s clusterStatus) bool { return s.FailedNodes == nodes }))
+	peers.Must(t, p.kwok.process.Load().Signal(syscall.SIGSTOP))
+	peers.Must(t, p.await("NotReady nodes", func(s clusterStatus) bool { return s.FailedNodes == nodes }))
 	p.stopControllers()
 
 	// The store is rolled back under the running API server, and loses these writes.
 	writer := probe{plane: p}
 	for i := range 10 {
-		check(t, writer.write(i))
+		peers.Must(t, writer.write(i))
 	}
 	for _, member := range p.cluster.Members {
 		member.Kill()
-		check(t, os.RemoveAll(member.DataDir))
-		check(t, os.Rename(filepath.Join(copies, member.Name), member.DataDir))
+		peers.Must(t, os.RemoveAll(member.DataDir))
+		peers.Must(t, os.Rename(filepath.Join(copies, member.Name), member.DataDir))
 	}
 	p.cluster.Start()
 	peers.LeaderAmong(t, p.seats)

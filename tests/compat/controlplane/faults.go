@@ -67,7 +67,7 @@ func (p *plane) restartAllAs(store peers.Program) {
 func (p *plane) defragmentAll() {
 	p.rolling(func(member peers.Seat) {
 		_, err := member.Conn.Defragment(peers.WithTimeout(p.t), member.Addr)
-		check(p.t, err)
+		peers.Must(p.t, err)
 	})
 }
 
@@ -88,9 +88,9 @@ func (p *plane) replaceFollower() {
 	members := p.leaderLast()
 	victim, leader := members[0], members[2]
 	status, err := victim.Conn.Status(peers.WithTimeout(p.t), victim.Addr)
-	check(p.t, err)
+	peers.Must(p.t, err)
 	victim.Kill()
-	check(p.t, os.RemoveAll(victim.DataDir))
+	peers.Must(p.t, os.RemoveAll(victim.DataDir))
 
 	// An attempt that has timed out may have succeeded. The next one then returns `alreadyDone`.
 	retry := func(alreadyDone error, change func() error) {
@@ -111,7 +111,7 @@ func (p *plane) replaceFollower() {
 	})
 	// The new member would exit if it consulted a peer that has not applied the addition yet.
 	_, err = members[1].Conn.MemberList(peers.WithTimeout(p.t))
-	check(p.t, err)
+	peers.Must(p.t, err)
 	victim.JoinsExisting(members[1].Server, leader.Server)
 	victim.Start()
 }

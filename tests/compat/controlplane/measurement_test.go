@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"kvorum/tests/compat/peers"
 )
 
 func TestImpactBetween(t *testing.T) {
@@ -39,11 +41,11 @@ func TestLatencyFromMetrics(t *testing.T) {
 	const storage, api = "etcd_request_duration_seconds", "apiserver_request_duration_seconds"
 	const types = "# TYPE " + storage + " histogram\n# TYPE " + api + " histogram\n"
 	before, err := parseMetrics([]byte(types + series(storage, `operation="get"`, 0, 0, 50, 500)))
-	check(t, err)
+	peers.Must(t, err)
 	after, err := parseMetrics([]byte(types + series(storage, `operation="get"`, 60, 60, 110, 500.1) +
 		series(storage, `operation="update"`, 20, 40, 40, 0.3) +
 		series(api, `verb="PATCH"`, 0, 0, 10, 20) + series(api, `verb="WATCH"`, 0, 0, 7, 4200)))
-	check(t, err)
+	peers.Must(t, err)
 
 	want := latency{Requests: 100, Mean: 4 * time.Millisecond, Median: 3125 * time.Microsecond,
 		P99: 24 * time.Millisecond, Within5ms: 0.8}

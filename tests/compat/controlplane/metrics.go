@@ -2,11 +2,10 @@ package controlplane
 
 import (
 	"bytes"
-	"io"
 	"maps"
 	"math"
-	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
@@ -39,26 +38,18 @@ type latency struct {
 
 func (p *plane) metrics() apiMetrics {
 	page, err := p.api.get("/metrics", "text/plain")
-	check(p.t, err)
+	peers.Must(p.t, err)
 	metrics, err := parseMetrics(page)
-	check(p.t, err)
+	peers.Must(p.t, err)
 	return metrics
 }
 
 // expectStore fails the test unless every member runs `store`. Only kvorum has metrics with its name.
 func (p *plane) expectStore(store peers.Program) {
 	for _, member := range p.cluster.Members {
-		transport := &http.Transport{TLSClientConfig: member.ClientTLS(), DisableKeepAlives: true}
-		client := http.Client{Transport: transport, Timeout: peers.CallTimeout}
-		response, err := client.Get(member.URL() + "/metrics")
-		check(p.t, err)
-		page, err := io.ReadAll(response.Body)
-		response.Body.Close()
-		check(p.t, err)
-		isKvorum := bytes.Contains(page, []byte("\nkvorum_"))
-		if response.StatusCode != http.StatusOK || isKvorum != (store == peers.KvorumProgram) {
-			p.t.Fatalf("%s runs the wrong program: %s, metrics of kvorum: %t", member.Name,
-				response.Status, isKvorum)
+		isKvorum := strings.Contains(member.MetricsText(p.t), "\nkvorum_")
+		if isKvorum != (store == peers.KvorumProgram) {
+			p.t.Fatalf("%s runs the wrong program; metrics of kvorum: %t", member.Name, isKvorum)
 		}
 	}
 }

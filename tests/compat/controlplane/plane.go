@@ -49,8 +49,8 @@ func program(name string) string { return buildPath("bin", name) }
 
 // startPlane starts an empty cluster on three etcd members. It replaces the contents of `logDir`.
 func startPlane(t *testing.T, logDir string, apiServerFlags ...string) *plane {
-	check(t, os.RemoveAll(logDir))
-	check(t, os.MkdirAll(logDir, 0o755))
+	peers.Must(t, os.RemoveAll(logDir))
+	peers.Must(t, os.MkdirAll(logDir, 0o755))
 	p := &plane{t: t, logDir: logDir, authority: peers.NewAuthority(t), ledger: newLedger()}
 	etcd := peers.EtcdProgram
 	// The flags are those that kubeadm sets.
@@ -86,7 +86,7 @@ func (p *plane) startKwok() {
 	command := []string{program("kwok"), "--kubeconfig=" + p.api.kubeconfig, "--manage-all-nodes",
 		"--node-lease-duration-seconds=40", "--node-ip=127.0.0.1", "--cidr=10.128.0.1/9"}
 	stages, err := filepath.Glob(program("stages/*.yaml"))
-	check(p.t, err)
+	peers.Must(p.t, err)
 	for _, stage := range stages {
 		command = append(command, "--config="+stage)
 	}
@@ -95,7 +95,7 @@ func (p *plane) startKwok() {
 
 func (p *plane) saveMemberLogs() {
 	for _, member := range p.cluster.Members {
-		check(p.t, os.WriteFile(filepath.Join(p.logDir, member.Name+".log"), member.WholeLog(), 0o644))
+		peers.Must(p.t, os.WriteFile(filepath.Join(p.logDir, member.Name+".log"), member.WholeLog(), 0o644))
 	}
 }
 
@@ -127,7 +127,7 @@ func (p *plane) observe(path string, into any) error {
 
 func (p *plane) status() clusterStatus {
 	var status clusterStatus
-	check(p.t, p.observe("/status", &status))
+	peers.Must(p.t, p.observe("/status", &status))
 	return status
 }
 
@@ -146,13 +146,6 @@ func (p *plane) await(what string, reached func(clusterStatus) bool) error {
 
 // hold leaves the cluster in its state for one phase of the schedule, while the load continues.
 func hold(phase time.Duration) { <-time.After(phase) }
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // describe converts an error for peers.Eventually.
 func describe(err error) string {

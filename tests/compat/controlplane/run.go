@@ -43,7 +43,7 @@ type steadyOutcome struct {
 
 // runFaults fills the cluster, and runs the schedule of faults under load.
 func (p *plane) runFaults(store peers.Program, nodes int) outcome {
-	check(p.t, p.grow(nodes))
+	peers.Must(p.t, p.grow(nodes))
 	result := outcome{Nodes: nodes}
 	stopChurn, probe := p.startChurn(), p.startProbe()
 	hold(warmUp)
@@ -107,9 +107,9 @@ func (p *plane) verify(result *outcome) {
 	for range 5 {
 		var err error
 		listed, err = fresh.list()
-		check(p.t, err)
+		peers.Must(p.t, err)
 		var cached objects
-		check(p.t, p.observe("/objects", &cached))
+		peers.Must(p.t, p.observe("/objects", &cached))
 		if result.InformerDifferences = differences(cached, listed); len(result.InformerDifferences) == 0 {
 			break
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
+	"kvorum/tests/compat/peers"
 	"kvorum/tests/compat/process"
 )
 
@@ -22,9 +23,9 @@ func (p *plane) storeUsage() storeUsage {
 	var total storeUsage
 	for _, member := range p.cluster.Members {
 		cpu, err := process.CPU(member.Pid())
-		check(p.t, err)
+		peers.Must(p.t, err)
 		memory, err := process.ReadMemory(member.Pid())
-		check(p.t, err)
+		peers.Must(p.t, err)
 		total.cpuSeconds += cpu.Seconds()
 		total.residentBytes += memory.Resident
 		total.anonymousBytes += memory.Anonymous
@@ -59,15 +60,15 @@ func measureHost(t *testing.T, name string, part func(t *testing.T)) hostLoad {
 func sampleHost(t *testing.T) (own, busy, load float64) {
 	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
 		var usage syscall.Rusage
-		check(t, syscall.Getrusage(who, &usage))
+		peers.Must(t, syscall.Getrusage(who, &usage))
 		own += time.Duration(usage.Utime.Nano() + usage.Stime.Nano()).Seconds()
 	}
 	proc, err := procfs.NewDefaultFS()
-	check(t, err)
+	peers.Must(t, err)
 	stat, err := proc.Stat()
-	check(t, err)
+	peers.Must(t, err)
 	average, err := proc.LoadAvg()
-	check(t, err)
+	peers.Must(t, err)
 	cpu := stat.CPUTotal
 	return own, cpu.User + cpu.Nice + cpu.System + cpu.IRQ + cpu.SoftIRQ + cpu.Steal, average.Load1
 }

@@ -105,19 +105,19 @@ func snapshotSaved(t *testing.T, _ *base, m *member) {
 // restored replaces the directory with the result of `kvorumutl snapshot restore`.
 func restored(t *testing.T, b *base, m *member) {
 	stream, err := pb.NewMaintenanceClient(m.conn).Snapshot(peers.WithTimeout(t), &pb.SnapshotRequest{})
-	must(t, err)
+	peers.Must(t, err)
 	var backup []byte
 	for {
 		chunk, err := stream.Recv()
 		if err == io.EOF {
 			break
 		}
-		must(t, err)
+		peers.Must(t, err)
 		backup = append(backup, chunk.Blob...)
 	}
-	must(t, os.WriteFile(filepath.Join(m.workDir, "backup.db"), backup, 0o600))
+	peers.Must(t, os.WriteFile(filepath.Join(m.workDir, "backup.db"), backup, 0o600))
 	stopped(t, b, m)
-	must(t, os.RemoveAll(m.dataDir()))
+	peers.Must(t, os.RemoveAll(m.dataDir()))
 	args := append([]string{"snapshot", "restore", "backup.db"}, identityFlags(m.name, b.cluster)...)
 	if out, code := kvorumutl(t, m.workDir, args...); code != 0 {
 		t.Fatalf("the restore failed:\n%s", out)
@@ -148,7 +148,7 @@ func startThree(t *testing.T, b *base) (leader, second, third *member) {
 	start(members...)
 	i := slices.IndexFunc(members, func(m *member) bool {
 		status, err := pb.NewMaintenanceClient(m.conn).Status(peers.WithTimeout(t), &pb.StatusRequest{})
-		must(t, err)
+		peers.Must(t, err)
 		return status.Leader == status.Header.MemberId
 	})
 	if i < 0 {
@@ -191,12 +191,12 @@ func interruptedInstall(t *testing.T, b *base) {
 	snapshotSaved(t, b, leader)
 	// The switch writes STORE.tmp, and fails if that is a directory.
 	obstacle := filepath.Join(m.dataDir(), "member/STORE.tmp")
-	must(t, os.MkdirAll(filepath.Join(obstacle, "obstacle"), 0o700))
+	peers.Must(t, os.MkdirAll(filepath.Join(obstacle, "obstacle"), 0o700))
 	m.launch()
 	if m.waitReady() {
 		t.Fatal("the follower caught up although it cannot install a snapshot")
 	}
-	must(t, os.RemoveAll(obstacle))
+	peers.Must(t, os.RemoveAll(obstacle))
 	stopped(t, b, other)
 	leader.kill()
 	b.member, b.image = m.name, readImage(t, m.dataDir())

@@ -46,7 +46,7 @@ var requiredFileKinds = []string{"wal", "older wal", "tmp", "snap", "snap.db", "
 func trialCount(t *testing.T) int {
 	if text := os.Getenv("KVORUM_DAMAGE_TRIALS"); text != "" {
 		n, err := strconv.Atoi(text)
-		must(t, err)
+		peers.Must(t, err)
 		return n
 	}
 	if testing.Short() {

@@ -103,7 +103,7 @@ func (h *history) next() *state {
 func (h *history) write(t testing.TB, m *member, n int) {
 	t.Helper()
 	for range n {
-		must(t, h.writeOne(peers.WithTimeout(t), m.conn))
+		peers.Must(t, h.writeOne(peers.WithTimeout(t), m.conn))
 	}
 }
 
@@ -170,7 +170,7 @@ func (h *history) fillSegment(t testing.TB, m *member) {
 		s.revision++
 		request := &pb.TxnRequest{Success: putOps(h.newPut(s, "k")), Failure: bulk}
 		_, err := pb.NewKVClient(m.conn).Txn(peers.WithTimeout(t), request)
-		must(t, err)
+		peers.Must(t, err)
 	}
 }
 
@@ -186,7 +186,7 @@ func putOps(puts ...*pb.PutRequest) []*pb.RequestOp {
 func (h *history) verify(t testing.TB, m *member) {
 	t.Helper()
 	got, hash, err := readState(peers.WithTimeout(t), m.conn)
-	must(t, err)
+	peers.Must(t, err)
 	if want := h.states[h.writes()]; !got.equal(want) {
 		t.Fatalf("undamaged member %s serves %v, want %v", m.name, got, want)
 	}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+
+	"kvorum/tests/compat/peers"
 )
 
 const (
@@ -34,17 +36,10 @@ type file struct {
 // image is a data directory in memory, by relative path.
 type image map[string]file
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func readImage(t testing.TB, dir string) image {
 	t.Helper()
 	img := image{}
-	must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+	peers.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -100,16 +95,16 @@ func (img image) write(t testing.TB, dir string) {
 	for _, name := range img.names() {
 		f, path := img[name], filepath.Join(dir, name)
 		if f.isDir {
-			must(t, os.MkdirAll(path, 0o700))
+			peers.Must(t, os.MkdirAll(path, 0o700))
 			continue
 		}
 		out, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-		must(t, err)
+		peers.Must(t, err)
 		for _, offset := range slices.Sorted(maps.Keys(f.blocks)) {
 			_, err := out.WriteAt(f.blocks[offset], offset)
-			must(t, err)
+			peers.Must(t, err)
 		}
-		must(t, errors.Join(out.Truncate(f.size), out.Close()))
+		peers.Must(t, errors.Join(out.Truncate(f.size), out.Close()))
 	}
 }
 

@@ -15,6 +15,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"kvorum/tests/compat/peers"
 )
 
 const (
@@ -64,7 +66,7 @@ func readTail(t testing.TB, img image) walTail {
 	tail.frames = readFrames(tail.segment)
 	for _, f := range tail.frames {
 		var record walpb.Record
-		must(t, proto.Unmarshal(tail.segment.read(f.record), &record))
+		peers.Must(t, proto.Unmarshal(tail.segment.read(f.record), &record))
 		if len(record.ProtoReflect().GetUnknown()) > 0 {
 			tail.proofs = append(tail.proofs, f.span) // a sync mark, which etcd does not know
 		}
@@ -88,12 +90,12 @@ func clientWrite(t testing.TB, record *walpb.Record) (uint64, bool) {
 		return 0, false
 	}
 	var entry raftpb.Entry
-	must(t, proto.Unmarshal(record.Data, &entry))
+	peers.Must(t, proto.Unmarshal(record.Data, &entry))
 	if entry.GetType() != raftpb.EntryNormal {
 		return 0, false
 	}
 	var r pb.InternalRaftRequest
-	must(t, proto.Unmarshal(entry.Data, &r))
+	peers.Must(t, proto.Unmarshal(entry.Data, &r))
 	return entry.GetIndex(), r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.Compaction != nil ||
 		r.LeaseGrant != nil || r.LeaseRevoke != nil
 }

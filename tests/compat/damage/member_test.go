@@ -44,7 +44,7 @@ type logLine struct{ level, text string }
 func newWorkDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "damage")
-	must(t, err)
+	peers.Must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return dir
 }
@@ -79,12 +79,12 @@ func (m *member) launch() {
 	cmd.Dir = m.workDir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	stderr, err := cmd.StderrPipe()
-	must(m.t, err)
+	peers.Must(m.t, err)
 	// The connection is made by the first RPC.
 	m.conn, err = grpc.NewClient("unix://"+m.dataDir()+"-client:0",
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(m.t, err)
-	must(m.t, cmd.Start())
+	peers.Must(m.t, err)
+	peers.Must(m.t, cmd.Start())
 	m.cmd, m.ready, m.exited, m.problems = cmd, make(chan struct{}), make(chan struct{}), nil
 	go func() {
 		lines := bufio.NewScanner(stderr)

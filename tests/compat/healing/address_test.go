@@ -42,7 +42,7 @@ func (m *member) updateCommand() string {
 	var status struct {
 		Findings []struct{ Code, Remedy string }
 	}
-	must(m.t, json.Unmarshal(m.kvorumctl("status", "-w", "json"), &status))
+	peers.Must(m.t, json.Unmarshal(m.kvorumctl("status", "-w", "json"), &status))
 	for _, finding := range status.Findings {
 		if finding.Code == "peer-url-outdated" {
 			return regexp.MustCompile("`(.*?)`").FindStringSubmatch(finding.Remedy)[1]
@@ -84,7 +84,7 @@ func (m *member) runPrintedUpdate() {
 
 func listenAtURL(t *testing.T, address string) net.Listener {
 	listener, err := net.Listen("tcp", strings.TrimPrefix(address, "http://"))
-	must(t, err)
+	peers.Must(t, err)
 	t.Cleanup(func() { listener.Close() })
 	return listener
 }
@@ -92,7 +92,7 @@ func listenAtURL(t *testing.T, address string) net.Listener {
 // forwardEtcdRequests serves a proxy that knows only etcd's Raft paths and headers.
 func forwardEtcdRequests(t *testing.T, from, to string) {
 	target, err := url.Parse(to)
-	must(t, err)
+	peers.Must(t, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.ModifyResponse = func(response *http.Response) error {
 		response.Header.Del("X-Kvorum-Incarnation")
@@ -128,7 +128,7 @@ func TestOutdatedPeerURLIsFound(t *testing.T) {
 		},
 		"Clone": func(t *testing.T, c *cluster, m *member) string {
 			clone := c.newMember("--listen-peer-urls="+m.PeerURL, "--initial-advertise-peer-urls="+m.PeerURL)
-			must(t, os.CopyFS(clone.DataDir, os.DirFS(m.DataDir)))
+			peers.Must(t, os.CopyFS(clone.DataDir, os.DirFS(m.DataDir)))
 			clone.Start()
 			return "http://" + peers.FreeAddr(t)
 		},
@@ -167,7 +167,7 @@ func TestOutdatedPeerURLEndsWhenAProxyForwardsIt(t *testing.T) {
 	m.awaitFinding("peer-url-outdated")
 	forwardEtcdRequests(t, recorded, m.PeerURL)
 	m.awaitStatusText("member update", false)
-	must(t, m.addVoter())
+	peers.Must(t, m.addVoter())
 }
 
 // This runs the other half of the remedy.
@@ -179,7 +179,7 @@ func TestOutdatedPeerURLEndsWithTheMove(t *testing.T) {
 	m.expectVoterRefused()
 	m.Stop()
 	m.startAt(moved)
-	must(t, m.addVoter())
+	peers.Must(t, m.addVoter())
 }
 
 func TestOutdatedPeerURLNeedsProof(t *testing.T) {
@@ -200,7 +200,7 @@ func TestOutdatedPeerURLNeedsProof(t *testing.T) {
 			m.Stop()
 			m.AddFlags(flags(t, m.PeerURL+","+recorded)...)
 			m.Start()
-			must(t, m.addVoter())
+			peers.Must(t, m.addVoter())
 		})
 	}
 }

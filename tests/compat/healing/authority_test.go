@@ -23,9 +23,9 @@ func sharedCA(t *testing.T, name string) *peers.Authority {
 	if authorities.byName[name] == nil {
 		created := peers.NewAuthority(t)
 		parent, err := os.MkdirTemp("", "healing-ca-")
-		must(t, err)
+		peers.Must(t, err)
 		authorities.byName[name] = &peers.Authority{Dir: filepath.Join(parent, name)}
-		must(t, os.Rename(created.Dir, authorities.byName[name].Dir))
+		peers.Must(t, os.Rename(created.Dir, authorities.byName[name].Dir))
 	}
 	return authorities.byName[name]
 }

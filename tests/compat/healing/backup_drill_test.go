@@ -21,7 +21,7 @@ import (
 func runDrillService(t *testing.T, settings map[string]string) ([]byte, error) {
 	t.Helper()
 	unit, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "deploy", "backup", "kvorum-drill.service"))
-	must(t, err)
+	peers.Must(t, err)
 	values := func(name string) []string {
 		lines := strings.ReplaceAll(string(unit), "\\\n", "")
 		return strings.Fields(regexp.MustCompile("(?m)^" + name + "=(.*)$").FindStringSubmatch(lines)[1])
@@ -39,7 +39,7 @@ func TestStatusShowsTheRestoreDrills(t *testing.T) {
 	t.Parallel()
 	target, keys := t.TempDir(), t.TempDir()
 	for _, digit := range []string{"a", "b"} {
-		must(t, os.WriteFile(filepath.Join(keys, digit), []byte(strings.Repeat(digit, 64)), 0o600))
+		peers.Must(t, os.WriteFile(filepath.Join(keys, digit), []byte(strings.Repeat(digit, 64)), 0o600))
 	}
 	server := peers.StartKvorum(t, "--backup-url=file://"+target, "--backup-key-file="+keys+"/a")
 	type drill struct {
@@ -66,7 +66,7 @@ func TestStatusShowsTheRestoreDrills(t *testing.T) {
 		return got
 	}
 	put, err := server.Client(t).Put(peers.WithTimeout(t), "key", "value")
-	must(t, err)
+	peers.Must(t, err)
 	revision := put.Header.Revision
 	got := awaitStatus(func(r report) bool { return r.Backup.Revision == revision })
 	if got.Backup.LastDrill != nil || strings.Contains(fmt.Sprint(got.Findings), "drill") {

@@ -22,14 +22,14 @@ func restoredHash(t *testing.T, target string, revision int64) uint32 {
 	t.Helper()
 	file, _ := restoreSnapshot(t, "file://"+target, fmt.Sprint("--to-revision=", revision))
 	var restored struct{ Hash uint32 }
-	must(t, json.Unmarshal(runTool(t, peers.Kvorumutl(t), "hashkv", file, "-w", "json"), &restored))
+	peers.Must(t, json.Unmarshal(runTool(t, peers.Kvorumutl(t), "hashkv", file, "-w", "json"), &restored))
 	return restored.Hash
 }
 
 func expectTimelines(t *testing.T, target string, want int) {
 	t.Helper()
 	timelines, err := os.ReadDir(filepath.Join(target, "v1"))
-	must(t, err)
+	peers.Must(t, err)
 	if len(timelines) != want {
 		t.Fatalf("the backup has the timelines %v; want %d", timelines, want)
 	}
@@ -86,7 +86,7 @@ func TestBackupRestoresRevisionsAcrossKillsAndOutages(t *testing.T) {
 	t.Run("EncryptedS3", func(t *testing.T) {
 		t.Parallel()
 		keyFile := filepath.Join(t.TempDir(), "keys")
-		must(t, os.WriteFile(keyFile, []byte(strings.Repeat("1", 64)), 0o600))
+		peers.Must(t, os.WriteFile(keyFile, []byte(strings.Repeat("1", 64)), 0o600))
 		testBackupUnderFaults(t, newMinioTarget(t), keyFile)
 	})
 }
@@ -215,7 +215,7 @@ func TestAnInterruptedForcedStartLeavesTheTimeline(t *testing.T) {
 	})
 	m.Kill()
 	after, err := os.ReadFile(record)
-	must(t, err)
+	peers.Must(t, err)
 	if string(after) == string(before) {
 		t.Errorf("the member would continue the timeline %q of its former cluster", after)
 	}

@@ -42,7 +42,7 @@ func base64URL(bytes []byte) string { return base64.RawURLEncoding.EncodeToStrin
 
 func newIdentityProvider(t *testing.T) *identityProvider {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	must(t, err)
+	peers.Must(t, err)
 	p := &identityProvider{key: key}
 	p.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/keys" {
@@ -62,7 +62,7 @@ func (p *identityProvider) token(t *testing.T) string {
 	signed := base64URL([]byte(`{"alg":"RS256","kid":"1"}`)) + "." + base64URL([]byte(claims))
 	digest := sha256.Sum256([]byte(signed))
 	signature, err := rsa.SignPKCS1v15(nil, p.key, crypto.SHA256, digest[:])
-	must(t, err)
+	peers.Must(t, err)
 	return signed + "." + base64URL(signature)
 }
 
@@ -136,8 +136,8 @@ func (m *member) awaitStatusText(text string, present bool) {
 
 func replaceFile(t *testing.T, path, text string) {
 	t.Helper()
-	must(t, os.WriteFile(path+".new", []byte(text), 0o700))
-	must(t, os.Rename(path+".new", path))
+	peers.Must(t, os.WriteFile(path+".new", []byte(text), 0o700))
+	peers.Must(t, os.Rename(path+".new", path))
 }
 
 func TestS3CredentialsAndFaults(t *testing.T) {

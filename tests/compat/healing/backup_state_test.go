@@ -148,7 +148,7 @@ func restoreSnapshot(t *testing.T, url string, flags ...string) (file string, re
 	file = filepath.Join(t.TempDir(), "snapshot.db")
 	args := append([]string{"backup", "restore", url, "--output", file, "-w", "json"}, flags...)
 	var restored struct{ Revision int64 }
-	must(t, json.Unmarshal(runTool(t, peers.Kvorumutl(t), args...), &restored))
+	peers.Must(t, json.Unmarshal(runTool(t, peers.Kvorumutl(t), args...), &restored))
 	return file, restored.Revision
 }
 

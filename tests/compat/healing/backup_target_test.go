@@ -31,11 +31,11 @@ func setS3Variables() {
 
 func newDirectoryTarget(t *testing.T) backupTarget {
 	dir := filepath.Join(t.TempDir(), "backup")
-	must(t, os.Mkdir(dir, 0o700))
+	peers.Must(t, os.Mkdir(dir, 0o700))
 	return backupTarget{
 		url:   "file://" + dir,
-		stop:  func() { must(t, os.Rename(dir, dir+".away")) },
-		start: func() { must(t, os.Rename(dir+".away", dir)) },
+		stop:  func() { peers.Must(t, os.Rename(dir, dir+".away")) },
+		start: func() { peers.Must(t, os.Rename(dir+".away", dir)) },
 	}
 }
 
@@ -48,7 +48,7 @@ func newMinioTarget(t *testing.T, env ...string) backupTarget {
 	}
 	home, addr := t.TempDir(), peers.FreeAddr(t)
 	data := filepath.Join(home, "data")
-	must(t, os.MkdirAll(filepath.Join(data, "bucket"), 0o700))
+	peers.Must(t, os.MkdirAll(filepath.Join(data, "bucket"), 0o700))
 
 	var running *exec.Cmd
 	stop := func() {
@@ -66,7 +66,7 @@ func newMinioTarget(t *testing.T, env ...string) backupTarget {
 		}
 		cmd.Env = append(cmd.Env, env...)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		must(t, cmd.Start())
+		peers.Must(t, cmd.Start())
 		running = cmd
 		client := http.Client{Timeout: rpcTimeout}
 		peers.Eventually(t, func() string {

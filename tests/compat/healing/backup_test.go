@@ -26,7 +26,7 @@ const (
 func newBackedUpCluster(t *testing.T, size int, flags ...string) (*cluster, string) {
 	t.Helper()
 	target := filepath.Join(t.TempDir(), "backup")
-	must(t, os.Mkdir(target, 0o700))
+	peers.Must(t, os.Mkdir(target, 0o700))
 	return newCluster(t, size, append(flags, "--backup-url=file://"+target, "--auto-join-bootstrap")...).start(), target
 }
 
@@ -156,7 +156,7 @@ func TestEmptyStartKeepsTheEarlierTimeline(t *testing.T) {
 	m := c.members[0]
 	m.putBackedUp("key", "first")
 	timelines, err := os.ReadDir(filepath.Join(target, "v1"))
-	must(t, err)
+	peers.Must(t, err)
 
 	c.relaunchEmpty("--backup-bootstrap=empty")
 	if revision := m.header().Revision; revision != 1 {
@@ -176,7 +176,7 @@ func TestUnreachableTargetOrWrongKeyNeverMeansEmpty(t *testing.T) {
 	t.Parallel()
 	keyFile := func(digit string) string {
 		path := filepath.Join(t.TempDir(), "keys")
-		must(t, os.WriteFile(path, []byte(strings.Repeat(digit, 64)+"\n"), 0o600))
+		peers.Must(t, os.WriteFile(path, []byte(strings.Repeat(digit, 64)+"\n"), 0o600))
 		return "--backup-key-file=" + path
 	}
 	rightKey := keyFile("1")
@@ -187,14 +187,14 @@ func TestUnreachableTargetOrWrongKeyNeverMeansEmpty(t *testing.T) {
 	m.awaitDetail("backup_failed", "key")
 
 	m.Kill()
-	must(t, os.Rename(target, target+".away"))
+	peers.Must(t, os.Rename(target, target+".away"))
 	c.relaunchEmpty(rightKey)
 	m.awaitDetail("backup_failed", "cannot determine whether a backup exists")
 	if code, body := m.get("/livez"); code != http.StatusOK {
 		t.Errorf("/livez of a waiting member returns %d %s", code, body)
 	}
 	consistently(t, silence/2, serving(m))
-	must(t, os.Rename(target+".away", target))
+	peers.Must(t, os.Rename(target+".away", target))
 	m.expectValue("key", "value")
 }
 

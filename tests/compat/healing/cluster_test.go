@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -127,7 +126,7 @@ func (c *cluster) connect(server *peers.Server) *member {
 			Backoff:           backoff.Config{BaseDelay: 2 * pollInterval, Multiplier: 1, MaxDelay: time.Second},
 			MinConnectTimeout: rpcTimeout,
 		}))
-	must(c.t, err)
+	peers.Must(c.t, err)
 	m := &member{
 		server, pb.NewKVClient(conn), pb.NewLeaseClient(conn), pb.NewClusterClient(conn),
 		pb.NewMaintenanceClient(conn), pb.NewAuthClient(conn), c.t,
@@ -169,13 +168,6 @@ func initialCluster(members ...*member) string {
 		list = append(list, m.Name+"="+m.PeerURL)
 	}
 	return "--initial-cluster=" + strings.Join(list, ",")
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // once sends an RPC with a short timeout.
@@ -421,15 +413,11 @@ func (m *member) get(path string) (code int, body string) {
 func (m *member) metric(series string) float64 {
 	m.t.Helper()
 	_, text := m.get("/metrics")
-	for line := range strings.Lines(text) {
-		if number, found := strings.CutPrefix(line, series+" "); found {
-			value, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-			must(m.t, err)
-			return value
-		}
+	value, found := peers.MustValue(peers.ParseMetrics(text))(m.t)[series]
+	if !found {
+		m.t.Fatalf("%s does not export %s", m.Name, series)
 	}
-	m.t.Fatalf("%s does not export %s", m.Name, series)
-	return 0
+	return value
 }
 
 func (m *member) raise(alarm pb.AlarmType, id uint64) {

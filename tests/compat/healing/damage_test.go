@@ -70,7 +70,7 @@ func TestDamagedBackendIsReplaced(t *testing.T) {
 			if m.metric("kvorum_auto_join_damaged_copy") != 1 {
 				t.Error("the metric does not show the damaged copy")
 			}
-			must(t, os.RemoveAll(m.copyDir()))
+			peers.Must(t, os.RemoveAll(m.copyDir()))
 			peers.Eventually(t, func() string {
 				if m.metric("kvorum_auto_join_damaged_copy") != 0 {
 					return "the metric still shows the deleted copy"
@@ -125,7 +125,7 @@ func TestMemberStopsIfADamagedCopyExists(t *testing.T) {
 	unchanged := leader.membershipChange()
 	d := m.stopAndDamageWAL()
 	earlier := filepath.Join(m.copyDir(), "member", "earlier")
-	must(t, os.MkdirAll(earlier, 0o700))
+	peers.Must(t, os.MkdirAll(earlier, 0o700))
 	m.Launch()
 	if code := m.WaitExit(); code != 1 || m.LoggedPart("already holds a damaged copy") == 0 {
 		t.Errorf("the member exited with code %d: %s", code, m.LastLine(`"msg"`))
@@ -149,13 +149,13 @@ func TestIOErrorIsNotTakenForDamage(t *testing.T) {
 	for _, pattern := range []string{"member/wal/*.wal", "member/store-*/*.sst", "member/store-*/MANIFEST-*"} {
 		// A symbolic link to itself cannot be opened, even by root.
 		path, kept := m.files(pattern)[0], filepath.Join(t.TempDir(), "kept")
-		must(t, os.Rename(path, kept))
-		must(t, os.Symlink(path, path))
+		peers.Must(t, os.Rename(path, kept))
+		peers.Must(t, os.Symlink(path, path))
 		m.Launch()
 		if code := m.WaitExit(); code != 1 || m.hasCopy() {
 			t.Fatalf("with an unreadable %s, the member exited with code %d or moved its files", pattern, code)
 		}
-		must(t, os.Rename(kept, path))
+		peers.Must(t, os.Rename(kept, path))
 	}
 	m.Launch()
 	awaitVoters(t, c.members...)

@@ -26,10 +26,10 @@ type nameServer struct {
 func startNameServer(t *testing.T) *nameServer {
 	netns.New(t, 0) // Skips the test if it has no namespace of its own.
 	conn, err := net.ListenPacket("udp", "127.0.0.1:53")
-	must(t, err)
+	peers.Must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	config := filepath.Join(t.TempDir(), "resolv.conf")
-	must(t, os.WriteFile(config, []byte("nameserver 127.0.0.1\n"), 0o644))
+	peers.Must(t, os.WriteFile(config, []byte("nameserver 127.0.0.1\n"), 0o644))
 	s := &nameServer{site: peers.Site{Enter: []string{
 		"unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/resolv.conf && exec "$@"`, config,
 	}}}

@@ -35,7 +35,7 @@ func (m *member) shell(text string, variables ...string) *script {
 	s.Env = append(variables, "PATH="+filepath.Dir(peers.Kvorum(m.t))+":"+os.Getenv("PATH"),
 		"ETCD_NAME="+m.Name, "ETCD_DATA_DIR="+m.DataDir, "ETCDCTL_ENDPOINTS="+m.URL())
 	s.Stdout, s.Stderr, s.WaitDelay = &s.output, &s.output, rpcTimeout
-	must(m.t, s.Start())
+	peers.Must(m.t, s.Start())
 	return s
 }
 
@@ -61,7 +61,7 @@ const (
 func (m *member) runRecipe(block int) *script {
 	m.t.Helper()
 	page, err := os.ReadFile("../../../docs/disposable-hosts.md")
-	must(m.t, err)
+	peers.Must(m.t, err)
 	_, section, _ := strings.Cut(string(page), "## Renew the hosts")
 	text := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)[block][1]
 	return m.shell(strings.ReplaceAll(text, "http://127.0.0.1:2381", m.URL()))
@@ -120,7 +120,7 @@ func TestDrainRefusesToLowerTheRedundancyAndSurvivesInterruptions(t *testing.T) 
 	spare := c.startSpare()
 	other.Stop() // SIGTERM is a restart, even with a spare.
 	victim.drain(id).expect(1, "("+other.Name+") does not respond")
-	must(t, os.WriteFile(filepath.Join(other.DataDir, "member/REMOVED"), nil, 0o600))
+	peers.Must(t, os.WriteFile(filepath.Join(other.DataDir, "member/REMOVED"), nil, 0o600))
 	other.Start()
 	if len(other.files("member/REMOVED")) != 0 {
 		t.Error("a voter has kept the marker that ends the termination hook")
@@ -129,7 +129,7 @@ func TestDrainRefusesToLowerTheRedundancyAndSurvivesInterruptions(t *testing.T) 
 
 	interrupted := victim.drain(id)
 	spare.awaitLog("auto-join is joining the cluster", 0)
-	must(t, interrupted.Process.Kill())
+	peers.Must(t, interrupted.Process.Kill())
 	interrupted.expect(-1, "")
 	leader.Kill()
 	leader.Start()
@@ -176,7 +176,7 @@ func TestDrainOfASingleMemberNeedsRootAndIsAuditedElsewhere(t *testing.T) {
 	awaitVoters(t, second)
 	second.Stop()
 	records, err := os.ReadFile(auditLog)
-	must(t, err)
+	peers.Must(t, err)
 	if !regexp.MustCompile(`"change".*"user":"root".*"MemberRemove".*"reason":"drained"`).Match(records) {
 		t.Errorf("the audit log lacks the drain:\n%s", records)
 	}

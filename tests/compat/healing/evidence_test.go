@@ -85,7 +85,7 @@ func TestRecoverQuorumAdvisesANewerBackup(t *testing.T) {
 			t.Parallel()
 			c := newClusterAt(t, plainSite, kvorums(3), "--backup-url="+newDirectoryTarget(t).url)
 			keys := filepath.Join(t.TempDir(), "it's a key")
-			must(t, os.WriteFile(keys, []byte(strings.Repeat("7", 64)+"\n"), 0o600))
+			peers.Must(t, os.WriteFile(keys, []byte(strings.Repeat("7", 64)+"\n"), 0o600))
 			for _, m := range c.members {
 				if name == "AutoJoin" {
 					m.AddFlags("--auto-join", "--backup-bootstrap=empty")
@@ -142,7 +142,7 @@ func TestRecoverQuorumDiscardsANewerBackupOnRequest(t *testing.T) {
 	survivor, revision := c.outliveNewerMembers()
 	// The survivor may not have learned its timeline yet.
 	survivor.Stop()
-	must(t, os.RemoveAll(filepath.Join(survivor.DataDir, "member", "BACKUP")))
+	peers.Must(t, os.RemoveAll(filepath.Join(survivor.DataDir, "member", "BACKUP")))
 	survivor.Launch()
 	survivor.runRecovery("recover-quorum --yes", false, backupIsNewer, "has not recorded that timeline")
 	survivor.runRecovery("recover-quorum --yes"+discardNewer, true, "GIVES UP the acknowledged writes",
@@ -241,7 +241,7 @@ func TestRecoveriesRefuseBesideAMajorityThatWritesTheBackup(t *testing.T) {
 // listenAt accepts connections until the test ends, and closes each at once or never responds.
 func listenAt(t *testing.T, address string, closes bool) {
 	listener, err := net.Listen("tcp", address)
-	must(t, err)
+	peers.Must(t, err)
 	t.Cleanup(func() { listener.Close() })
 	go func() {
 		for {

@@ -6,21 +6,23 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"kvorum/tests/compat/peers"
 )
 
 // wipe kills the member and empties its data directory, as if its volume were replaced.
 func (m *member) wipe() {
 	m.t.Helper()
 	m.Kill()
-	must(m.t, os.RemoveAll(m.DataDir))
-	must(m.t, os.Mkdir(m.DataDir, 0o700))
+	peers.Must(m.t, os.RemoveAll(m.DataDir))
+	peers.Must(m.t, os.Mkdir(m.DataDir, 0o700))
 }
 
 // files returns the paths under the data directory that match the pattern.
 func (m *member) files(pattern string) []string {
 	m.t.Helper()
 	paths, err := filepath.Glob(filepath.Join(m.DataDir, pattern))
-	must(m.t, err)
+	peers.Must(m.t, err)
 	return paths
 }
 
@@ -46,17 +48,17 @@ func (m *member) invert(pattern, marker string) damage {
 	const usedBytes = 8 << 20 // The rest of a WAL segment is only preallocated.
 	for _, path := range m.files(pattern) {
 		file, err := os.OpenFile(path, os.O_RDWR, 0)
-		must(m.t, err)
+		peers.Must(m.t, err)
 		defer file.Close()
 		data, err := io.ReadAll(io.LimitReader(file, usedBytes))
-		must(m.t, err)
+		peers.Must(m.t, err)
 		if offset := bytes.Index(data, []byte(marker)); offset >= 0 {
 			relative, err := filepath.Rel(m.DataDir, path)
-			must(m.t, err)
+			peers.Must(m.t, err)
 			d := damage{relative, int64(offset), ^data[offset]}
 			_, err = file.WriteAt([]byte{d.value}, d.offset)
-			must(m.t, err)
-			must(m.t, file.Sync())
+			peers.Must(m.t, err)
+			peers.Must(m.t, file.Sync())
 			return d
 		}
 	}

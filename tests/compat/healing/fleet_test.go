@@ -38,10 +38,10 @@ func startFleet(t *testing.T, total int) *fleet {
 	ca, peerCA := peers.NewAuthority(t), peers.NewAuthority(t)
 	ca.Run("renew", "members/m1/server="+names)
 	peerCA.Run("renew", "members/m1/peer="+names)
-	must(t, os.Symlink(ca.Path("clients/root"), f.path("root")))
-	must(t, os.Mkdir(f.path("backup"), 0o700))
-	must(t, os.WriteFile(f.path("keys"), []byte(strings.Repeat("7", 64)+"\n"), 0o600))
-	must(t, os.WriteFile(f.path("host.conf"), []byte("multi on\n"), 0o600))
+	peers.Must(t, os.Symlink(ca.Path("clients/root"), f.path("root")))
+	peers.Must(t, os.Mkdir(f.path("backup"), 0o700))
+	peers.Must(t, os.WriteFile(f.path("keys"), []byte(strings.Repeat("7", 64)+"\n"), 0o600))
+	peers.Must(t, os.WriteFile(f.path("host.conf"), []byte("multi on\n"), 0o600))
 	site := func(i int) peers.Site {
 		s := ca.Site(0)
 		s.IP = network.Hosts[i].IP
@@ -80,7 +80,7 @@ func (f *fleet) publish(members ...*member) {
 	for _, host := range f.hostsOf(members...) {
 		table += host.IP + " " + fleetName + "\n"
 	}
-	must(f.t, os.WriteFile(f.path("hosts"), []byte(table), 0o600))
+	peers.Must(f.t, os.WriteFile(f.path("hosts"), []byte(table), 0o600))
 }
 
 // admit starts a host, and a client that writes to it.
@@ -116,7 +116,7 @@ func (f *fleet) terminate(members ...*member) {
 func (f *fleet) manual(page, text string) string {
 	f.t.Helper()
 	contents, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", page))
-	must(f.t, err)
+	peers.Must(f.t, err)
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllSubmatch(contents, -1) {
 		if script := strings.TrimSpace(string(block[1])); strings.Contains(script, text) {
 			return script

@@ -69,7 +69,7 @@ func (m *member) awaitFinding(code string) (summary string) {
 		var status struct {
 			Findings []struct{ Code, Summary string }
 		}
-		must(m.t, json.Unmarshal(m.kvorumctl("status", "-w", "json"), &status))
+		peers.Must(m.t, json.Unmarshal(m.kvorumctl("status", "-w", "json"), &status))
 		for _, finding := range status.Findings {
 			if finding.Code == code {
 				summary = finding.Summary

@@ -31,12 +31,12 @@ func (m *member) startRecovery(args string, terminal *os.File) *recoveryRun {
 	all := append([]string{"--timeout=1m", "--data-dir", m.DataDir}, strings.Fields(args)...)
 	cmd := exec.CommandContext(m.t.Context(), peers.Kvorumutl(m.t), all...)
 	pipe, err := cmd.StdoutPipe()
-	must(m.t, err)
+	peers.Must(m.t, err)
 	cmd.Stderr = cmd.Stdout
 	if terminal != nil {
 		cmd.Stdin, cmd.Stderr = terminal, terminal
 	}
-	must(m.t, cmd.Start())
+	peers.Must(m.t, cmd.Start())
 	return &recoveryRun{Cmd: cmd, lines: bufio.NewScanner(pipe), t: m.t}
 }
 
@@ -52,7 +52,7 @@ func (r *recoveryRun) await(text string) *recoveryRun {
 }
 
 func (r *recoveryRun) signal(signal syscall.Signal) *recoveryRun {
-	must(r.t, r.Process.Signal(signal))
+	peers.Must(r.t, r.Process.Signal(signal))
 	return r
 }
 
@@ -72,12 +72,12 @@ func (r *recoveryRun) expect(code int, text string) string {
 // unattendedTerminal returns a pseudoterminal on which nobody types.
 func unattendedTerminal(t *testing.T) *os.File {
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	must(t, err)
-	must(t, unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
+	peers.Must(t, err)
+	peers.Must(t, unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
 	number, err := unix.IoctlGetInt(int(master.Fd()), unix.TIOCGPTN)
-	must(t, err)
+	peers.Must(t, err)
 	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	must(t, err)
+	peers.Must(t, err)
 	t.Cleanup(func() { terminal.Close(); master.Close() })
 	return terminal
 }
@@ -102,7 +102,7 @@ func TestRecoverFromBackupIsCancelledUntilThePointOfNoReturn(t *testing.T) {
 	m.startRecovery("recover-from-backup", terminal).await(atQuestion).signal(syscall.SIGINT).expect(130, "")
 	lingering := m.startRecovery("recover-from-backup", terminal).await(atQuestion)
 	refusal := m.startRecovery(wrong, nil).expect(1, fmt.Sprintf("`kill -9 %d`", lingering.Process.Pid))
-	must(t, exec.Command("sh", "-c", regexp.MustCompile("kill[^`]*").FindString(refusal)).Run())
+	peers.Must(t, exec.Command("sh", "-c", regexp.MustCompile("kill[^`]*").FindString(refusal)).Run())
 	lingering.expect(-1, "")
 
 	output := m.startRecovery(wrong, nil).expect(0, "The point of no return has passed")
@@ -138,7 +138,7 @@ func TestRecoverQuorumIsCancelledDuringItsSecondComparison(t *testing.T) {
 	// A tool that vanishes just after its answer, as one of kvorum 0.4 does on Ctrl-C.
 	dialogue := survivor.awaitRecoveryQuestion()
 	dialogue.send("Y")
-	must(t, dialogue.Close())
+	peers.Must(t, dialogue.Close())
 	survivor.awaitLog("refused a recovery", 1)
 
 	// The last comparison follows the restart, and can still refuse.

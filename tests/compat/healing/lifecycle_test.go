@@ -110,7 +110,7 @@ func (l *lifecycle) loseEverything() {
 		l.t.Fatal("the command does not name the restored revision")
 	}
 	restored, err := strconv.ParseInt(match[1], 10, 64)
-	must(l.t, err)
+	peers.Must(l.t, err)
 	if now := host.header(); restored < backedUp || now.ClusterId == before.ClusterId {
 		l.t.Fatalf("%v starts from revision %d; want a new ID and revision %d", now, restored, backedUp)
 	}
@@ -153,7 +153,7 @@ func (l *lifecycle) recoverOn(m *member, command string) (output string) {
 	}
 	err := <-done
 	l.t.Logf("$ %s\n%s", command, output)
-	must(l.t, err)
+	peers.Must(l.t, err)
 	last := slices.Max(l.changes)
 	revision := m.header().Revision
 	_, err = once(m.Range, &pb.RangeRequest{Key: []byte("key"), Revision: last, Serializable: true})
@@ -282,7 +282,7 @@ func (l *lifecycle) checkBackup(timelines int) {
 	l.run(host, "timeline="+l.timeline()+"\n"+restore)
 	var restored struct{ Hash uint32 }
 	l.decode(l.run(host, fmt.Sprint("kvorumutl hashkv backup.db -w json --rev ", revision)), &restored)
-	must(l.t, os.Remove(l.path("backup.db")))
+	peers.Must(l.t, os.Remove(l.path("backup.db")))
 	for _, m := range l.live {
 		if own := retry(l.t, m.HashKV, &pb.HashKVRequest{Revision: revision}); own.Hash != restored.Hash {
 			l.t.Fatalf("the backup has the hash %d, and %s has %v", restored.Hash, m.Name, own)

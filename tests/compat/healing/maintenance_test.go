@@ -145,8 +145,8 @@ func TestAlarmPersistsWhileAMemberCannotReportItsSize(t *testing.T) {
 			first.AddFlags("--auto-maintenance")
 			c.start()
 			response, err := http.Get(other.PeerURL + "/members/space")
-			must(t, err)
-			must(t, response.Body.Close())
+			peers.Must(t, err)
+			peers.Must(t, response.Body.Close())
 			if program == peers.FormerKvorumProgram && response.StatusCode == http.StatusOK {
 				t.Skip("this release reports its size")
 			}

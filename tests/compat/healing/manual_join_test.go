@@ -78,7 +78,7 @@ func TestLearnerThatCannotBeDialedIsNotPromoted(t *testing.T) {
 	learner.WaitReady()
 	leader.awaitFinding("link-down")
 	var status struct{ Findings []struct{ Remedy string } }
-	must(t, json.Unmarshal(leader.kvorumctl("status", "-w", "json"), &status))
+	peers.Must(t, json.Unmarshal(leader.kvorumctl("status", "-w", "json"), &status))
 	if remedies := fmt.Sprint(status.Findings); strings.Contains(remedies, "member promote") {
 		t.Errorf("the status advises the promotion: %s", remedies)
 	}

@@ -150,7 +150,7 @@ func TestProxyThatForwardsOnlyThePathsOfEtcdIsReported(t *testing.T) {
 	var founders []string
 	for _, m := range c.members {
 		target, err := url.Parse(m.PeerURL)
-		must(t, err)
+		peers.Must(t, err)
 		forward := httputil.NewSingleHostReverseProxy(target)
 		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasPrefix(r.URL.Path, "/kvorum/") && !repaired.Load() {
@@ -160,7 +160,7 @@ func TestProxyThatForwardsOnlyThePathsOfEtcdIsReported(t *testing.T) {
 			forward.ServeHTTP(w, r)
 		}))
 		// proxy.Close would wait for the end of the Raft streams.
-		t.Cleanup(func() { must(t, proxy.Config.Close()) })
+		t.Cleanup(func() { peers.Must(t, proxy.Config.Close()) })
 		m.PeerURL = proxy.URL
 		founders = append(founders, m.Name+"="+m.PeerURL)
 	}

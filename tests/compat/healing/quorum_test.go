@@ -43,18 +43,18 @@ type recoveryDialogue struct {
 func (m *member) awaitRecoveryQuestion() recoveryDialogue {
 	m.t.Helper()
 	dir, err := os.Open(filepath.Join(m.DataDir, "member"))
-	must(m.t, err)
+	peers.Must(m.t, err)
 	defer dir.Close()
 	address := &net.UnixAddr{Name: fmt.Sprintf("/proc/self/fd/%d/request.tmp", dir.Fd())}
 	listener, err := net.ListenUnix("unixpacket", address)
-	must(m.t, err)
+	peers.Must(m.t, err)
 	defer listener.Close()
 	deadline := time.Now().Add(3 * time.Minute)
-	must(m.t, listener.SetDeadline(deadline))
+	peers.Must(m.t, listener.SetDeadline(deadline))
 	conn, err := listener.Accept()
-	must(m.t, err)
+	peers.Must(m.t, err)
 	m.t.Cleanup(func() { conn.Close() })
-	must(m.t, conn.SetDeadline(deadline))
+	peers.Must(m.t, conn.SetDeadline(deadline))
 	d := recoveryDialogue{conn, m.t}
 	d.send("Crecover-quorum")
 	if packet := d.await("QE"); packet[0] != 'Q' {
@@ -65,14 +65,14 @@ func (m *member) awaitRecoveryQuestion() recoveryDialogue {
 
 func (d recoveryDialogue) send(packet string) {
 	_, err := d.Write([]byte(packet))
-	must(d.t, err)
+	peers.Must(d.t, err)
 }
 
 // await returns the next packet of one of these kinds.
 func (d recoveryDialogue) await(kinds string) string {
 	for packet := make([]byte, 4096); ; {
 		size, err := d.Read(packet)
-		must(d.t, err)
+		peers.Must(d.t, err)
 		if strings.IndexByte(kinds, packet[0]) >= 0 {
 			return string(packet[:size])
 		}
@@ -128,7 +128,7 @@ func TestRecoverQuorumWithABump(t *testing.T) {
 
 	survivor.expectUndisturbedBy(lost...)
 	for _, m := range lost {
-		must(t, os.RemoveAll(m.DataDir))
+		peers.Must(t, os.RemoveAll(m.DataDir))
 		m.Launch()
 	}
 	awaitVoters(t, c.members...)
@@ -234,7 +234,7 @@ func TestRecoverQuorumBesideEtcd(t *testing.T) {
 	etcd.Kill()
 	survivor.recoverQuorum("--yes --bump-revision=1000 --mark-compacted", 0)
 
-	must(t, os.RemoveAll(etcd.DataDir))
+	peers.Must(t, os.RemoveAll(etcd.DataDir))
 	retry(t, survivor.MemberAdd, &pb.MemberAddRequest{PeerURLs: []string{etcd.PeerURL}})
 	etcd.AddFlags(initialCluster(survivor, etcd), "--initial-cluster-state=existing")
 	etcd.Launch()

@@ -130,7 +130,7 @@ func TestRemovalUnderLoadMovesTheClients(t *testing.T) {
 			}
 			awaitWrites()
 			_, err := removed.MemberRemove(peers.WithTimeout(t), &pb.MemberRemoveRequest{ID: id})
-			must(t, err)
+			peers.Must(t, err)
 			before := written.Load()
 			removed.WaitExit()
 			t.Logf("%d writes succeeded until the exit", written.Load()-before)

@@ -85,7 +85,7 @@ func TestReplacementNeedsASuccessorAndShowsEachStep(t *testing.T) {
 	leader.awaitLog(replacedMessage, 0)
 	leader.Stop()
 	audit, err := os.ReadFile(filepath.Join(logs, leader.Name))
-	must(t, err)
+	peers.Must(t, err)
 	var steps []string
 	for line := range strings.Lines(string(audit)) {
 		for _, method := range []string{"MemberAdd", "MemberPromote", "MemberRemove"} {
@@ -169,8 +169,8 @@ func TestNewcomerTriesEveryAddressOfANameAndFoundsNothing(t *testing.T) {
 		fmt.Fprintf(&table, "%s group.test\n", address)
 	}
 	etc := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(etc, "hosts"), []byte(table.String()), 0o600))
-	must(t, os.WriteFile(filepath.Join(etc, "host.conf"), []byte("multi on\n"), 0o600))
+	peers.Must(t, os.WriteFile(filepath.Join(etc, "hosts"), []byte(table.String()), 0o600))
+	peers.Must(t, os.WriteFile(filepath.Join(etc, "host.conf"), []byte("multi on\n"), 0o600))
 	for _, m := range []*member{first, second} {
 		m.Wrap("unshare", "--mount", "sh", "-c",
 			`for f in hosts host.conf; do mount --bind "$0/$f" "/etc/$f" || exit; done; exec "$@"`, etc)

@@ -152,7 +152,7 @@ func TestNearlyFullLearnerIsNotPromoted(t *testing.T) {
 	leader, _ := c.leader()
 	learner := c.newMember()
 	// Beside its WAL, the learner has enough space to accept writes.
-	must(t, os.MkdirAll(learner.DataDir, 0o700))
+	peers.Must(t, os.MkdirAll(learner.DataDir, 0o700))
 	learner.Wrap("unshare", "--mount", "sh", "-c", `mount -t tmpfs -o size=170m,mode=700 tmpfs "$0" && exec "$@"`, learner.DataDir)
 	learner.Launch()
 	peers.Eventually(t, func() string {
@@ -165,7 +165,7 @@ func TestNearlyFullLearnerIsNotPromoted(t *testing.T) {
 		return ""
 	})
 	consistently(t, silence/2, leader.membershipChange())
-	must(t, exec.Command("nsenter", "--mount", "--target", fmt.Sprint(learner.Pid()),
+	peers.Must(t, exec.Command("nsenter", "--mount", "--target", fmt.Sprint(learner.Pid()),
 		"mount", "-o", "remount,size=400m", learner.DataDir).Run())
 	awaitVoters(t, c.members...)
 }

@@ -21,10 +21,10 @@ func TestOnlyASpareThatCouldTakeOverIsCountedAndReportsReadiness(t *testing.T) {
 	leader, _ := c.leader()
 	address := fmt.Sprintf("@kvorum-spare-%d", os.Getpid())
 	systemd, err := net.ListenPacket("unixgram", address)
-	must(t, err)
+	peers.Must(t, err)
 	defer systemd.Close()
 	notification := func(timeout time.Duration) string {
-		must(t, systemd.SetReadDeadline(time.Now().Add(timeout)))
+		peers.Must(t, systemd.SetReadDeadline(time.Now().Add(timeout)))
 		buffer := make([]byte, 100)
 		n, _, _ := systemd.ReadFrom(buffer)
 		return string(buffer[:max(n, 0)])
@@ -71,12 +71,12 @@ func TestASpareChecksWhatItsStartWillNeed(t *testing.T) {
 	path := func(name string) string { return filepath.Join(dir, name) }
 	for name, source := range map[string]string{"cert": "server.pem", "key": "server-key.pem"} {
 		text, err := os.ReadFile(mainCA(t).Path("members/m1/" + source))
-		must(t, err)
-		must(t, os.WriteFile(path(name), text, 0o600))
+		peers.Must(t, err)
+		peers.Must(t, os.WriteFile(path(name), text, 0o600))
 	}
-	must(t, os.WriteFile(path("jwt"), []byte("a secret"), 0o600))
+	peers.Must(t, os.WriteFile(path("jwt"), []byte("a secret"), 0o600))
 	// The link stands for a volume that is not mounted. Its permissions reveal no problem.
-	must(t, os.Symlink(path("volume"), path("log")))
+	peers.Must(t, os.Symlink(path("volume"), path("log")))
 	spare := c.newMember("--audit-log="+path("log/kvorum/audit.log"),
 		"--auth-token=jwt,sign-method=HS256,priv-key="+path("jwt"),
 		"--listen-metrics-urls=https://"+c.newMember().Addr, "--cert-file="+path("cert"), "--key-file="+path("key"))
@@ -96,19 +96,19 @@ func TestASpareChecksWhatItsStartWillNeed(t *testing.T) {
 		}
 	}
 	expectRejected("--audit-log")
-	must(t, os.Mkdir(path("volume"), 0o700))
+	peers.Must(t, os.Mkdir(path("volume"), 0o700))
 	leader.awaitFinding("newcomer-waiting")
 	if left, err := os.ReadDir(path("volume")); err != nil || len(left) > 0 {
 		t.Fatalf("the check has left %v: %v", left, err)
 	}
 	snap := filepath.Join(spare.DataDir, "member/snap")
-	must(t, os.Symlink(path("missing"), snap))
+	peers.Must(t, os.Symlink(path("missing"), snap))
 	expectRejected("--data-dir")
-	must(t, os.Remove(snap))
-	must(t, os.Rename(path("key"), path("moved")))
+	peers.Must(t, os.Remove(snap))
+	peers.Must(t, os.Rename(path("key"), path("moved")))
 	expectRejected("--key-file")
-	must(t, os.Rename(path("moved"), path("key")))
-	must(t, os.Rename(path("jwt"), path("moved")))
+	peers.Must(t, os.Rename(path("moved"), path("key")))
+	peers.Must(t, os.Rename(path("jwt"), path("moved")))
 	expectRejected("--auth-token")
 
 	// A place becomes free, which the newcomer takes only after the repair.
@@ -121,6 +121,6 @@ func TestASpareChecksWhatItsStartWillNeed(t *testing.T) {
 		}
 		return ""
 	})
-	must(t, os.Rename(path("moved"), path("jwt")))
+	peers.Must(t, os.Rename(path("moved"), path("jwt")))
 	awaitVoters(t, leader, followers[1], spare)
 }

@@ -45,7 +45,7 @@ var importEtcdImages = sync.OnceValue(func() error {
 // installEtcd installs the old release with Helm 3's way of applying objects, and connects to it.
 func (a *adoption) installEtcd(version, values string, client clientv3.Config) {
 	a.t.Helper()
-	check(a.t, importEtcdImages())
+	peers.Must(a.t, importEtcdImages())
 	values = fmt.Sprintf("{version: %q, replicaCount: %d, %s}", version, a.count, values)
 	if a.oldChart == parentChart {
 		values = "etcd: " + values
@@ -89,7 +89,7 @@ func (a *adoption) tryStep(heading string, index int, edits ...string) error {
 func (a *adoption) follow(heading string, indexes ...int) {
 	a.t.Helper()
 	for _, index := range indexes {
-		check(a.t, a.tryStep(heading, index))
+		peers.Must(a.t, a.tryStep(heading, index))
 	}
 }
 
@@ -115,10 +115,10 @@ func (a *adoption) editValues(values string) {
 	}
 	path := filepath.Join(a.dir, "kvorum.yaml")
 	content, err := os.ReadFile(path)
-	check(a.t, err)
+	peers.Must(a.t, err)
 	all := parse(a.t, string(content))
 	merge(all, parse(a.t, values))
-	check(a.t, os.WriteFile(path, []byte(all.text()), 0o600))
+	peers.Must(a.t, os.WriteFile(path, []byte(all.text()), 0o600))
 }
 
 func (a *adoption) memberList() *clientv3.MemberListResponse {
@@ -259,7 +259,7 @@ func TestOnNodeAdoptionThatFailsCanBeUndone(t *testing.T) {
 	a.installEtcd("3.5", apisixEtcd, clientv3.Config{})
 	a.replacePods("failed adoption and way back", "etcd", func() {
 		a.prepare(apisixValues + `extraEnvVars: [{name: ETCD_SNAPSHOT_COUNT, value: invalid}]`)
-		check(t, a.tryStep("Replace the pods", 0, " --wait ", " ", "kubectl rollout status", ":"))
+		peers.Must(t, a.tryStep("Replace the pods", 0, " --wait ", " ", "kubectl rollout status", ":"))
 		a.waitUntil(func() string {
 			status := a.get("pod/old-etcd-2", "--ignore-not-found").at("status", "containerStatuses", "0")
 			if status.at("name").text() != "kvorum" || status.at("restartCount").text() == "0" {
@@ -300,7 +300,7 @@ func TestOnNodeAdoptsTLSWithEtcd36(t *testing.T) {
 	a.installEtcd("3.6", `password: secret, tokenTTL: 2h, clientTLS: clients, peerTLS: auto, serviceType: NodePort`,
 		clientv3.Config{TLS: certificate, Username: "root", Password: "secret"})
 	login, err := a.client.Authenticate(peers.WithTimeout(t), "root", "secret")
-	check(t, err)
+	peers.Must(t, err)
 	a.adopt(`
 service: {type: NodePort}
 auth:
@@ -308,7 +308,7 @@ auth:
   client: {secureTransport: true, enableAuthentication: true, existingSecret: clients}
   peer: {secureTransport: true, useAutoTLS: true}`)
 	_, err = a.dial(clientv3.Config{TLS: certificate, Token: login.Token}).Get(peers.WithTimeout(t), "key")
-	check(t, err)
+	peers.Must(t, err)
 	expectText(t, a.must("", "helm", "get", "notes", "kvorum"), "Anyone who can reach port 2380 can join")
 
 	a.addVolumes(1)
@@ -344,7 +344,7 @@ auth:
 	a.addVolumes(1)
 	a.must(emptyClaim("backup"), "kubectl", "create", "--filename=-")
 	a.step("upgrade with a backup", &a.keys, func() {
-		check(t, a.upgrade("--set=backup.url=file:///backup,backup.existingClaim=backup"))
+		peers.Must(t, a.upgrade("--set=backup.url=file:///backup,backup.existingClaim=backup"))
 		a.waitForSize(1)
 	})
 	a.waitUntil(func() string {

@@ -90,7 +90,7 @@ func TestAdoptionChecksTheRunningCluster(t *testing.T) {
 		return err
 	}
 	script, err := os.ReadFile(filepath.Join(chart, "files", "check-etcd.sh"))
-	check(t, err)
+	peers.Must(t, err)
 	checkEtcd := func(variables ...string) error { return inPod(string(script), variables...) }
 
 	peers.Eventually(t, func() string { return problem(checkEtcd()) })
@@ -98,11 +98,11 @@ func TestAdoptionChecksTheRunningCluster(t *testing.T) {
 	expectError(t, checkEtcd("PEER_URL=http://old-ORDINAL.test:2380"), "not a voting member in one of the pods")
 	expectError(t, checkEtcd("NAME=other"), "not a voting member in one of the pods")
 	expectError(t, checkEtcd("ROOT_PASSWORD=secret"), "Authentication is disabled")
-	check(t, inPod("etcdctl user add root:secret; etcdctl auth enable"))
+	peers.Must(t, inPod("etcdctl user add root:secret; etcdctl auth enable"))
 	// The member responds later than etcdctl's default timeout allows.
-	check(t, etcd.Process.Signal(syscall.SIGSTOP))
+	peers.Must(t, etcd.Process.Signal(syscall.SIGSTOP))
 	time.AfterFunc(6*time.Second, func() { _ = etcd.Process.Signal(syscall.SIGCONT) })
-	check(t, checkEtcd("ROOT_PASSWORD=secret"))
+	peers.Must(t, checkEtcd("ROOT_PASSWORD=secret"))
 	expectError(t, checkEtcd("ROOT_PASSWORD=wrong"), "rejects the credentials")
 	expectError(t, checkEtcd(), "auth.rbac")
 }
@@ -131,7 +131,7 @@ func installOld(t *testing.T, n namespace, values string) oldRelease {
 	cmd := exec.Command("bash", "-c", "release=old name=old-etcd replicas=1\n"+writeValues)
 	cmd.Dir = dir
 	_, err := output(cmd)
-	check(t, err)
+	peers.Must(t, err)
 	return oldRelease{n, filepath.Join(dir, "kvorum.yaml")}
 }
 
@@ -182,7 +182,7 @@ auth: {rbac: {existingSecret: typo}, token: {ttl: 1h, privateKey: {existingSecre
 		"has no key jwt-token.pem")
 
 	manifest, err := r.dryRun(copied)
-	check(t, err)
+	peers.Must(t, err)
 	expectText(t, manifest, "old-etcd-pre-adoption")
 	expectText(t, manifest, "Anyone who can reach port 2380 can join")
 
@@ -195,7 +195,7 @@ auth: {rbac: {existingSecret: typo}, token: {ttl: 1h, privateKey: {existingSecre
 	n.kubectl("annotate", "--overwrite", "service", "old-etcd", "old-etcd-headless", "meta.helm.sh/release-name=kvorum")
 	expectError(t, install(""), `StatefulSet "old-etcd"`)
 	n.kubectl("delete", "statefulset/old-etcd")
-	check(t, install(""))
+	peers.Must(t, install(""))
 	expectError(t, install(`bitnamiRelease: ""`), "the labels of the pods cannot change")
 	n.must("", "helm", "uninstall", "kvorum", noHooks)
 	n.kubectl("get", "service", "old-etcd", "old-etcd-headless")
@@ -224,7 +224,7 @@ func testDetachingASubchartDeletesNothing(t *testing.T, n namespace) {
 		cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + t.TempDir(), "KUBECONFIG=" + n.kubeconfig,
 			"KUBECTL=" + peers.KubernetesTool(t, "kubectl"), "HELM=" + peers.KubernetesTool(t, "helm")}
 		_, err := output(cmd)
-		check(t, err)
+		peers.Must(t, err)
 	}
 	expectEqual(t, "the parent's endpoint", n.get("configmap/old").at("data", "etcd").text(), "http://old-etcd:2379")
 	expectEqual(t, "objects", objects(), before)
@@ -245,5 +245,5 @@ func testAdoptionChecksTheCertificates(t *testing.T, n namespace) {
 	r.expectProblems("auth: {"+client+", peer: {secureTransport: true}}", "The pods use the Secret peers")
 	r.expectProblems("auth: {"+client+", peer: {secureTransport: true, existingSecret: peers}}", "have the same CA")
 	_, err := r.dryRun("auth: {" + client + ", peer: {secureTransport: true, existingSecret: peers, allowedCN: [a]}}")
-	check(t, err)
+	peers.Must(t, err)
 }

@@ -21,11 +21,11 @@ type process struct {
 func start(t testing.TB, cmd *exec.Cmd) *process {
 	t.Helper()
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	check(t, err)
+	peers.Must(t, err)
 	defer log.Close()
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(t, cmd.Start())
+	peers.Must(t, cmd.Start())
 	p := &process{cmd, log.Name(), make(chan struct{})}
 	go func() {
 		cmd.Wait()
@@ -87,7 +87,7 @@ func TestWithAPIServer(t *testing.T) {
 	for name, values := range variants {
 		subtest(name, func(t *testing.T, n namespace) {
 			manifest, err := template(t, values, "--namespace", n.name)
-			check(t, err)
+			peers.Must(t, err)
 			n.validate(manifest)
 		})
 	}
@@ -115,16 +115,16 @@ func (n namespace) secrets() map[string]string {
 
 func testSecretsSurvive(t *testing.T, n namespace) {
 	const auth = "--set=auth.rbac.create=true"
-	check(t, n.upgrade(noHooks, auth))
+	peers.Must(t, n.upgrade(noHooks, auth))
 	want := n.secrets()
 	expectEqual(t, "number of Secrets", len(want), 6)
 
-	check(t, n.upgrade(noHooks, replicas(5)))
+	peers.Must(t, n.upgrade(noHooks, replicas(5)))
 	n.must("", "helm", "rollback", "kvorum", noHooks)
 	n.must("", "helm", "uninstall", "kvorum", noHooks)
-	check(t, n.upgrade(noHooks, auth))
+	peers.Must(t, n.upgrade(noHooks, auth))
 	manifest, err := template(t, "", auth, noHooks, "--namespace", n.name)
-	check(t, err)
+	peers.Must(t, err)
 	_, err = n.try(manifest, "kubectl", "apply", "--filename=-")
 	expectError(t, err, "immutable")
 	for name := range want {
@@ -136,7 +136,7 @@ func testSecretsSurvive(t *testing.T, n namespace) {
 	expectEqual(t, "Secrets", n.secrets(), want)
 
 	n.kubectl("delete", "secret", "kvorum-server-tls")
-	check(t, n.upgrade(noHooks, newName))
+	peers.Must(t, n.upgrade(noHooks, newName))
 	got := n.secrets()
 	for name := range want {
 		expectEqual(t, name+" was reissued", got[name] != want[name], name == "kvorum-server-tls")
@@ -154,13 +154,13 @@ kubectl() { [ "$1" = rollout ] || "$KUBECTL" "$@" --namespace "$NAMESPACE"; }
 	cmd.Env = []string{"KUBECONFIG=" + n.kubeconfig, "HOME=" + n.t.TempDir(), "NAMESPACE=" + n.name,
 		"HELM=" + peers.KubernetesTool(n.t, "helm"), "KUBECTL=" + peers.KubernetesTool(n.t, "kubectl")}
 	_, err := output(cmd)
-	check(n.t, err)
+	peers.Must(n.t, err)
 }
 
 func testRollbackAcrossAReissue(t *testing.T, n namespace) {
 	blocks := peers.CodeBlocks(t, "helm.md", "Reissue a certificate")
 	reissue, rollBack := blocks[0], blocks[1]
-	check(t, n.upgrade(noHooks, "--set=auth.peer.secureTransport=false,auth.rbac.create=true"))
+	peers.Must(t, n.upgrade(noHooks, "--set=auth.peer.secureTransport=false,auth.rbac.create=true"))
 	first := n.secrets()
 
 	n.runBlock(reissue)
@@ -177,13 +177,13 @@ func testRollbackAcrossAReissue(t *testing.T, n namespace) {
 	expectEqual(t, "immutable", n.get("secret/kvorum-server-tls").at("immutable").Value, true)
 
 	notes, err := n.upgradeTo(chart, noHooks)
-	check(t, err)
+	peers.Must(t, err)
 	expectEqual(t, "an upgrade reports a reissue", strings.Contains(notes, "delete secret"), false)
 	expectEqual(t, "Secrets after the next upgrade", n.secrets(), first)
 }
 
 func testAddressesCannotChange(t *testing.T, n namespace) {
-	check(t, n.upgrade(noHooks, plaintext))
+	peers.Must(t, n.upgrade(noHooks, plaintext))
 	expectError(t, n.upgrade(noHooks, "--set=clusterDomain=other.test"), "peer URLs cannot change")
 	expectError(t, n.upgrade(noHooks, "--set=fullnameOverride=other"), "an empty cluster")
 }
@@ -195,9 +195,9 @@ func testReinstallationBootstrapsOnlyWithoutVolumes(t *testing.T, n namespace) {
 	}
 	reinstall := func() {
 		n.must("", "helm", "uninstall", "kvorum", noHooks)
-		check(t, n.upgrade(noHooks, plaintext, replicas(1)))
+		peers.Must(t, n.upgrade(noHooks, plaintext, replicas(1)))
 	}
-	check(t, n.upgrade(noHooks, plaintext))
+	peers.Must(t, n.upgrade(noHooks, plaintext))
 	hooks := parseObjects(t, n.must("", "helm", "get", "hooks", "kvorum"))
 	n.must(hooks["ConfigMap/kvorum-bootstrapped"].text(), "kubectl", "create", "--filename=-")
 	n.must(`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data-kvorum-2},
@@ -207,7 +207,7 @@ func testReinstallationBootstrapsOnlyWithoutVolumes(t *testing.T, n namespace) {
 	expectEqual(t, "may bootstrap beside a volume", mayBootstrap(), false)
 
 	n.kubectl("delete", "pvc/data-kvorum-2")
-	check(t, n.upgrade(noHooks))
+	peers.Must(t, n.upgrade(noHooks))
 	expectEqual(t, "may bootstrap after an upgrade", mayBootstrap(), false)
 	reinstall()
 	expectEqual(t, "may bootstrap without volumes", mayBootstrap(), true)

@@ -78,7 +78,7 @@ func TestBadBackupValuesAreRejected(t *testing.T) {
 func testValuesOfTheDisasterRecovery(t *testing.T, n namespace) {
 	const timeline = "20260131T080000Z-9f3c02ab"
 	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "restore.md"))
-	check(t, err)
+	peers.Must(t, err)
 	sets := regexp.MustCompile(`(?m)^  --set "?([^"\s]+)`).FindAllStringSubmatch(
 		strings.ReplaceAll(string(page), "$timeline", timeline), -1)
 	if len(sets) != 2 {
@@ -86,13 +86,13 @@ func testValuesOfTheDisasterRecovery(t *testing.T, n namespace) {
 	}
 	setting := func(name string) string { return n.get("configmap/kvorum-members").at("data", name).text() }
 
-	check(t, n.upgrade(noHooks, plaintext, "--set=backup.url=s3://b/p,backup.restore.revision=7", "--set="+sets[0][1]))
+	peers.Must(t, n.upgrade(noHooks, plaintext, "--set=backup.url=s3://b/p,backup.restore.revision=7", "--set="+sets[0][1]))
 	expectEqual(t, "timeline", setting("restoreTimeline"), timeline)
-	check(t, n.upgrade(noHooks, "--set="+sets[1][1]))
+	peers.Must(t, n.upgrade(noHooks, "--set="+sets[1][1]))
 	expectEqual(t, "mode", setting("backupBootstrap"), "refuse")
 	expectEqual(t, "generation", n.get("statefulset/kvorum").at("metadata", "generation").text(), "1")
 	expectEqual(t, "clusterExists", setting("clusterExists"), "true")
-	check(t, n.upgrade(noHooks, restore, "--set=clusterExists=false"))
+	peers.Must(t, n.upgrade(noHooks, restore, "--set=clusterExists=false"))
 	expectEqual(t, "timeline of the next restore", setting("restoreTimeline"), "")
 	expectEqual(t, "revision of the next restore", setting("restoreRevision"), "0")
 }
@@ -106,7 +106,7 @@ func TestARestoredClusterKeepsItsAuthentication(t *testing.T) {
 			r := installLocally(t, count, withPassword, "--set=backup.existingClaim=claim,backup.url=file://"+t.TempDir())
 			r.start(pods...)
 			r.enableAuthentication(0)
-			check(t, r.postUpgrade(r.render(count)))
+			peers.Must(t, r.postUpgrade(r.render(count)))
 			r.etcdctl(0, "put", "key", "value")
 			peers.Eventually(t, func() string {
 				out, err := output(r.command(r.member(), 0, "sh", "-c",
@@ -121,7 +121,7 @@ func TestARestoredClusterKeepsItsAuthentication(t *testing.T) {
 				r.pods[ordinal].kill()
 			}
 			for _, ordinal := range pods {
-				check(t, os.RemoveAll(r.volume(ordinal)))
+				peers.Must(t, os.RemoveAll(r.volume(ordinal)))
 			}
 			r.live = r.render(count, restore)
 			r.start(pods...)
@@ -129,7 +129,7 @@ func TestARestoredClusterKeepsItsAuthentication(t *testing.T) {
 				r.enableAuthentication(ordinal)
 				expectEqual(t, "value", r.etcdctl(ordinal, "get", "key", "--print-value-only"), "value")
 			}
-			check(t, r.postUpgrade(r.live))
+			peers.Must(t, r.postUpgrade(r.live))
 			expectError(t, r.postUpgrade(r.render(count, "--set-literal=auth.rbac.rootPassword=other")),
 				"the password of its backup")
 		})

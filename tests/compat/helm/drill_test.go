@@ -146,12 +146,12 @@ func TestServiceAccounts(t *testing.T) {
 func TestDrillCommandVerifiesTheBackup(t *testing.T) {
 	t.Parallel()
 	r := installLocally(t, 1, "--set=backup.existingClaim=claim,backup.url=file://"+t.TempDir())
-	check(t, os.Symlink(peers.Kvorumutl(t), filepath.Join(r.dir, "kvorumutl")))
+	peers.Must(t, os.Symlink(peers.Kvorumutl(t), filepath.Join(r.dir, "kvorumutl")))
 	r.start(0)
 	r.etcdctl(0, "put", "key", "value")
 
 	const scratch = 1 // The volume of a pod that does not exist.
-	check(t, os.Mkdir(r.volume(scratch), 0o700))
+	peers.Must(t, os.Mkdir(r.volume(scratch), 0o700))
 	container := r.live["CronJob/kvorum-drill"].container()
 	command := commandOf(container, environment(t, container, "", r.live))
 	for i := range command {

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"kvorum/tests/compat/peers"
 )
 
 // releasedChart is the output of `helm package` at that commit.
@@ -41,14 +43,14 @@ func TestRevisionModeRejectsADuration(t *testing.T) {
 func TestGlobalValuesOfAParentChart(t *testing.T) {
 	t.Parallel()
 	parent := t.TempDir()
-	check(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"), []byte(`{apiVersion: v2, name: parent, version: 1.0.0,
+	peers.Must(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"), []byte(`{apiVersion: v2, name: parent, version: 1.0.0,
   dependencies: [{name: kvorum, version: "*", condition: kvorum.enabled}]}`), 0o600))
 	_, err := run(t, os.DevNull, "", "helm", "package", chart, "--destination", filepath.Join(parent, "charts"))
-	check(t, err)
+	peers.Must(t, err)
 	renderParent := func(global, values string) objects {
 		manifest, err := run(t, os.DevNull, "{global: "+global+", kvorum: "+values+"}", "helm", "template", "kvorum",
 			parent, "--values=-", "--set=kvorum.enabled=true,kvorum.certManager.enabled=true,kvorum.backup.url=s3://b/p")
-		check(t, err)
+		peers.Must(t, err)
 		return parseObjects(t, manifest)
 	}
 
@@ -157,13 +159,13 @@ func testSecretsOfBitnamisChart(t *testing.T, n namespace) {
 	err := n.upgrade(noHooks, secrets)
 	expectError(t, err, "auth.rbac.existingSecretPasswordKey: The Secret old has no key password")
 	expectError(t, err, "auth.client.certKeyFilename: The Secret old has no key tls.key")
-	check(t, n.upgrade(noHooks, secrets,
+	peers.Must(t, n.upgrade(noHooks, secrets,
 		"--set=auth.rbac.existingSecretPasswordKey=,auth.client.certFilename=cert.pem,auth.client.certKeyFilename=key.pem"))
 }
 
 func testInstallationKeepsTheGlobalStorageClass(t *testing.T, n namespace) {
 	for _, class := range []string{"fast", "other"} {
-		check(t, n.upgrade(noHooks, plaintext, "--set=global.storageClass="+class))
+		peers.Must(t, n.upgrade(noHooks, plaintext, "--set=global.storageClass="+class))
 		expectEqual(t, "class", storageClass(n.get("statefulset/kvorum")), "fast")
 	}
 }
@@ -171,7 +173,7 @@ func testInstallationKeepsTheGlobalStorageClass(t *testing.T, n namespace) {
 // With --reuse-values, the new chart receives the defaults of the released chart instead of its own.
 func testUpgradeFromTheReleasedChart(t *testing.T, n namespace) {
 	values := filepath.Join(t.TempDir(), "values.yaml")
-	check(t, os.WriteFile(values, []byte(`
+	peers.Must(t, os.WriteFile(values, []byte(`
 enabled: true
 global: {storageClass: fast, imageRegistry: mirror.test, team: x}
 auth: {client: {secureTransport: false}, peer: {secureTransport: false}}
@@ -181,10 +183,10 @@ podAnnotations: {a: "{{ .Release.Name }}"}
 extraVolumeMounts: [{name: data, mountPath: /audit, subPath: audit}]
 extraEnvVars: [{name: ETCD_ROOT_PASSWORD, value: a}, {name: ETCD_INITIAL_CLUSTER_STATE, value: existing}]`), 0o600))
 	_, err := n.upgradeTo(releasedChart, noHooks, "--values", values)
-	check(t, err)
+	peers.Must(t, err)
 
 	notes, err := n.upgradeTo(chart, noHooks)
-	check(t, err)
+	peers.Must(t, err)
 	for _, warning := range []string{"The global storage class fast is not used", "podAnnotations contains a Helm template",
 		"extraEnvVars: Only Bitnami's image reads ETCD_ROOT_PASSWORD", "The members ignore ETCD_INITIAL_CLUSTER_STATE"} {
 		expectText(t, notes, "WARNING: "+warning)
@@ -198,7 +200,7 @@ extraEnvVars: [{name: ETCD_ROOT_PASSWORD, value: a}, {name: ETCD_INITIAL_CLUSTER
 	// Each new value works without its siblings, and the templates' defaults equal those of values.yaml.
 	const added = "--set=backup.s3.roleArn=arn:a,backup.proxy.existingSecret=a,serviceAccountName=,serviceAccount.name=b"
 	manifest := func() objects { return parseObjects(t, n.must("", "helm", "get", "manifest", "kvorum")) }
-	check(t, n.upgrade(noHooks, added))
+	peers.Must(t, n.upgrade(noHooks, added))
 	reused := manifest()
 	n.must("", "helm", "upgrade", "kvorum", chart, noHooks, "--values", values, added)
 	expectEqual(t, "objects", manifest(), reused)
@@ -207,10 +209,10 @@ extraEnvVars: [{name: ETCD_ROOT_PASSWORD, value: a}, {name: ETCD_INITIAL_CLUSTER
 	apply := func(args ...string) error {
 		set, err := template(t, "", append(args, "--values", values, "--namespace", n.name,
 			"--set-json=extraEnvVars=[]", "--show-only=templates/statefulset.yaml")...)
-		check(t, err)
+		peers.Must(t, err)
 		_, err = n.try(set, "kubectl", "apply", "--filename=-")
 		return err
 	}
 	expectError(t, apply(), "updates to statefulset spec")
-	check(t, apply("--set=persistence.ignoreGlobalStorageClass=true"))
+	peers.Must(t, apply("--set=persistence.ignoreGlobalStorageClass=true"))
 }

@@ -39,13 +39,6 @@ func run(t testing.TB, kubeconfig, stdin, name string, args ...string) (string, 
 	return stdout.String(), nil
 }
 
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func expectError(t testing.TB, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
@@ -123,7 +116,7 @@ func (n node) container() node { return n.pod().at("containers", "0") }
 
 func parse(t testing.TB, document string) (n node) {
 	t.Helper()
-	check(t, yaml.UnmarshalStrict([]byte(document), &n.Value))
+	peers.Must(t, yaml.UnmarshalStrict([]byte(document), &n.Value))
 	return n
 }
 
@@ -131,7 +124,7 @@ func parse(t testing.TB, document string) (n node) {
 func chartFile(t testing.TB, name string) node {
 	t.Helper()
 	content, err := os.ReadFile(filepath.Join(chart, name))
-	check(t, err)
+	peers.Must(t, err)
 	return parse(t, string(content))
 }
 
@@ -159,7 +152,7 @@ func template(t testing.TB, values string, args ...string) (string, error) {
 func render(t testing.TB, values string, args ...string) objects {
 	t.Helper()
 	manifest, err := template(t, values, args...)
-	check(t, err)
+	peers.Must(t, err)
 	return parseObjects(t, manifest)
 }
 
@@ -199,7 +192,7 @@ func (n namespace) try(stdin, name string, args ...string) (string, error) {
 func (n namespace) must(stdin, name string, args ...string) string {
 	n.t.Helper()
 	out, err := n.try(stdin, name, args...)
-	check(n.t, err)
+	peers.Must(n.t, err)
 	return out
 }
 
@@ -239,6 +232,6 @@ func toJSON(t testing.TB, value any) string {
 		value = n.Value
 	}
 	encoded, err := json.Marshal(value)
-	check(t, err)
+	peers.Must(t, err)
 	return string(encoded)
 }

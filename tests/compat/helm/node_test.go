@@ -32,7 +32,7 @@ type nodeRelease struct {
 func (r *nodeRelease) addVolumes(count int) {
 	for range count {
 		dir, err := os.MkdirTemp(os.Getenv("KVORUM_NODE_STATE"), "volume")
-		check(r.t, err)
+		peers.Must(r.t, err)
 		r.must(fmt.Sprintf(`{apiVersion: v1, kind: PersistentVolume, metadata: {generateName: local-},
   spec: {accessModes: [ReadWriteOnce], capacity: {storage: 8Gi}, local: {path: %q},
     nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [
@@ -48,7 +48,7 @@ func (r *nodeRelease) connect(secret string) *clientv3.Client {
 func (r *nodeRelease) clientTLS(secret, certificate, key string) *tls.Config {
 	data := r.get("secret", secret).at("data")
 	pair, err := tls.X509KeyPair([]byte(data.at(certificate).decoded()), []byte(data.at(key).decoded()))
-	check(r.t, err)
+	peers.Must(r.t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(data.at("ca.crt").decoded()))
 	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots}
@@ -64,7 +64,7 @@ func (r *nodeRelease) dial(config clientv3.Config) *clientv3.Client {
 	config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(dial)}
 	config.DialKeepAliveTime, config.DialKeepAliveTimeout = 10*time.Second, 5*time.Second
 	client, err := clientv3.New(config)
-	check(r.t, err)
+	peers.Must(r.t, err)
 	r.t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -138,7 +138,7 @@ func (r *nodeRelease) resize(from, to int, change func()) {
 
 func (r *nodeRelease) scale(from, to int) {
 	r.t.Helper()
-	r.resize(from, to, func() { check(r.t, r.upgrade(replicas(to))) })
+	r.resize(from, to, func() { peers.Must(r.t, r.upgrade(replicas(to))) })
 }
 
 // deleteRecreated deletes objects that the StatefulSet recreates, and waits until the old ones are
@@ -260,7 +260,7 @@ func installOnNode(t *testing.T, name string, count int) *nodeRelease {
 
 func (r *nodeRelease) install(count int) {
 	r.t.Helper()
-	check(r.t, r.upgrade(replicas(count), "--set=auth.rbac.create=true,resources.requests.cpu=50m"))
+	peers.Must(r.t, r.upgrade(replicas(count), "--set=auth.rbac.create=true,resources.requests.cpu=50m"))
 	r.client = r.connect("kvorum-root-tls")
 	r.waitForSize(count)
 }
@@ -281,7 +281,7 @@ func TestOnNodeLifeCycle(t *testing.T) {
 	})
 	r.step("rolling upgrade", &keys, func() {
 		before := r.containers(3)
-		check(t, r.upgrade("--set=extraEnvVars[0].name=ETCD_SNAPSHOT_COUNT", "--set-string=extraEnvVars[0].value=5000"))
+		peers.Must(t, r.upgrade("--set=extraEnvVars[0].name=ETCD_SNAPSHOT_COUNT", "--set-string=extraEnvVars[0].value=5000"))
 		r.waitForSize(3)
 		for ordinal, id := range r.containers(3) {
 			expectEqual(t, "the pod was replaced", id != before[ordinal], true)
@@ -292,9 +292,9 @@ func TestOnNodeLifeCycle(t *testing.T) {
 		r.resize(4, 3, func() { r.must("", "helm", "rollback", "kvorum") })
 	})
 
-	check(t, r.upgrade(replicas(0)))
+	peers.Must(t, r.upgrade(replicas(0)))
 	r.kubectl("wait", "--for=delete", "pods", "--selector=app.kubernetes.io/component=member", "--timeout=3m")
-	check(t, r.upgrade(replicas(3)))
+	peers.Must(t, r.upgrade(replicas(3)))
 	r.waitForSize(3)
 	r.expectKeys(keys)
 
@@ -311,7 +311,7 @@ func (r *nodeRelease) follow(heading string) {
 
 func (r *nodeRelease) runBlock(block string) {
 	r.t.Helper()
-	check(r.t, r.tryBlock(block))
+	peers.Must(r.t, r.tryBlock(block))
 }
 
 func (r *nodeRelease) tryBlock(block string) error {
@@ -336,7 +336,7 @@ func (r *nodeRelease) waitForLog(pod, text string) {
 func TestOnNodeRecovery(t *testing.T) {
 	r := installOnNode(t, "recovery", 1)
 	_, err := r.client.Put(peers.WithTimeout(t), "saved", "value")
-	check(t, err)
+	peers.Must(t, err)
 	keys := []string{"saved"}
 	r.follow("Connect")
 	_, err = r.connect("app-tls").Get(peers.WithTimeout(t), "saved")
@@ -351,7 +351,7 @@ func TestOnNodeRecovery(t *testing.T) {
 
 	r.follow("Back up")
 	_, err = r.client.Delete(peers.WithTimeout(t), "saved")
-	check(t, err)
+	peers.Must(t, err)
 	r.restoreBackup()
 	r.waitForSize(3)
 	r.expectKeys(keys)

@@ -25,13 +25,13 @@ func (r *localRelease) runBlock(block string) (string, error) {
 func TestQuorumLossRecoveryKeepsEveryCopy(t *testing.T) {
 	t.Parallel()
 	r := installLocally(t, 3)
-	check(t, os.Symlink(peers.Kvorumutl(t), filepath.Join(r.dir, "kvorumutl")))
+	peers.Must(t, os.Symlink(peers.Kvorumutl(t), filepath.Join(r.dir, "kvorumutl")))
 	r.start(0, 1, 2)
 	r.etcdctl(1, "put", "key", "old")
 	r.pods[1].kill()
 	r.etcdctl(2, "put", "key", "new")
 	r.pods[0].kill()
-	check(t, os.RemoveAll(r.volume(0)))
+	peers.Must(t, os.RemoveAll(r.volume(0)))
 
 	steps := peers.CodeBlocks(t, "helm.md", "Recover from quorum loss")
 	_, err := r.runBlock(steps[2])
@@ -42,10 +42,10 @@ func TestQuorumLossRecoveryKeepsEveryCopy(t *testing.T) {
 		r.waitForLog(ordinal, "diagnosticMode is enabled")
 	}
 	report, err := r.runBlock(steps[1])
-	check(t, err)
+	peers.Must(t, err)
 	expectEqual(t, "survivors", strings.Count(report, "Last entry: term "), 2)
 	_, err = r.runBlock(steps[2])
-	check(t, err)
+	peers.Must(t, err)
 
 	r.live = r.render(3, "--set=clusterExists=true")
 	r.start(0, 1, 2)
@@ -53,7 +53,7 @@ func TestQuorumLossRecoveryKeepsEveryCopy(t *testing.T) {
 		expectEqual(t, "value", r.etcdctl(ordinal, "get", "key", "--print-value-only"), "new")
 	}
 	copies, err := filepath.Glob(r.volume(1, "before-recovery-*", "member", "wal"))
-	check(t, err)
+	peers.Must(t, err)
 	expectEqual(t, "copies of the other survivor", len(copies), 1)
 }
 

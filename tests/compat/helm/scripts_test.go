@@ -45,8 +45,8 @@ func installLocally(t testing.TB, count int, args ...string) *localRelease {
 	}
 	r := &localRelease{t: t, args: args, dir: t.TempDir(), ports: strings.NewReplacer(ports...),
 		network: fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(250), rand.IntN(250)), pods: map[int]*process{}}
-	check(t, os.Symlink(peers.Kvorum(t), filepath.Join(r.dir, "kvorum")))
-	check(t, os.Symlink(peers.Tool(t, "etcdctl"), filepath.Join(r.dir, "etcdctl")))
+	peers.Must(t, os.Symlink(peers.Kvorum(t), filepath.Join(r.dir, "kvorum")))
+	peers.Must(t, os.Symlink(peers.Tool(t, "etcdctl"), filepath.Join(r.dir, "etcdctl")))
 	r.live = r.render(count)
 	delete(r.live, "ConfigMap/kvorum-bootstrapped")
 	return r
@@ -100,7 +100,7 @@ func (r *localRelease) start(ordinals ...int) {
 		if pod := r.pods[ordinal]; pod != nil {
 			pod.kill()
 		}
-		check(r.t, os.MkdirAll(r.volume(ordinal), 0o700))
+		peers.Must(r.t, os.MkdirAll(r.volume(ordinal), 0o700))
 		r.pods[ordinal] = start(r.t, r.script(r.member(), ordinal))
 	}
 }
@@ -187,7 +187,7 @@ func TestScalingDownAndUpReusesVolumes(t *testing.T) {
 
 	// Pod 2 is down during its removal, and learns of it at its next start.
 	r.pods[2].kill()
-	check(t, r.preUpgrade(one))
+	peers.Must(t, r.preUpgrade(one))
 	r.expectMembers(1)
 	r.start(2)
 	for _, ordinal := range []int{1, 2} {
@@ -196,11 +196,11 @@ func TestScalingDownAndUpReusesVolumes(t *testing.T) {
 		r.start(ordinal)
 		r.waitForLog(ordinal, "It joins again when replicaCount includes it")
 	}
-	check(t, r.postUpgrade(one))
+	peers.Must(t, r.postUpgrade(one))
 
 	// A hook does not need the cluster for growth, but an old volume is reused only beside a quorum.
 	r.pods[0].kill()
-	check(t, r.preUpgrade(three))
+	peers.Must(t, r.preUpgrade(three))
 	r.live = three
 	r.start(1)
 	r.waitForLog(1, "It keeps its data")
@@ -212,11 +212,11 @@ func TestScalingDownAndUpReusesVolumes(t *testing.T) {
 	for _, ordinal := range []int{1, 2} {
 		expectEqual(t, "value", r.etcdctl(ordinal, "get", "key", "--print-value-only"), "value")
 		_, err := os.Stat(r.volume(ordinal, "removed", "member", "wal"))
-		check(t, err)
+		peers.Must(t, err)
 	}
 
 	// The hook after an upgrade removes members that the hook before it did not see.
-	check(t, r.postUpgrade(r.render(2)))
+	peers.Must(t, r.postUpgrade(r.render(2)))
 	r.expectMembers(2)
 }
 
@@ -254,10 +254,10 @@ func TestScalingDownRemovesAPodThatIsWaitingToJoin(t *testing.T) {
 
 	// Pod 2 makes its next attempt only after the hook has seen a list without leaving members.
 	pid := r.pods[2].cmd.Process.Pid
-	check(t, syscall.Kill(pid, syscall.SIGSTOP))
+	peers.Must(t, syscall.Kill(pid, syscall.SIGSTOP))
 	r.wrapEtcdctl(fmt.Sprintf(`[ ! -e "$0.removed" ] || trap 'kill -CONT %d' EXIT
 		[ "$2" != remove ] || : >"$0.removed"`, pid))
-	check(t, r.preUpgrade(one))
+	peers.Must(t, r.preUpgrade(one))
 	peers.Eventually(t, func() string {
 		_, err := os.Stat(r.volume(2, "data", "member", "REMOVED"))
 		return problem(err)
@@ -272,14 +272,14 @@ func TestScalingDownComparesTheCopies(t *testing.T) {
 	for ordinal := range 2 {
 		source, backup := peers.StartKvorum(t), filepath.Join(t.TempDir(), "backup.db")
 		_, err := source.Client(t).Put(peers.WithTimeout(t), "key", fmt.Sprint(ordinal))
-		check(t, err)
+		peers.Must(t, err)
 		_, err = output(exec.Command(peers.Tool(t, "etcdctl"), "--endpoints", source.URL(), "snapshot", "save", backup))
-		check(t, err)
+		peers.Must(t, err)
 		_, err = output(r.command(r.member(), ordinal, "sh", "-c", `"$0" snapshot restore "$1" --data-dir "$2" \
 			--name "$ETCD_NAME" --initial-cluster "$ETCD_INITIAL_CLUSTER" \
 			--initial-advertise-peer-urls "$ETCD_INITIAL_ADVERTISE_PEER_URLS"`,
 			peers.Kvorumutl(t), backup, r.volume(ordinal, "restored")))
-		check(t, err)
+		peers.Must(t, err)
 	}
 	r.start(0, 1)
 	expectEqual(t, "restored value", r.etcdctl(1, "get", "key", "--print-value-only"), "1")
@@ -295,7 +295,7 @@ func TestScalingDownComparesTheCopies(t *testing.T) {
 
 	// The file force-new-cluster applies to one start.
 	r.pods[1].kill()
-	check(t, os.WriteFile(r.volume(0, "force-new-cluster"), nil, 0o600))
+	peers.Must(t, os.WriteFile(r.volume(0, "force-new-cluster"), nil, 0o600))
 	r.start(0)
 	r.expectMembers(1)
 	_, err := os.Stat(r.volume(0, "force-new-cluster"))
@@ -310,10 +310,10 @@ func TestSingleMemberBootstrapsOnce(t *testing.T) {
 	r.waitForLog(0, "800000000") // The memory limit is 80% of the container's.
 	expectError(t, r.postUpgrade(r.render(1, "--set-literal=auth.rbac.rootPassword=other")),
 		"rejects the root password")
-	check(t, r.postUpgrade(r.render(1)))
+	peers.Must(t, r.postUpgrade(r.render(1)))
 
 	r.pods[0].kill()
-	check(t, os.RemoveAll(r.volume(0)))
+	peers.Must(t, os.RemoveAll(r.volume(0)))
 	r.start(0)
 	r.waitForLog(0, "single_member")
 }
@@ -325,7 +325,7 @@ func TestAuthenticationIsEnabledIfTheRootRoleExists(t *testing.T) {
 	r.start(0)
 	r.etcdctl(0, "role", "add", "root")
 	_, err := output(r.script(r.member(), 0, "startupProbe", "exec"))
-	check(t, err)
+	peers.Must(t, err)
 	r.enableAuthentication(0)
 	r.etcdctl(0, "put", "key", "value")
 }
@@ -333,11 +333,11 @@ func TestAuthenticationIsEnabledIfTheRootRoleExists(t *testing.T) {
 // wrapEtcdctl makes the pods' etcdctl run shell commands first.
 func (r *localRelease) wrapEtcdctl(commands string) {
 	path := filepath.Join(r.dir, "etcdctl")
-	check(r.t, os.Remove(path))
+	peers.Must(r.t, os.Remove(path))
 	script := fmt.Sprintf("#!/bin/sh\n%s\n'%s' \"$@\"\n", commands, peers.Tool(r.t, "etcdctl"))
 	// A file that this process has opened for writing may be busy while other tests fork.
 	_, err := output(exec.Command("sh", "-c", `printf %s "$1" >"$0" && chmod +x "$0"`, path, script))
-	check(r.t, err)
+	peers.Must(r.t, err)
 }
 
 func TestRootPasswordIsNotInTheProcessList(t *testing.T) {
@@ -349,7 +349,7 @@ func TestRootPasswordIsNotInTheProcessList(t *testing.T) {
 	r.enableAuthentication(0)
 	r.etcdctl(0, "put", "key", "value")
 	commands, err := os.ReadFile(filepath.Join(r.dir, "etcdctl.log"))
-	check(t, err)
+	peers.Must(t, err)
 	if text := string(commands); !strings.Contains(text, "user add") || strings.Contains(text, password) {
 		t.Errorf("etcdctl ran with these arguments:\n%s", text)
 	}
@@ -360,8 +360,8 @@ func TestOldEtcdctlDoesNotProveAQuorum(t *testing.T) {
 	t.Parallel()
 	r := installLocally(t, 3)
 	r.wrapEtcdctl("echo USAGE; exit 0")
-	check(t, os.MkdirAll(r.volume(1, "data", "member"), 0o700))
-	check(t, os.WriteFile(r.volume(1, "data", "member", "REMOVED"), nil, 0o600))
+	peers.Must(t, os.MkdirAll(r.volume(1, "data", "member"), 0o700))
+	peers.Must(t, os.WriteFile(r.volume(1, "data", "member", "REMOVED"), nil, 0o600))
 	r.start(1)
 	r.waitForLog(1, "It keeps its data")
 }

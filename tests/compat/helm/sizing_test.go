@@ -20,7 +20,7 @@ func numberIn(t *testing.T, text, phrase string) float64 {
 		t.Fatalf("%q is not in %.40q", phrase, text)
 	}
 	number, err := strconv.ParseFloat(match[1], 64)
-	check(t, err)
+	peers.Must(t, err)
 	return number
 }
 
@@ -28,7 +28,7 @@ func numberIn(t *testing.T, text, phrase string) float64 {
 func TestDefaultsSatisfyTheSizingRules(t *testing.T) {
 	const mib, gib = 1 << 20, 1 << 30
 	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "limits.md"))
-	check(t, err)
+	peers.Must(t, err)
 	rule := func(phrase string) float64 { return numberIn(t, string(page), phrase) }
 	values := chartFile(t, "values.yaml")
 	quota := numberIn(t, values.at("quotaBackendBytes").text(), "N")

@@ -121,15 +121,15 @@ func TestLint(t *testing.T) {
 	for _, values := range variants {
 		_, err := run(t, os.DevNull, values, "helm", "lint", "--strict", chart, "--values=-",
 			certManager, "--set=metrics.enabled=true")
-		check(t, err)
+		peers.Must(t, err)
 	}
 }
 
 func TestChartHasTheVersionOfTheProject(t *testing.T) {
 	project, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "CMakeLists.txt"))
-	check(t, err)
+	peers.Must(t, err)
 	description, err := os.ReadFile(filepath.Join(chart, "Chart.yaml"))
-	check(t, err)
+	peers.Must(t, err)
 	want := regexp.MustCompile(`project\(kvorum VERSION (\S+)`).FindStringSubmatch(string(project))[1]
 	for _, key := range []string{"version", "appVersion"} {
 		expectEqual(t, key+" in Chart.yaml", parse(t, string(description)).at(key).text(), want)
@@ -203,7 +203,7 @@ func TestGeneratedCertificates(t *testing.T) {
 	verify := func(role, trustedBy, host string, usage x509.ExtKeyUsage) error {
 		block, _ := pem.Decode([]byte(all["Secret/kvorum-"+role+"-tls"].at("data", "tls.crt").decoded()))
 		certificate, err := x509.ParseCertificate(block.Bytes)
-		check(t, err)
+		peers.Must(t, err)
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM([]byte(all["Secret/kvorum-"+trustedBy+"-tls"].at("data", "ca.crt").decoded()))
 		_, err = certificate.Verify(
@@ -212,11 +212,11 @@ func TestGeneratedCertificates(t *testing.T) {
 	}
 	const futurePod = "kvorum-14.kvorum-headless.default.svc.cluster.local"
 	for _, host := range []string{futurePod, "kvorum", "kvorum.default.svc", "127.0.0.1", "store.test"} {
-		check(t, verify("server", "root", host, x509.ExtKeyUsageServerAuth))
+		peers.Must(t, verify("server", "root", host, x509.ExtKeyUsageServerAuth))
 	}
-	check(t, verify("root", "server", "", x509.ExtKeyUsageClientAuth))
-	check(t, verify("peer", "peer", futurePod, x509.ExtKeyUsageServerAuth))
-	check(t, verify("peer", "peer", "", x509.ExtKeyUsageClientAuth))
+	peers.Must(t, verify("root", "server", "", x509.ExtKeyUsageClientAuth))
+	peers.Must(t, verify("peer", "peer", futurePod, x509.ExtKeyUsageServerAuth))
+	peers.Must(t, verify("peer", "peer", "", x509.ExtKeyUsageClientAuth))
 	for _, role := range []string{"root", "server"} {
 		expectError(t, verify(role, "peer", "", x509.ExtKeyUsageClientAuth), "unknown authority")
 	}
@@ -242,7 +242,7 @@ func TestValuesStayText(t *testing.T) {
 	t.Parallel()
 	const text = "0123 \"'\\ {{ .Release.Name }} $(ETCD_NAME) $$(x) $$$ #: é\n- null"
 	quoted, err := json.Marshal(text)
-	check(t, err)
+	peers.Must(t, err)
 	all := render(t, strings.ReplaceAll(`
 auth:
   rbac: {rootPassword: TEXT}
@@ -262,14 +262,14 @@ extraEnvVars: [{name: ETCD_LOG_LEVEL, value: debug}]`, "TEXT", string(quoted)))
 	}
 	expectEqual(t, "annotation", set.at("spec", "template", "metadata", "annotations", "a").text(), text)
 	script, err := os.ReadFile(filepath.Join(chart, "files", "start.sh"))
-	check(t, err)
+	peers.Must(t, err)
 	expectEqual(t, "script", expand(set.container().at("command", "2").text(), variables), string(script))
 }
 
 func TestAlertsAreTheProjectsForOneRelease(t *testing.T) {
 	t.Parallel()
 	source, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "deploy", "monitoring", "alerts.yaml"))
-	check(t, err)
+	peers.Must(t, err)
 	want := parse(t, string(source)).at("groups", "0", "rules").items()
 	all := render(t, "metrics: {enabled: true}", plaintext, "--namespace=team")
 	got := all["PrometheusRule/kvorum"].at("spec", "groups", "0", "rules").items()

@@ -13,6 +13,8 @@ import (
 	"regexp"
 	"runtime"
 	"testing"
+
+	"kvorum/tests/compat/peers"
 )
 
 // image is a container image of programs from this host.
@@ -28,11 +30,11 @@ func archive(t testing.TB, files map[string][]byte) []byte {
 	var buffer bytes.Buffer
 	writer := tar.NewWriter(&buffer)
 	for name, content := range files {
-		check(t, writer.WriteHeader(&tar.Header{Name: name, Mode: 0o755, Size: int64(len(content))}))
+		peers.Must(t, writer.WriteHeader(&tar.Header{Name: name, Mode: 0o755, Size: int64(len(content))}))
 		_, err := writer.Write(content)
-		check(t, err)
+		peers.Must(t, err)
 	}
-	check(t, writer.Close())
+	peers.Must(t, writer.Close())
 	return buffer.Bytes()
 }
 
@@ -41,16 +43,16 @@ func archive(t testing.TB, files map[string][]byte) []byte {
 func librariesOf(t testing.TB, path string) []string {
 	t.Helper()
 	program, err := elf.Open(path)
-	check(t, err)
+	peers.Must(t, err)
 	defer program.Close()
 	section := program.Section(".interp")
 	if section == nil {
 		return nil
 	}
 	loader, err := section.Data()
-	check(t, err)
+	peers.Must(t, err)
 	libraries, err := exec.Command("ldd", path).Output()
-	check(t, err)
+	peers.Must(t, err)
 	return regexp.MustCompile(`/[^\s\x00]+`).FindAllString(string(loader)+string(libraries), -1)
 }
 
@@ -60,7 +62,7 @@ func (i image) layer(t testing.TB) []byte {
 	files := map[string][]byte{}
 	add := func(name, path string) {
 		content, err := os.ReadFile(path)
-		check(t, err)
+		peers.Must(t, err)
 		files[name] = content
 	}
 	for name, path := range i.programs {
@@ -84,21 +86,21 @@ func (i image) write(t testing.TB) string {
 			"type": "layers", "diff_ids": []string{fmt.Sprintf("sha256:%x", sha256.Sum256(layer))},
 		},
 	})
-	check(t, err)
+	peers.Must(t, err)
 	manifest, err := json.Marshal([]object{
 		{"Config": "config.json", "RepoTags": i.names, "Layers": []string{"layer.tar"}},
 	})
-	check(t, err)
+	peers.Must(t, err)
 	files := map[string][]byte{"manifest.json": manifest, "config.json": config, "layer.tar": layer}
 	path := filepath.Join(t.TempDir(), "image.tar")
-	check(t, os.WriteFile(path, archive(t, files), 0o600))
+	peers.Must(t, os.WriteFile(path, archive(t, files), 0o600))
 	return path
 }
 
 func hostProgram(t testing.TB, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)
-	check(t, err)
+	peers.Must(t, err)
 	return path
 }
 

@@ -72,14 +72,14 @@ type object = map[string]any
 
 func parse(t testing.TB, document string) (parsed object) {
 	t.Helper()
-	check(t, yaml.UnmarshalStrict([]byte(document), &parsed))
+	peers.Must(t, yaml.UnmarshalStrict([]byte(document), &parsed))
 	return parsed
 }
 
 func format(t testing.TB, document object) string {
 	t.Helper()
 	text, err := yaml.Marshal(document)
-	check(t, err)
+	peers.Must(t, err)
 	return string(text)
 }
 
@@ -92,13 +92,6 @@ func (m manual) imageSettingsFor(t testing.TB, tag string) object {
 	settings := localEtcd(parse(t, m.imageSettings))
 	settings["imageTag"] = tag
 	return settings
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func expectText(t testing.TB, got, text string) {
@@ -116,7 +109,7 @@ func tagCommand(version string) *exec.Cmd {
 func tagOf(t testing.TB, version string) string {
 	t.Helper()
 	tag, err := tagCommand(version).Output()
-	check(t, err)
+	peers.Must(t, err)
 	return strings.TrimSpace(string(tag))
 }
 

@@ -28,7 +28,7 @@ func findKubernetes(t testing.TB, subdirectory string) kubernetes {
 	t.Helper()
 	directory := filepath.Join(tools, subdirectory, "bin")
 	out, err := exec.Command(filepath.Join(directory, "kubelet"), "--version").Output()
-	check(t, err)
+	peers.Must(t, err)
 	return kubernetes{directory, strings.Fields(string(out))[1]}
 }
 
@@ -51,10 +51,10 @@ func startNode(t *testing.T, number int, share string) *node {
 	cmd := exec.Command("./run-node", tools, strconv.Itoa(number), share)
 	cmd.Stderr = os.Stderr
 	stdin, err := cmd.StdinPipe()
-	check(t, err)
+	peers.Must(t, err)
 	stdout, err := cmd.StdoutPipe()
-	check(t, err)
-	check(t, cmd.Start())
+	peers.Must(t, err)
+	peers.Must(t, cmd.Start())
 	t.Cleanup(func() {
 		if t.Failed() && n.pid != "" {
 			logs, _ := n.try(`kvorumctl status 2>&1
@@ -67,7 +67,7 @@ tail -n 25 ./*.log /var/log/pods/*_{etcd,kube-api}*/*/*.log | cut -c -400`)
 		}
 	})
 	line, err := bufio.NewReader(stdout).ReadString('\n')
-	check(t, err)
+	peers.Must(t, err)
 	n.state = strings.TrimSpace(line)
 	n.pid = childOf(t, childOf(t, strconv.Itoa(cmd.Process.Pid)))
 	n.run("ip link add lan type bridge && ip address add " + n.address + "/24 dev lan && " +
@@ -78,7 +78,7 @@ tail -n 25 ./*.log /var/log/pods/*_{etcd,kube-api}*/*/*.log | cut -c -400`)
 func childOf(t testing.TB, pid string) string {
 	t.Helper()
 	child, err := exec.Command("pgrep", "--parent", pid).Output()
-	check(t, err)
+	peers.Must(t, err)
 	return strings.TrimSpace(string(child))
 }
 
@@ -87,7 +87,7 @@ func (n *node) connect(other *node) {
 	n.t.Helper()
 	link := exec.Command("nsenter", "--target", n.pid, "--net", "ip", "link", "add", other.name,
 		"type", "veth", "peer", "name", n.name, "netns", other.pid)
-	check(n.t, link.Run())
+	peers.Must(n.t, link.Run())
 	n.run("ip link set " + other.name + " master lan up")
 	other.run("ip link set " + n.name + " master lan up")
 }
@@ -116,7 +116,7 @@ func (n *node) try(script string) (string, error) {
 func (n *node) run(script string) string {
 	n.t.Helper()
 	out, err := n.try(script)
-	check(n.t, err)
+	peers.Must(n.t, err)
 	return out
 }
 
@@ -138,14 +138,14 @@ func (n *node) eventually(script string) string {
 // write creates a file in the working directory.
 func (n *node) write(name, content string) {
 	n.t.Helper()
-	check(n.t, os.WriteFile(filepath.Join(n.state, name), []byte(content), 0o600))
+	peers.Must(n.t, os.WriteFile(filepath.Join(n.state, name), []byte(content), 0o600))
 }
 
 func (n *node) importImage(i image) {
 	n.t.Helper()
 	file := i.write(n.t)
 	n.run("ctr -n k8s.io images import " + file)
-	check(n.t, os.Remove(file))
+	peers.Must(n.t, os.Remove(file))
 }
 
 // install replaces the node's Kubernetes programs, and imports their images.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+
+	"kvorum/tests/compat/peers"
 )
 
 // The test's nodes have cgroup v1 and an old containerd, and lack the add-ons' images.
@@ -94,7 +96,7 @@ func (n *node) healthyStatus() (s status) {
 	n.t.Helper()
 	out := n.eventually("(" + orWarning("kvorumctl status -w json") + `) |
   jq -e 'select(all(.findings[]; .severity == "notice" or .code == "even-voters"))'`)
-	check(n.t, json.Unmarshal([]byte(out), &s))
+	peers.Must(n.t, json.Unmarshal([]byte(out), &s))
 	return s
 }
 
@@ -131,7 +133,7 @@ func (n *node) revision() (revision int64) {
 	n.t.Helper()
 	out := n.eventually(`etcdctl get none -w json | grep -oP '"revision":\K\d+'`)
 	_, err := fmt.Sscan(out, &revision)
-	check(n.t, err)
+	peers.Must(n.t, err)
 	return revision
 }
 

@@ -2,8 +2,6 @@ package kvorumctl
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"regexp"
 	"testing"
 
@@ -18,20 +16,12 @@ var (
 	timedOwnRPCs = regexp.MustCompile(`grpc_server_handling_seconds_count\{.*"kvorumpb\..*"unary"\} [1-9]\d*`)
 )
 
-func metricsOf(t *testing.T, m *peers.Server) string {
-	t.Helper()
-	request := check(http.NewRequestWithContext(peers.WithTimeout(t), "GET", m.URL()+"/metrics", nil))(t)
-	response := check(http.DefaultClient.Do(request))(t)
-	defer response.Body.Close()
-	return string(check(io.ReadAll(response.Body))(t))
-}
-
 // expectNoAlert checks that `use` adds nothing to the series of etcd's gRPC alerts on the members.
 func expectNoAlert(t *testing.T, members []*peers.Server, use func()) {
 	t.Helper()
 	alerting := func() (series string) {
 		for _, m := range members {
-			text := metricsOf(t, m)
+			text := m.MetricsText(t)
 			series += fmt.Sprintln(m.Name, failedRPCs.FindAllString(text, -1), timedOwnRPCs.FindAllString(text, -1))
 		}
 		return series
@@ -56,7 +46,7 @@ func TestToolsFireNoAlertOnTheHealthyMembers(t *testing.T) {
 		c := startConsole(t, entry)
 		w := c.watchKey(m[0], created)
 		c.call(m[0], "kv/txn", putRequest).expect(t, 200, `"succeeded":true`)
-		check(0, w.body.Close())(t)
+		peers.Must(t, w.body.Close())
 		c.awaitWatchers(m[0], 0)
 		c.call(m[0], "kvorum/relay", fmt.Sprintf(`{"member_id":"%d","traffic":{}}`, dead)).
 			expect(t, 502, `"code":14`)
@@ -67,7 +57,7 @@ func TestToolsFireNoAlertOnTheHealthyMembers(t *testing.T) {
 			}
 		}
 	})
-	text := metricsOf(t, m[0])
+	text := m[0].MetricsText(t)
 	expectCount(t, text, `_count{grpc_method="Ask",grpc_service="kvorumpb.Relay",grpc_type="kvorum:unary"}`, 1)
 	expectCount(t, text, `_count{grpc_method="Txn",grpc_service="etcdserverpb.KV",grpc_type="unary"}`, 1)
 }
@@ -77,7 +67,7 @@ func TestStatusFiresNoAlertOnAnEtcdLearner(t *testing.T) {
 	c := peers.StartCluster(t, []peers.Program{etcd})
 	voter := c.Members[0]
 	learner := c.NewMember(etcd, voter)
-	check(voter.Client(t).MemberAddAsLearner(peers.WithTimeout(t), []string{learner.PeerURL}))(t)
+	peers.MustValue(voter.Client(t).MemberAddAsLearner(peers.WithTimeout(t), []string{learner.PeerURL}))(t)
 	learner.Launch()
 	status := func() { awaitStatus(t, "voter learner: learner", endpoints(voter)) }
 	status()

@@ -15,7 +15,7 @@ import (
 func startBackedUp(t *testing.T) (*peers.Server, string) {
 	t.Helper()
 	target := filepath.Join(t.TempDir(), "target")
-	check(0, os.Mkdir(target, 0o700))(t)
+	peers.Must(t, os.Mkdir(target, 0o700))
 	m := startWithKey(t, 1, "--backup-url=file://"+target).Members[0]
 	awaitMetricLine(t, m, "kvorum_backup_revision 2")
 	return m, target
@@ -27,15 +27,15 @@ func TestRemedyForAGapInTheBackup(t *testing.T) {
 	// A single deletion can come too early for the uploader to report it.
 	var remedy string
 	peers.Eventually(t, func() string {
-		for _, base := range check(filepath.Glob(target + "/v1/*/base/*"))(t) {
-			check(0, os.RemoveAll(base))(t)
+		for _, base := range peers.MustValue(filepath.Glob(target + "/v1/*/base/*"))(t) {
+			peers.Must(t, os.RemoveAll(base))
 		}
 		if remedy = remediesOf(t, endpoints(m))["backup-gap"]; remedy == "" {
 			return "the status reports no gap"
 		}
 		return ""
 	})
-	timeline := filepath.Base(check(filepath.Glob(target + "/v1/*"))(t)[0])
+	timeline := filepath.Base(peers.MustValue(filepath.Glob(target + "/v1/*"))(t)[0])
 	expectPart(t, runQuoted(t, remedy, "kvorumutl backup list", placeholders{"URL": "file://" + target}), timeline)
 }
 
@@ -52,12 +52,12 @@ func TestRemedyForABackupThatIsBehind(t *testing.T) {
 	peers.FullOnly(t) // The finding needs a minute.
 	t.Parallel()
 	m, target := startBackedUp(t)
-	check(0, os.Rename(target, target+".away"))(t)
-	check(0, os.WriteFile(target, nil, 0o600))(t)
-	check(m.Client(t).Put(peers.WithTimeout(t), "later", "1"))(t)
+	peers.Must(t, os.Rename(target, target+".away"))
+	peers.Must(t, os.WriteFile(target, nil, 0o600))
+	peers.MustValue(m.Client(t).Put(peers.WithTimeout(t), "later", "1"))(t)
 	// One wait would time out before the finding appears.
 	peers.Eventually(t, func() string {
-		if !tenSecondsBehind.MatchString(metricsOf(t, m)) {
+		if !tenSecondsBehind.MatchString(m.MetricsText(t)) {
 			return "the backup is not behind"
 		}
 		return ""

@@ -19,7 +19,7 @@ import (
 // serveMock returns the address of a gRPC server that rejects the RPCs of unknown services with
 // `rejection`. `register` may add services.
 func serveMock(t *testing.T, rejection func(method string) error, register func(*grpc.Server)) string {
-	listener := check(net.Listen("tcp", "127.0.0.1:0"))(t)
+	listener := peers.MustValue(net.Listen("tcp", "127.0.0.1:0"))(t)
 	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		method, _ := grpc.MethodFromServerStream(stream)
 		return rejection(method)
@@ -35,10 +35,10 @@ func TestBalancerSelectsAnUnusableBackendFirst(t *testing.T) {
 	c := peers.StartCluster(t, []peers.Program{ours}, "--bcrypt-cost=4")
 	voter := c.Members[0]
 	learner := c.NewMember(ours, voter)
-	check(voter.Client(t).MemberAddAsLearner(peers.WithTimeout(t), []string{learner.PeerURL}))(t)
+	peers.MustValue(voter.Client(t).MemberAddAsLearner(peers.WithTimeout(t), []string{learner.PeerURL}))(t)
 	learner.Launch()
 	awaitStatus(t, "voter learner: learner", endpoints(voter))
-	check(voter.Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)
+	peers.MustValue(voter.Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)
 	enableAuth(t, voter)
 
 	leaderless := serveMock(t, func(string) error { return rpctypes.ErrGRPCNoLeader }, func(*grpc.Server) {})

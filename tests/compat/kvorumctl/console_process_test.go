@@ -35,12 +35,12 @@ func startConsole(t *testing.T, args ...string) *console {
 		slices.Concat([]string{"console", "-w", "json"}, longTimeouts, args)...)
 	cmd.Env, cmd.Stderr = []string{}, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	c := &console{t: t, cmd: cmd, links: json.NewDecoder(check(cmd.StdoutPipe())(t))}
-	check(0, cmd.Start())(t)
+	c := &console{t: t, cmd: cmd, links: json.NewDecoder(peers.MustValue(cmd.StdoutPipe())(t))}
+	peers.Must(t, cmd.Start())
 	t.Cleanup(func() { cmd.Wait() })
 	opened := c.send("POST", "/ui/session", c.nextToken())
 	opened.expect(t, 200, "session")
-	check(0, json.Unmarshal([]byte(opened.body), c))(t)
+	peers.Must(t, json.Unmarshal([]byte(opened.body), c))
 	return c
 }
 
@@ -48,7 +48,7 @@ func startConsole(t *testing.T, args ...string) *console {
 func (c *console) nextToken() string {
 	c.t.Helper()
 	var link struct{ URL string }
-	check(0, c.links.Decode(&link))(c.t)
+	peers.Must(c.t, c.links.Decode(&link))
 	origin, token, _ := strings.Cut(link.URL, "/ui/#token=")
 	c.origin = origin
 	return fmt.Sprintf(`{"token":%q}`, token)
@@ -57,10 +57,10 @@ func (c *console) nextToken() string {
 // stop checks that the signal ends the process with exit code 0, well before any RPC times out.
 func (c *console) stop(signal os.Signal) {
 	c.t.Helper()
-	check(0, c.cmd.Process.Signal(signal))(c.t)
+	peers.Must(c.t, c.cmd.Process.Signal(signal))
 	timer := time.AfterFunc(10*time.Second, func() { c.cmd.Process.Kill() })
 	defer timer.Stop()
-	check(0, c.cmd.Wait())(c.t)
+	peers.Must(c.t, c.cmd.Wait())
 }
 
 // open starts a request of the session. Each header has the form "Name: value".
@@ -87,9 +87,9 @@ type reply struct {
 
 func (c *console) send(method, path, body string, headers ...string) reply {
 	c.t.Helper()
-	response := check(c.open(peers.WithTimeout(c.t), method, path, body, headers...))(c.t)
+	response := peers.MustValue(c.open(peers.WithTimeout(c.t), method, path, body, headers...))(c.t)
 	defer response.Body.Close()
-	return reply{response.StatusCode, string(check(io.ReadAll(response.Body))(c.t)), response.Header}
+	return reply{response.StatusCode, string(peers.MustValue(io.ReadAll(response.Body))(c.t)), response.Header}
 }
 
 func to(m *peers.Server) string { return "X-Console-Endpoint: " + m.URL() }
@@ -130,7 +130,7 @@ type watch struct {
 // watchKey watches the key "k", and returns after the first line, which must contain `first`.
 func (c *console) watchKey(m *peers.Server, first string) watch {
 	c.t.Helper()
-	response := check(c.open(c.t.Context(), "POST", "/v3/watch", watchRequest, to(m)))(c.t)
+	response := peers.MustValue(c.open(c.t.Context(), "POST", "/v3/watch", watchRequest, to(m)))(c.t)
 	w := watch{c.t, response.Body, bufio.NewReader(response.Body)}
 	w.expect(first)
 	return w

@@ -97,14 +97,14 @@ func TestConsoleLoginsOverMutualTLS(t *testing.T) {
 		guest.call(m, "kv/range", rangeRequest).expect(t, 403, "etcdserver: permission denied")
 		guest.watchKey(m, "etcdserver: permission denied")
 		header := root.call(m, "maintenance/status", "{}").header.Get("X-Console-Certificate")
-		certificate := string(check(base64.StdEncoding.DecodeString(header))(t))
+		certificate := string(peers.MustValue(base64.StdEncoding.DecodeString(header))(t))
 		if !strings.Contains(certificate, fmt.Sprintf("CN=m%d", i+1)) {
 			t.Errorf("%s has the certificate %s", m.Name, certificate)
 		}
 
 		// A login in the browser takes precedence, and the proxy does not renew it.
 		var login struct{ Token string }
-		check(0, json.Unmarshal([]byte(root.call(m, "auth/authenticate", guestLogin).body), &login))(t)
+		peers.Must(t, json.Unmarshal([]byte(root.call(m, "auth/authenticate", guestLogin).body), &login))
 		root.call(m, "kv/range", rangeRequest, "Authorization: "+login.Token).expect(t, 403, "denied")
 		guest.call(m, "kv/range", rangeRequest, "Authorization: x").expect(t, 401, "invalid auth token")
 	}
@@ -130,7 +130,7 @@ func TestConsoleLogsInForALearner(t *testing.T) {
 	voter := cluster.Members[0]
 	c := startConsole(t, endpoints(voter), "--user=guest:se:cret")
 	learner := cluster.NewMember(ours, voter)
-	check(voter.Client(t).MemberAddAsLearner(peers.WithTimeout(t), []string{learner.PeerURL}))(t)
+	peers.MustValue(voter.Client(t).MemberAddAsLearner(peers.WithTimeout(t), []string{learner.PeerURL}))(t)
 	learner.Launch()
 	c.call(learner, "kvorum/describe", "{}").expect(t, 403, "member list")
 	c.await(voter, "cluster/member/list", "{}", 200, learner.URL())

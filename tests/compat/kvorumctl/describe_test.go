@@ -13,13 +13,13 @@ func TestDescribeOverJSON(t *testing.T) {
 	t.Parallel()
 	m := peers.StartKvorum(t, "--bcrypt-cost=4", "--auto-compaction-retention=1h")
 	fetch := func(method, path, token string) string {
-		request := check(http.NewRequestWithContext(peers.WithTimeout(t), method, m.URL()+path, nil))(t)
+		request := peers.MustValue(http.NewRequestWithContext(peers.WithTimeout(t), method, m.URL()+path, nil))(t)
 		if token != "" {
 			request.Header.Set("Authorization", token)
 		}
-		response := check(http.DefaultClient.Do(request))(t)
+		response := peers.MustValue(http.DefaultClient.Do(request))(t)
 		defer response.Body.Close()
-		return string(check(io.ReadAll(response.Body))(t))
+		return string(peers.MustValue(io.ReadAll(response.Body))(t))
 	}
 	expect := func(token, part string) {
 		t.Helper()
@@ -40,5 +40,5 @@ func TestDescribeOverJSON(t *testing.T) {
 	enableAuth(t, m)
 	expect("", "etcdserver: user name is empty")
 	expect("wrong", "etcdserver: invalid auth token")
-	expect(check(m.Client(t).Authenticate(peers.WithTimeout(t), "guest", "se:cret"))(t).Token, `"commit":`)
+	expect(peers.MustValue(m.Client(t).Authenticate(peers.WithTimeout(t), "guest", "se:cret"))(t).Token, `"commit":`)
 }

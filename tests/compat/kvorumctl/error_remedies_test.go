@@ -34,7 +34,7 @@ func TestRemediesForAnEtcdMember(t *testing.T) {
 	t.Parallel()
 	m := peers.StartCluster(t, []peers.Program{etcd, ours}).Members
 	entry := endpoints(m[0])
-	check(m[0].Client(t).Put(peers.WithTimeout(t), "/kept", "1"))(t)
+	peers.MustValue(m[0].Client(t).Put(peers.WithTimeout(t), "/kept", "1"))(t)
 	locked := refusalOf(t, peers.Kvorumutl(t), "usage", "--timeout=100ms", m[0].DataDir+"/member/snap/db")
 	file := saveQuotedSnapshot(t, locked, "etcdctl", m[0])
 	refusal := refusalOf(t, kvorumctlPath(t), "usage", entry)
@@ -55,11 +55,11 @@ func TestRemediesForACompactedDelete(t *testing.T) {
 	refusal := r.run(fmt.Sprint("--deleted-at=", put), "k").stderr
 	expectPart(t, runQuoted(t, refusal, "kvorumctl history", nil, "k", entry), fmt.Sprint("--deleted-at ", deleted))
 
-	check(r.client.Compact(peers.WithTimeout(t), deleted))(t)
+	peers.MustValue(r.client.Compact(peers.WithTimeout(t), deleted))(t)
 	notice := run(t, kvorumctlPath(t), nil, "", "history", "k", entry).stdout
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "backup.tar.gz")
-	check(run(t, "tar", []string{"PATH=" + os.Getenv("PATH")}, "", "-czf", archive, "-C",
+	peers.MustValue(run(t, "tar", []string{"PATH=" + os.Getenv("PATH")}, "", "-czf", archive, "-C",
 		filepath.Dir(snapshot), "backup.db"), nil)(t)
 	restore := func(file string) result {
 		return tryQuoted(t, notice, "kvorumctl restore-keys", placeholders{"FILE": file, "KEY": "k"}, "--yes", entry)
@@ -88,7 +88,7 @@ func TestRemediesForACrashedSurvivor(t *testing.T) {
 	utl, members := peers.Kvorumutl(t), startWithKey(t, 2).Members
 	m, file := members[0], filepath.Join(t.TempDir(), "saved.db")
 	// This entry carries the commit index of the first key into the WAL.
-	check(m.Client(t).Put(peers.WithTimeout(t), "later", "1"))(t)
+	peers.MustValue(m.Client(t).Put(peers.WithTimeout(t), "later", "1"))(t)
 	m.Kill()
 	members[1].Kill()
 	save := []string{"snapshot", "save", file, "--data-dir", m.DataDir}
@@ -116,10 +116,10 @@ func TestRemediesForATornManifest(t *testing.T) {
 	t.Parallel()
 	utl, m := peers.Kvorumutl(t), startWithKey(t, 1).Members[0]
 	m.Stop()
-	manifest := check(filepath.Glob(m.DataDir + "/member/store-*/MANIFEST-*"))(t)[0]
+	manifest := peers.MustValue(filepath.Glob(m.DataDir + "/member/store-*/MANIFEST-*"))(t)[0]
 	// The header of a record of 1,024 bytes was written, but its contents were not.
-	torn := slices.Concat(check(os.ReadFile(manifest))(t), []byte("crc!\x00\x04\x01"), make([]byte, 1024))
-	check(0, os.WriteFile(manifest, torn, 0o600))(t)
+	torn := slices.Concat(peers.MustValue(os.ReadFile(manifest))(t), []byte("crc!\x00\x04\x01"), make([]byte, 1024))
+	peers.Must(t, os.WriteFile(manifest, torn, 0o600))
 	refusal := refusalOf(t, utl, "defrag", "--data-dir", m.DataDir)
 	runQuoted(t, refusal, "kvorumutl check", nil, m.DataDir)
 
@@ -134,7 +134,7 @@ func TestRemediesForADirectoryThatEtcdHasUsed(t *testing.T) {
 	utl, m := peers.Kvorumutl(t), startWithKey(t, 1, "--snap-db-on-stop").Members[0]
 	m.Stop()
 	reference := peers.StartReference(t, "--name=m1", "--data-dir="+m.DataDir)
-	check(reference.Client(t).Put(peers.WithTimeout(t), "later", "1"))(t)
+	peers.MustValue(reference.Client(t).Put(peers.WithTimeout(t), "later", "1"))(t)
 	reference.Stop()
 	save := []string{"snapshot", "save", filepath.Join(t.TempDir(), "saved.db"), "--data-dir", m.DataDir}
 	refusal := refusalOf(t, utl, save...)

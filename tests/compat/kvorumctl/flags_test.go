@@ -142,7 +142,7 @@ func TestLoginFlags(t *testing.T) {
 	m := peers.StartKvorum(t, "--bcrypt-cost=4")
 	enableAuth(t, m)
 	at := endpoints(m)
-	token := check(m.Client(t).Authenticate(peers.WithTimeout(t), "guest", "se:cret"))(t).Token
+	token := peers.MustValue(m.Client(t).Authenticate(peers.WithTimeout(t), "guest", "se:cret"))(t).Token
 	expectLikeEtcdctl(t, map[string]flagCase{
 		"user":           {args: words(at, "--user=guest:se:cret")},
 		"password":       {args: words(at, "--user=guest", "--password=se:cret")},

@@ -38,7 +38,7 @@ func roundRobin(t *testing.T, addrs ...string) *forwarder {
 
 // balance sends one connection to each address of `round`, and then calls it again.
 func balance(t *testing.T, round func() []string) *forwarder {
-	listener := check(net.Listen("tcp", "127.0.0.1:0"))(t)
+	listener := peers.MustValue(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { listener.Close() })
 	f := &forwarder{addr: listener.Addr().String()}
 	go func() {
@@ -85,7 +85,7 @@ func (f *forwarder) flag() string { return "--endpoints=" + f.addr }
 
 // silentAddr returns an address that accepts connections and never responds.
 func silentAddr(t *testing.T) string {
-	listener := check(net.Listen("tcp", "127.0.0.1:0"))(t)
+	listener := peers.MustValue(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { listener.Close() })
 	return listener.Addr().String()
 }

@@ -23,7 +23,7 @@ func addUnstarted(t *testing.T, c *peers.Cluster, program peers.Program, asLearn
 	if asLearner {
 		add = client.MemberAddAsLearner
 	}
-	check(add(peers.WithTimeout(t), []string{m.PeerURL}))(t)
+	peers.MustValue(add(peers.WithTimeout(t), []string{m.PeerURL}))(t)
 	return m
 }
 
@@ -95,7 +95,7 @@ func raiseAlarm(t *testing.T, m *peers.Server, alarm pb.AlarmType) {
 	t.Helper()
 	client := m.Client(t)
 	request := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: alarm, MemberID: idOf(t, m)}
-	check(clientv3.RetryMaintenanceClient(client, client.ActiveConnection()).Alarm(peers.WithTimeout(t), request))(t)
+	peers.MustValue(clientv3.RetryMaintenanceClient(client, client.ActiveConnection()).Alarm(peers.WithTimeout(t), request))(t)
 }
 
 func TestRemediesForAlarms(t *testing.T) {
@@ -154,7 +154,7 @@ func TestRemedySavesTheOnlyCopyOfALostDirectory(t *testing.T) {
 	t.Parallel()
 	for size, part := range map[int]string{1: "the only voter cannot be replaced", 2: "keep the member's files"} {
 		m := startWithKey(t, size).Members[0]
-		check(0, os.RemoveAll(m.DataDir))(t)
+		peers.Must(t, os.RemoveAll(m.DataDir))
 		expectKept(t, saveQuotedSnapshot(t, awaitRemedy(t, "directory-lost", part, endpoints(m)), "etcdctl", m))
 	}
 }
@@ -162,7 +162,7 @@ func TestRemedySavesTheOnlyCopyOfALostDirectory(t *testing.T) {
 func TestRemedyCancelsADowngrade(t *testing.T) {
 	t.Parallel()
 	m := startWithKey(t, 1).Members[0]
-	check(m.Client(t).Downgrade(peers.WithTimeout(t), clientv3.DowngradeEnable, "3.6"))(t)
+	peers.MustValue(m.Client(t).Downgrade(peers.WithTimeout(t), clientv3.DowngradeEnable, "3.6"))(t)
 	runQuoted(t, awaitRemedy(t, "downgrade", "", endpoints(m)), "etcdctl downgrade", nil, endpoints(m))
 	awaitCure(t, "downgrade", m)
 }

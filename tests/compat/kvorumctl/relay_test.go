@@ -94,7 +94,7 @@ func idOf(t *testing.T, m *peers.Server) uint64 { return peers.Status(m.Client(t
 func TestRelayCompletesEachCommandThroughOneEndpoint(t *testing.T) {
 	t.Parallel()
 	secret := filepath.Join(t.TempDir(), "secret")
-	check(0, os.WriteFile(secret, []byte(strings.Repeat("k", 32)), 0o600))(t)
+	peers.Must(t, os.WriteFile(secret, []byte(strings.Repeat("k", 32)), 0o600))
 	for _, tokens := range []string{"simple", "jwt,sign-method=HS256,priv-key=" + secret} {
 		kind, _, _ := strings.Cut(tokens, ",")
 		t.Run(kind, func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestRelayCompletesEachCommandThroughOneEndpoint(t *testing.T) {
 			m := startHidden(t, "http://"+foreign.addr, plainSite, []peers.Program{ours, ours, ours},
 				"--auth-token="+tokens)
 			for _, member := range m {
-				check(member.Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)
+				peers.MustValue(member.Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)
 			}
 			relaying, answering := idOf(t, m[0]), idOf(t, m[1])
 			enableAuth(t, m[0])
@@ -128,7 +128,7 @@ func TestRelayCompletesEachCommandThroughOneEndpoint(t *testing.T) {
 			run(t, kvorumctlPath(t), nil, "", words("top --once --user=guest:se:cret "+tunnel.flag(),
 				longTimeouts...)...)
 			peers.Eventually(t, func() string {
-				log := string(check(os.ReadFile(auditLog(m[1])))(t))
+				log := string(peers.MustValue(os.ReadFile(auditLog(m[1])))(t))
 				for line := range strings.Lines(log) {
 					if strings.Contains(line, `"user":"guest","address":"127.0.0.1:`) &&
 						strings.Contains(line, `"result":"permission denied"`) &&
@@ -171,7 +171,7 @@ func TestRelayIsNotNeededToCheckAnAdvertisedURL(t *testing.T) {
 			awaitStatus(t, "voter voter: even-voters", endpoints(m[0]), asRoot)
 			if program == ours {
 				m[1].Stop()
-				expectCount(t, string(check(os.ReadFile(auditLog(m[1])))(t)), `"method":"Watch"`, 0)
+				expectCount(t, string(peers.MustValue(os.ReadFile(auditLog(m[1])))(t)), `"method":"Watch"`, 0)
 			}
 		})
 	}
@@ -223,14 +223,14 @@ func TestRelayWithMembersThatLackIt(t *testing.T) {
 			expectCount(t, direct.stdout, " follower │", 2)
 			expectCount(t, runTop(t, 10, tunnel), `"error":null`, 2)
 			// The member may have an audit log, so the history is incomplete.
-			check(m[2].Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)
+			peers.MustValue(m[2].Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)
 			expectCount(t, runJSON(t, 10, "history", "k", tunnel), `"auditLog":"failed"`, 1)
 
 			// A balancer leads to that member too, and need not begin with one that can relay.
 			balancer := forward(t, m...).flag()
 			for range m {
 				var r report
-				check(0, json.Unmarshal([]byte(runStatus(t, "-w=json", balancer).stdout), &r))(t)
+				peers.Must(t, json.Unmarshal([]byte(runStatus(t, "-w=json", balancer).stdout), &r))
 				if !strings.HasPrefix(r.outline(), allThree) {
 					t.Errorf("through a balancer: %+v", r)
 				}
@@ -242,7 +242,7 @@ func TestRelayWithMembersThatLackIt(t *testing.T) {
 func TestRelayGivesNothingToAStrangerOnThePeerPort(t *testing.T) {
 	t.Parallel()
 	m := startHidden(t, "http://"+peers.FreeAddr(t), plainSite, []peers.Program{ours, ours})
-	header := check(m[1].Client(t).Put(peers.WithTimeout(t), "secret-key", "v"))(t).Header
+	header := peers.MustValue(m[1].Client(t).Put(peers.WithTimeout(t), "secret-key", "v"))(t).Header
 	ids, ctx := []uint64{idOf(t, m[0]), header.MemberId}, t.Context()
 	const search = `"audit_search":{"key":"c2VjcmV0LWtleQ=="}`
 	relay(ctx, m[0], ids[1], search).expect(t, 200, `"method":"Put"`)
@@ -262,7 +262,7 @@ func TestRelayGivesNothingToAStrangerOnThePeerPort(t *testing.T) {
 	// The response is the same for a valid and an invalid token.
 	enableAuth(t, m[0])
 	var login struct{ Token string }
-	check(0, json.Unmarshal([]byte(post(ctx, m[0].URL()+"/v3/auth/authenticate", guestLogin).body), &login))(t)
+	peers.Must(t, json.Unmarshal([]byte(post(ctx, m[0].URL()+"/v3/auth/authenticate", guestLogin).body), &login))
 	for _, token := range []string{login.Token, "invalid"} {
 		encoded := "X-Kvorum-Token: " + base64.StdEncoding.EncodeToString([]byte(token))
 		post(ctx, peer+"/kvorum/relay/announce", body, append(forged, encoded, "Authorization: "+token)...).
@@ -291,9 +291,9 @@ func TestRelayedSamplesAreCancelledAndBlockNothing(t *testing.T) {
 	sampling, disconnect := context.WithCancel(ctx)
 	defer disconnect()
 	startSamples(sampling)
-	lease := check(m[0].Client(t).Grant(peers.WithTimeout(t), 600))(t).ID
+	lease := peers.MustValue(m[0].Client(t).Grant(peers.WithTimeout(t), 600))(t).ID
 	for _, member := range m {
-		check(member.Client(t).KeepAliveOnce(peers.WithTimeout(t), lease))(t)
+		peers.MustValue(member.Client(t).KeepAliveOnce(peers.WithTimeout(t), lease))(t)
 	}
 	relay(ctx, m[0], id, `"member_list":{"linearizable":true}`).expect(t, 200, m[1].PeerURL)
 	disconnect()
@@ -301,7 +301,7 @@ func TestRelayedSamplesAreCancelledAndBlockNothing(t *testing.T) {
 		return post(ctx, m[1].URL()+"/v3/kvorum/activity", `{"duration_milliseconds":100}`).mismatch(200, "")
 	})
 
-	check(m[1].Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)
+	peers.MustValue(m[1].Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)
 	relay(ctx, m[0], id, `"traffic":{"window_seconds":-1}`).expect(t, 400, "negative")
 	peers.Eventually(t, func() string { return relay(ctx, m[0], id, `"traffic":{}`).mismatch(200, `"writes":"1"`) })
 	relay(ctx, m[0], id, `"traffic":{"window_seconds":"9223372036854775807"}`).expect(t, 200, "fsync_bounds")

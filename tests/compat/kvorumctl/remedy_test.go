@@ -135,7 +135,7 @@ func expectKept(t *testing.T, snapshot string) {
 func startWithKey(t *testing.T, size int, flags ...string) *peers.Cluster {
 	t.Helper()
 	c := peers.StartCluster(t, slices.Repeat([]peers.Program{ours}, size), flags...)
-	check(c.Members[0].Client(t).Put(peers.WithTimeout(t), "/kept", "1"))(t)
+	peers.MustValue(c.Members[0].Client(t).Put(peers.WithTimeout(t), "/kept", "1"))(t)
 	return c
 }
 

@@ -36,7 +36,7 @@ func (r restoreTarget) aroundEachTxn(members []*peers.Server, hook func(heldTxn)
 	var txns atomic.Int64
 	var urls []string
 	for _, member := range members {
-		upstream := check(grpc.NewClient(member.Addr,
+		upstream := peers.MustValue(grpc.NewClient(member.Addr,
 			grpc.WithTransportCredentials(insecure.NewCredentials())))(r.t)
 		var proxy *grpc.Server
 		proxy = grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, down grpc.ServerStream) error {
@@ -60,7 +60,7 @@ func (r restoreTarget) aroundEachTxn(members []*peers.Server, hook func(heldTxn)
 			}
 			return down.SendMsg(&response)
 		}))
-		listener := check(net.Listen("tcp", "127.0.0.1:0"))(r.t)
+		listener := peers.MustValue(net.Listen("tcp", "127.0.0.1:0"))(r.t)
 		go proxy.Serve(listener)
 		r.t.Cleanup(func() { proxy.Stop(); upstream.Close() })
 		urls = append(urls, "http://"+listener.Addr().String())
@@ -82,7 +82,7 @@ func (r restoreTarget) divergeInEveryWay() (args []string, counts restoreCounts,
 			clientv3.OpPut(numberedKey(2*i+1)+"/newer", "new"))
 	}
 	for batch := range slices.Chunk(ops, 128) {
-		check(r.client.Txn(peers.WithTimeout(r.t)).Then(batch...).Commit())(r.t)
+		peers.MustValue(r.client.Txn(peers.WithTimeout(r.t)).Then(batch...).Commit())(r.t)
 	}
 	counts = restoreCounts{Missing: each, Changed: each, Newer: each,
 		Created: each, Reverted: each, Deleted: each}
@@ -238,7 +238,7 @@ func TestRestoreKeysStopsIfItCannotRenewItsToken(t *testing.T) {
 	args, _, _ := r.divergeInEveryWay()
 	enableAuth(t, members[0])
 	r.client = members[0].Client(t)
-	token := check(r.client.Authenticate(peers.WithTimeout(t), "root", "se:cret"))(t).Token
+	token := peers.MustValue(r.client.Authenticate(peers.WithTimeout(t), "root", "se:cret"))(t).Token
 
 	for _, test := range []struct{ login, newPassword, reason string }{
 		{"--auth-jwt-token=" + token, "se:cret", "invalid auth token"},

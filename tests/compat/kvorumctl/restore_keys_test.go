@@ -60,17 +60,17 @@ func onKvorumAndEtcd(t *testing.T, test func(*testing.T, restoreTarget), flags .
 
 func (r restoreTarget) put(key, value string, options ...clientv3.OpOption) int64 {
 	r.t.Helper()
-	return check(r.client.Put(peers.WithTimeout(r.t), key, value, options...))(r.t).Header.Revision
+	return peers.MustValue(r.client.Put(peers.WithTimeout(r.t), key, value, options...))(r.t).Header.Revision
 }
 
 func (r restoreTarget) delete(key string, options ...clientv3.OpOption) int64 {
 	r.t.Helper()
-	return check(r.client.Delete(peers.WithTimeout(r.t), key, options...))(r.t).Header.Revision
+	return peers.MustValue(r.client.Delete(peers.WithTimeout(r.t), key, options...))(r.t).Header.Revision
 }
 
 func (r restoreTarget) revision() int64 {
 	r.t.Helper()
-	return check(r.client.Get(peers.WithTimeout(r.t), "any"))(r.t).Header.Revision
+	return peers.MustValue(r.client.Get(peers.WithTimeout(r.t), "any"))(r.t).Header.Revision
 }
 
 func numberedKey(i int) string { return fmt.Sprintf("/app/%06d", i) }
@@ -85,7 +85,7 @@ func (r restoreTarget) fill(count int) map[string]string {
 		puts = append(puts, clientv3.OpPut(numberedKey(i), data[numberedKey(i)]))
 	}
 	for batch := range slices.Chunk(puts, 128) {
-		check(r.client.Txn(peers.WithTimeout(r.t)).Then(batch...).Commit())(r.t)
+		peers.MustValue(r.client.Txn(peers.WithTimeout(r.t)).Then(batch...).Commit())(r.t)
 	}
 	return data
 }
@@ -93,7 +93,7 @@ func (r restoreTarget) fill(count int) map[string]string {
 // expectData compares all keys of the cluster with `want`.
 func (r restoreTarget) expectData(want map[string]string) {
 	r.t.Helper()
-	kvs := check(r.client.Get(peers.WithTimeout(r.t), "", clientv3.WithPrefix()))(r.t).Kvs
+	kvs := peers.MustValue(r.client.Get(peers.WithTimeout(r.t), "", clientv3.WithPrefix()))(r.t).Kvs
 	for _, kv := range kvs {
 		if value, ok := want[string(kv.Key)]; !ok || value != string(kv.Value) {
 			r.t.Fatalf("%q is %.40q, want %.40q (expected to exist: %t)", kv.Key, kv.Value, value, ok)
@@ -106,15 +106,15 @@ func (r restoreTarget) expectData(want map[string]string) {
 
 func (r restoreTarget) saveSnapshot() string {
 	r.t.Helper()
-	stream := check(r.client.Snapshot(peers.WithTimeout(r.t)))(r.t)
+	stream := peers.MustValue(r.client.Snapshot(peers.WithTimeout(r.t)))(r.t)
 	defer stream.Close()
-	return writeTempFile(r.t, check(io.ReadAll(stream))(r.t))
+	return writeTempFile(r.t, peers.MustValue(io.ReadAll(stream))(r.t))
 }
 
 func writeTempFile(t *testing.T, contents []byte) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "backup.db")
-	check(path, os.WriteFile(path, contents, 0o400))(t)
+	peers.MustValue(path, os.WriteFile(path, contents, 0o400))(t)
 	return path
 }
 
@@ -165,7 +165,7 @@ func (r restoreTarget) expectRefusal(reason string, args ...string) {
 // number of each Txn, from 1, before it forwards the request. If `hook` fails, so does the RPC.
 func (r restoreTarget) beforeEachTxn(hook func(n int64) error) restoreTarget {
 	var txns atomic.Int64
-	upstream := check(grpc.NewClient(r.server.Addr, grpc.WithTransportCredentials(insecure.NewCredentials()),
+	upstream := peers.MustValue(grpc.NewClient(r.server.Addr, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30))))(r.t)
 	proxy := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, down grpc.ServerStream) error {
 		method, _ := grpc.MethodFromServerStream(down)
@@ -183,7 +183,7 @@ func (r restoreTarget) beforeEachTxn(hook func(n int64) error) restoreTarget {
 		}
 		return down.SendMsg(&response)
 	}))
-	listener := check(net.Listen("tcp", "127.0.0.1:0"))(r.t)
+	listener := peers.MustValue(net.Listen("tcp", "127.0.0.1:0"))(r.t)
 	go proxy.Serve(listener)
 	r.t.Cleanup(func() { proxy.Stop(); upstream.Close() })
 	r.endpoint = "http://" + listener.Addr().String()
@@ -272,19 +272,19 @@ func TestRestoreKeysRefusals(t *testing.T) {
 			r.expectRefusal("--prune", "--prefix=/app/newer", "--yes", "--prune", source)
 		}
 
-		good := check(os.ReadFile(strings.TrimPrefix(snapshot, "--from-snapshot=")))(t)
+		good := peers.MustValue(os.ReadFile(strings.TrimPrefix(snapshot, "--from-snapshot=")))(t)
 		altered := bytes.ReplaceAll(good, []byte("/app/missing"), []byte("/app/altered"))
 		for _, corrupt := range [][]byte{altered, good[:len(good)/2], good[:len(good)-1], []byte("text"), nil} {
 			r.expectRefusal("", "--prefix=/app/", "--yes", "--from-snapshot="+writeTempFile(t, corrupt))
 		}
 		var archive bytes.Buffer
 		compressor := gzip.NewWriter(&archive)
-		check(compressor.Write(good))(t)
-		check(compressor, compressor.Close())(t)
+		peers.MustValue(compressor.Write(good))(t)
+		peers.MustValue(compressor, compressor.Close())(t)
 		r.expectRefusal("unpack", "--prefix=/app/", "--yes", "--from-snapshot="+writeTempFile(t, archive.Bytes()))
 		r.expectRefusal("absent.db", "--prefix=/app/", "--yes", "--from-snapshot="+t.TempDir()+"/absent.db")
 
-		check(r.client.Compact(peers.WithTimeout(t), r.revision()))(t)
+		peers.MustValue(r.client.Compact(peers.WithTimeout(t), r.revision()))(t)
 		r.expectRefusal("compacted", "--prefix=/app/", "--yes", revision)
 	})
 }
@@ -294,7 +294,7 @@ func TestRestoreKeysAsksAtATerminal(t *testing.T) {
 	r := newRestoreTarget(t, ours)
 	source := r.diverge()["revision"]
 	for _, answer := range []string{"\n", "n\n", "\x04", "yes\n"} {
-		keyboard := check(os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0))(t)
+		keyboard := peers.MustValue(os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0))(t)
 		defer keyboard.Close()
 		var number uint32 // TIOCSPTLCK reads this zero, and TIOCGPTN replaces it.
 		for _, request := range []uintptr{syscall.TIOCSPTLCK, syscall.TIOCGPTN} {
@@ -304,9 +304,9 @@ func TestRestoreKeysAsksAtATerminal(t *testing.T) {
 				t.Fatal(errno)
 			}
 		}
-		terminal := check(os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0))(t)
+		terminal := peers.MustValue(os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0))(t)
 		defer terminal.Close()
-		check(keyboard.WriteString(answer))(t)
+		peers.MustValue(keyboard.WriteString(answer))(t)
 
 		ctx, cancel := context.WithTimeout(t.Context(), peers.WaitTimeout)
 		defer cancel()
@@ -353,7 +353,7 @@ func TestRestoreKeysBinaryKeysAndLargeValuesAcrossPrograms(t *testing.T) {
 func TestRestoreKeysLeases(t *testing.T) {
 	t.Parallel()
 	onKvorumAndEtcd(t, func(t *testing.T, r restoreTarget) {
-		grant := func() clientv3.LeaseID { return check(r.client.Grant(peers.WithTimeout(t), 3600))(t).ID }
+		grant := func() clientv3.LeaseID { return peers.MustValue(r.client.Grant(peers.WithTimeout(t), 3600))(t).ID }
 		live, expired, expiring := grant(), grant(), grant()
 		r.put("/app/live", "old", clientv3.WithLease(live))
 		r.put("/app/detached", "old", clientv3.WithLease(live))
@@ -362,7 +362,7 @@ func TestRestoreKeysLeases(t *testing.T) {
 		source := fromRevision(r.put("/app/plain", "old"))
 		r.delete("/app/", clientv3.WithPrefix())
 		r.put("/app/detached", "old")
-		check(r.client.Revoke(peers.WithTimeout(t), expired))(t)
+		peers.MustValue(r.client.Revoke(peers.WithTimeout(t), expired))(t)
 
 		// One more lease expires after the differences were shown.
 		got := r.beforeEachTxn(func(n int64) (err error) {
@@ -379,7 +379,7 @@ func TestRestoreKeysLeases(t *testing.T) {
 			!strings.Contains(got.stdout+got.stderr, "/app/expired") {
 			t.Errorf("want exit code 0 and the name of the skipped key: %+v", got)
 		}
-		check(r.client.Revoke(peers.WithTimeout(t), live))(t)
+		peers.MustValue(r.client.Revoke(peers.WithTimeout(t), live))(t)
 		r.expectData(map[string]string{"/app/plain": "old"})
 	})
 }

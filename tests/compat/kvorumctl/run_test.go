@@ -127,23 +127,13 @@ func endpoints(members ...*peers.Server) string {
 	return "--endpoints=" + strings.Join(urls, ",")
 }
 
-func check[T any](value T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return value
-	}
-}
-
 // enableAuth creates the users root and guest, both with the password "se:cret". guest has no role.
 func enableAuth(t *testing.T, m *peers.Server) {
 	t.Helper()
 	client, ctx := m.Client(t), peers.WithTimeout(t)
-	check(client.UserAdd(ctx, "root", "se:cret"))(t)
-	check(client.UserAdd(ctx, "guest", "se:cret"))(t)
-	check(client.RoleAdd(ctx, "root"))(t)
-	check(client.UserGrantRole(ctx, "root", "root"))(t)
-	check(client.AuthEnable(ctx))(t)
+	peers.MustValue(client.UserAdd(ctx, "root", "se:cret"))(t)
+	peers.MustValue(client.UserAdd(ctx, "guest", "se:cret"))(t)
+	peers.MustValue(client.RoleAdd(ctx, "root"))(t)
+	peers.MustValue(client.UserGrantRole(ctx, "root", "root"))(t)
+	peers.MustValue(client.AuthEnable(ctx))(t)
 }

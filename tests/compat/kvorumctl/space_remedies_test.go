@@ -39,9 +39,9 @@ func startSpaceCluster(t *testing.T, voters int, learners []peers.Program, prepa
 	for _, program := range learners {
 		m := c.NewMember(program, c.Members...)
 		prepare(m)
-		check(c.Members[0].Client(t).MemberAddAsLearner(peers.WithTimeout(t), []string{m.PeerURL}))(t)
+		peers.MustValue(c.Members[0].Client(t).MemberAddAsLearner(peers.WithTimeout(t), []string{m.PeerURL}))(t)
 		for _, voter := range c.Members[:voters] {
-			check(voter.Client(t).MemberList(peers.WithTimeout(t)))(t) // Waits until it is applied.
+			peers.MustValue(voter.Client(t).MemberList(peers.WithTimeout(t)))(t) // Waits until it is applied.
 		}
 		m.Start()
 	}
@@ -168,7 +168,7 @@ func (s *spaceTrial) runCommands(words string) (output string) {
 }
 
 func (s *spaceTrial) revision() int64 {
-	return check(s.members[0].Client(s.t).Get(peers.WithTimeout(s.t), "any"))(s.t).Header.Revision
+	return peers.MustValue(s.members[0].Client(s.t).Get(peers.WithTimeout(s.t), "any"))(s.t).Header.Revision
 }
 
 // write puts so many keys of 100 kB under /app/, but stops at the quota.
@@ -179,7 +179,7 @@ func (s *spaceTrial) write(keys int) {
 		if err != nil && strings.Contains(err.Error(), "space exceeded") {
 			return
 		}
-		check(0, err)(s.t)
+		peers.Must(s.t, err)
 	}
 }
 
@@ -190,12 +190,12 @@ func (s *spaceTrial) cause(code string, keys int) {
 }
 
 func (s *spaceTrial) deleteKeys() {
-	check(s.members[0].Client(s.t).Delete(peers.WithTimeout(s.t), "/app/", clientv3.WithPrefix()))(s.t)
+	peers.MustValue(s.members[0].Client(s.t).Delete(peers.WithTimeout(s.t), "/app/", clientv3.WithPrefix()))(s.t)
 }
 
 func (s *spaceTrial) deleteAndCompact() {
 	s.deleteKeys()
-	check(s.members[0].Client(s.t).Compact(peers.WithTimeout(s.t), s.revision()))(s.t)
+	peers.MustValue(s.members[0].Client(s.t).Compact(peers.WithTimeout(s.t), s.revision()))(s.t)
 	for _, m := range s.members {
 		client := m.Client(s.t)
 		peers.Eventually(s.t, func() string {
@@ -278,7 +278,7 @@ func TestSpaceRemediesForAPrefixAndForFragmentation(t *testing.T) {
 		s := start(func(m *peers.Server) { m.AddFlags("--prefix-quota=/app/=520kB") })
 		s.cause("prefix-quota-low", 5)
 		largest := regexp.MustCompile(`/app/\d+`).FindString(s.runCommands("Find the largest keys"))
-		s.follow("delete some", func() { check(s.members[0].Client(t).Delete(peers.WithTimeout(t), largest))(t) })
+		s.follow("delete some", func() { peers.MustValue(s.members[0].Client(t).Delete(peers.WithTimeout(t), largest))(t) })
 		s.expectCure()
 
 		s.cause("prefix-quota-low", 5)
@@ -309,7 +309,7 @@ func TestSpaceRemediesForTheDisk(t *testing.T) {
 				}
 			}
 		}
-		free := onEach(func(v *spaceVolume) { check(0, os.RemoveAll(v.otherFiles()))(t) })
+		free := onEach(func(v *spaceVolume) { peers.MustValue(0, os.RemoveAll(v.otherFiles()))(t) })
 		grow := onEach(func(v *spaceVolume) { v.resize(t, roomy) })
 		for _, fault := range []struct {
 			code, volume   string

@@ -29,8 +29,8 @@ func newSpaceVolume(t *testing.T, options string) *spaceVolume {
 	dir := t.TempDir()
 	holder := exec.Command("unshare", "--mount", "sh", "-ec", `mount -t tmpfs -o "$1" tmpfs "$0"
 		while echo mounted && read -r options; do mount -o "remount,$options" "$0"; done`, dir, options)
-	stdin := check(holder.StdinPipe())(t)
-	v := &spaceVolume{requests: stdin, replies: bufio.NewReader(check(holder.StdoutPipe())(t))}
+	stdin := peers.MustValue(holder.StdinPipe())(t)
+	v := &spaceVolume{requests: stdin, replies: bufio.NewReader(peers.MustValue(holder.StdoutPipe())(t))}
 	if err := holder.Start(); err != nil {
 		peers.Missing(t, "unshare")
 	}
@@ -47,13 +47,13 @@ func newSpaceVolume(t *testing.T, options string) *spaceVolume {
 
 func (v *spaceVolume) resize(t *testing.T, options string) {
 	t.Helper()
-	check(fmt.Fprintln(v.requests, options))(t)
-	check(v.replies.ReadString('\n'))(t)
+	peers.MustValue(fmt.Fprintln(v.requests, options))(t)
+	peers.MustValue(v.replies.ReadString('\n'))(t)
 }
 
 func (v *spaceVolume) stat(t *testing.T) (s syscall.Statfs_t) {
 	t.Helper()
-	check(0, syscall.Statfs(v.path, &s))(t)
+	peers.Must(t, syscall.Statfs(v.path, &s))
 	return s
 }
 
@@ -64,7 +64,7 @@ func (v *spaceVolume) otherFiles() string { return filepath.Join(v.path, "other"
 // too, so an allocation may fail, and the caller repeats the call.
 func (v *spaceVolume) fill(t *testing.T, bytes, inodes int64) {
 	t.Helper()
-	check(0, os.MkdirAll(v.otherFiles(), 0o700))(t)
+	peers.Must(t, os.MkdirAll(v.otherFiles(), 0o700))
 	for {
 		s := v.stat(t)
 		surplus := int64(s.Bavail)*s.Bsize - bytes
@@ -92,7 +92,7 @@ func rewriteLargeValue(t *testing.T, m *peers.Server, times int) error {
 			return fmt.Errorf("put %d: %w", i, err)
 		}
 		if i%20 == 0 {
-			check(client.Compact(peers.WithTimeout(t), put.Header.Revision, clientv3.WithCompactPhysical()))(t)
+			peers.MustValue(client.Compact(peers.WithTimeout(t), put.Header.Revision, clientv3.WithCompactPhysical()))(t)
 		}
 	}
 	return nil
@@ -107,14 +107,14 @@ func TestSpaceOfASmallVolumeOutlastsTheWrites(t *testing.T) {
 	m[2].AddFlags("--wal-dir=" + newSpaceVolume(t, "size=256m").path + "/wal")
 	c.Start()
 	for _, member := range m {
-		check(0, rewriteLargeValue(t, member, 240))(t)
+		peers.Must(t, rewriteLargeValue(t, member, 240))
 	}
 	for _, member := range m {
 		member.Kill()
 	}
 	c.Start()
 	for _, member := range m {
-		got := check(member.Client(t).Get(peers.WithTimeout(t), "large"))(t)
+		got := peers.MustValue(member.Client(t).Get(peers.WithTimeout(t), "large"))(t)
 		if got.Kvs[0].Version != 720 {
 			t.Errorf("%s has version %d", member.Name, got.Kvs[0].Version)
 		}
@@ -139,14 +139,14 @@ func TestSpaceIsTakenFromAFailingBackupLastAndLeavesAGap(t *testing.T) {
 	peers.FullOnly(t)
 	v, target := newSpaceVolume(t, "size=400m"), newSpaceVolume(t, "size=50m")
 	m := peers.StartKvorum(t, "--wal-dir="+v.path+"/wal", "--max-wals=100", "--backup-url=file://"+target.path)
-	check(0, rewriteLargeValue(t, m, 1))(t)
+	peers.Must(t, rewriteLargeValue(t, m, 1))
 	awaitMetricLine(t, m, "kvorum_backup_revision 2")
 	target.fill(t, 0, spaceUnlimited)
-	check(0, rewriteLargeValue(t, m, 200))(t)
+	peers.Must(t, rewriteLargeValue(t, m, 200))
 	if m.LoggedPart("purged a WAL segment") > 0 {
 		t.Errorf("a segment was purged with %d blocks free", v.stat(t).Bavail)
 	}
-	check(0, rewriteLargeValue(t, m, 220))(t)
+	peers.Must(t, rewriteLargeValue(t, m, 220))
 	target.resize(t, "size=200m")
 	awaitMetricLine(t, m, "kvorum_backup_gaps_total 1")
 	awaitMetricLine(t, m, "kvorum_backup_revision 422")
@@ -156,10 +156,10 @@ func TestSpaceOfTheSmallestWALVolumeKeepsASegmentForTheBackup(t *testing.T) {
 	peers.FullOnly(t)
 	v, target := newSpaceVolume(t, "size=226m"), newSpaceVolume(t, "size=50m")
 	m := peers.StartKvorum(t, "--wal-dir="+v.path+"/wal", "--backup-url=file://"+target.path)
-	check(0, rewriteLargeValue(t, m, 1))(t)
+	peers.Must(t, rewriteLargeValue(t, m, 1))
 	awaitMetricLine(t, m, "kvorum_backup_revision 2")
 	target.fill(t, 0, spaceUnlimited)
-	check(0, rewriteLargeValue(t, m, 110))(t)
+	peers.Must(t, rewriteLargeValue(t, m, 110))
 	target.resize(t, "size=250m")
 	awaitMetricLine(t, m, "kvorum_backup_revision 112")
 	awaitMetricLine(t, m, "kvorum_backup_gaps_total 0")
@@ -168,7 +168,7 @@ func TestSpaceOfTheSmallestWALVolumeKeepsASegmentForTheBackup(t *testing.T) {
 func awaitMetricLine(t *testing.T, m *peers.Server, line string) {
 	t.Helper()
 	peers.Eventually(t, func() string {
-		if !strings.Contains(metricsOf(t, m), "\n"+line+"\n") {
+		if !strings.Contains(m.MetricsText(t), "\n"+line+"\n") {
 			return "the metrics lack " + line
 		}
 		return ""

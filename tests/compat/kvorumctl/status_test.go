@@ -37,7 +37,7 @@ func TestMixedClusterFromHealthyToQuorumLoss(t *testing.T) {
 	alarms := clientv3.RetryMaintenanceClient(client, client.ActiveConnection())
 	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE,
 		MemberID: peers.Status(client).Header.MemberId}
-	check(alarms.Alarm(peers.WithTimeout(t), alarm))(t)
+	peers.MustValue(alarms.Alarm(peers.WithTimeout(t), alarm))(t)
 	r := awaitStatus(t, "voter voter voter: alarm-nospace mixed-versions", endpoints(m[1]))
 	if !slices.Equal(r.Members[0].Alarms, []string{"NOSPACE"}) || len(r.Members[1].Alarms) != 0 {
 		t.Errorf("only m1 should have the alarm: %+v", r.Members)
@@ -82,7 +82,7 @@ func TestLearnerWithAuthentication(t *testing.T) {
 	c := peers.StartCluster(t, []peers.Program{ours}, "--bcrypt-cost=4")
 	voter := c.Members[0]
 	learner := c.NewMember(ours, voter)
-	check(voter.Client(t).MemberAddAsLearner(peers.WithTimeout(t), []string{learner.PeerURL}))(t)
+	peers.MustValue(voter.Client(t).MemberAddAsLearner(peers.WithTimeout(t), []string{learner.PeerURL}))(t)
 	awaitStatus(t, "voter unstarted: member-unstarted", endpoints(voter))
 	learner.Launch()
 	awaitStatus(t, "voter learner: learner", endpoints(voter))
@@ -116,7 +116,7 @@ func TestWrongAdvertisedURLsAndForeignEndpoints(t *testing.T) {
 
 func TestEndpointThatConnectsButNeverResponds(t *testing.T) {
 	t.Parallel()
-	listener := check(net.Listen("tcp", "127.0.0.1:0"))(t)
+	listener := peers.MustValue(net.Listen("tcp", "127.0.0.1:0"))(t)
 	stalled := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, _ grpc.ServerStream) error {
 		<-t.Context().Done()
 		return nil

@@ -5,10 +5,7 @@ package locks
 import (
 	"context"
 	"fmt"
-	"io"
-	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -131,23 +128,9 @@ func (c client) awaitQueue(want ...string) {
 	})
 }
 
-// metric returns the sum of the samples whose line starts with prefix and contains label.
-func (c client) metric(prefix, label string) (sum float64) {
+func (c client) metric(prefix, label string) float64 {
 	c.t.Helper()
-	response, err := http.Get(c.server.URL() + "/metrics")
-	c.must(response, err)
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	c.must(text, err)
-	for line := range strings.Lines(string(text)) {
-		if strings.HasPrefix(line, prefix) && strings.Contains(line, label) {
-			fields := strings.Fields(line)
-			value, err := strconv.ParseFloat(fields[len(fields)-1], 64)
-			c.must(value, err)
-			sum += value
-		}
-	}
-	return sum
+	return c.server.Metrics(c.t).Sum(prefix, label)
 }
 
 func (c client) awaitMetric(prefix, label string, want float64) {

@@ -8,19 +8,14 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-)
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"kvorum/tests/compat/peers"
+)
 
 func TestCPUIsUserAndKernelTimeOfAllThreads(t *testing.T) {
 	used := func() time.Duration {
 		var usage syscall.Rusage
-		check(t, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+		peers.Must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 	}
 	before := used()
@@ -33,12 +28,12 @@ func TestCPUIsUserAndKernelTimeOfAllThreads(t *testing.T) {
 func TestPeakIsTheHighWaterMark(t *testing.T) {
 	const size = 64 << 20
 	pages, err := unix.Mmap(-1, 0, size, unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS|unix.MAP_POPULATE)
-	check(t, err)
+	peers.Must(t, err)
 	mapped, err := ReadMemory(os.Getpid())
-	check(t, err)
-	check(t, unix.Munmap(pages))
+	peers.Must(t, err)
+	peers.Must(t, unix.Munmap(pages))
 	unmapped, err := ReadMemory(os.Getpid())
-	check(t, err)
+	peers.Must(t, err)
 	if mapped.Anonymous < size/2 || mapped.Anonymous >= mapped.Resident || unmapped.Peak < unmapped.Resident+size/2 {
 		t.Errorf("got %+v with the mapping, and %+v without it", mapped, unmapped)
 	}
@@ -46,10 +41,10 @@ func TestPeakIsTheHighWaterMark(t *testing.T) {
 
 func TestAZombieHasNoMemory(t *testing.T) {
 	child := exec.Command("true")
-	check(t, child.Start())
-	check(t, unix.Waitid(unix.P_PID, child.Process.Pid, &unix.Siginfo{}, unix.WEXITED|unix.WNOWAIT, nil))
+	peers.Must(t, child.Start())
+	peers.Must(t, unix.Waitid(unix.P_PID, child.Process.Pid, &unix.Siginfo{}, unix.WEXITED|unix.WNOWAIT, nil))
 	if memory, err := ReadMemory(child.Process.Pid); err == nil {
 		t.Errorf("got %+v", memory)
 	}
-	check(t, child.Wait())
+	peers.Must(t, child.Wait())
 }

@@ -9,10 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"kvorum/tests/compat/peers"
 )
 
 const scrapeTimeout = 5 * time.Second
@@ -174,18 +175,7 @@ func (m *member) scrape(ctx context.Context) (map[string]float64, error) {
 	if err != nil {
 		return nil, err
 	}
-	metrics := map[string]float64{}
-	for line := range strings.Lines(text) {
-		space := strings.LastIndexByte(line, ' ')
-		if space < 0 || line[0] == '#' {
-			continue
-		}
-		metrics[line[:space]], err = strconv.ParseFloat(strings.TrimSpace(line[space:]), 64)
-		if err != nil {
-			return nil, err
-		}
-	}
-	return metrics, nil
+	return peers.ParseMetrics(text)
 }
 
 // fetch sends an HTTP request to the port without TLS, and returns the body of a 200 response.

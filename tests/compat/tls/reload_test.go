@@ -53,7 +53,7 @@ func TestUnusableFilesAreReported(t *testing.T) {
 			series := fmt.Sprintf("kvorum_tls_reload_failing{kind=%q,path=%q} ", c.kind, reported)
 			// The peer port shares the CA file, and notices a change only at its next poll.
 			peers.Eventually(t, func() string {
-				metrics := fetch(t, s, "/metrics")
+				metrics := s.MetricsText(t)
 				if !strings.Contains(metrics, series) || strings.Contains(metrics, series+"1") != failing {
 					return fmt.Sprintf("%s does not show failing=%v", series, failing)
 				}

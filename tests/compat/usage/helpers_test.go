@@ -51,16 +51,6 @@ type report struct {
 	Quotas                                             []quotaUsage
 }
 
-func check[T any](value T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return value
-	}
-}
-
 func value(bytes int) string { return strings.Repeat("v", bytes) }
 
 // usageCommand returns `kvorumctl usage` for a member.
@@ -89,7 +79,7 @@ func measure(t *testing.T, m *peers.Server, args ...string) report {
 func measureSnapshot(t *testing.T, m *peers.Server, args ...string) report {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "snapshot.db")
-	check(exec.Command(peers.Tool(t, "etcdctl"), "--endpoints="+m.URL(), "snapshot", "save", file).Output())(t)
+	peers.MustValue(exec.Command(peers.Tool(t, "etcdctl"), "--endpoints="+m.URL(), "snapshot", "save", file).Output())(t)
 	return reportOf(t, exec.Command(peers.Kvorumutl(t), append([]string{"usage", file}, args...)...))
 }
 
@@ -105,7 +95,7 @@ func expectEqualToRangeRead(t *testing.T, client *clientv3.Client, r report) {
 	t.Helper()
 	prefix := string(r.Total.Prefix)
 	want := map[string]count{prefix: {}}
-	read := check(client.Get(peers.WithTimeout(t), prefix, clientv3.WithPrefix(), clientv3.WithRev(r.Revision)))(t)
+	read := peers.MustValue(client.Get(peers.WithTimeout(t), prefix, clientv3.WithPrefix(), clientv3.WithRev(r.Revision)))(t)
 	for _, kv := range read.Kvs {
 		groups := []string{prefix}
 		if child, _, found := strings.Cut(string(kv.Key[len(prefix):]), "/"); found {
@@ -129,10 +119,10 @@ func expectEqualToRangeRead(t *testing.T, client *clientv3.Client, r report) {
 // fetch returns the status code and the body of an HTTP response, as in "200 {}".
 func fetch(t *testing.T, method, url, body string) string {
 	t.Helper()
-	request := check(http.NewRequestWithContext(peers.WithTimeout(t), method, url, strings.NewReader(body)))(t)
-	response := check(http.DefaultClient.Do(request))(t)
+	request := peers.MustValue(http.NewRequestWithContext(peers.WithTimeout(t), method, url, strings.NewReader(body)))(t)
+	response := peers.MustValue(http.DefaultClient.Do(request))(t)
 	defer response.Body.Close()
-	return strconv.Itoa(response.StatusCode) + " " + string(check(io.ReadAll(response.Body))(t))
+	return strconv.Itoa(response.StatusCode) + " " + string(peers.MustValue(io.ReadAll(response.Body))(t))
 }
 
 func expectContains(t *testing.T, text string, parts ...string) {
@@ -142,17 +132,6 @@ func expectContains(t *testing.T, text string, parts ...string) {
 			t.Errorf("want %s in %s", part, text)
 		}
 	}
-}
-
-// metric returns the value of the first series that begins with `series`, or 0 if there is none.
-func metric(t *testing.T, m *peers.Server, series string) float64 {
-	t.Helper()
-	for line := range strings.Lines(fetch(t, "GET", m.URL()+"/metrics", "")) {
-		if strings.HasPrefix(line, series) {
-			return check(strconv.ParseFloat(strings.Fields(line)[1], 64))(t)
-		}
-	}
-	return 0
 }
 
 func followerOf(t *testing.T, seats []peers.Seat) (follower, leader peers.Seat) {

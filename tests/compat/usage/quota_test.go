@@ -35,7 +35,7 @@ func do(t *testing.T, client *clientv3.Client, op clientv3.Op) error {
 func mustDo(t *testing.T, client *clientv3.Client, ops ...clientv3.Op) {
 	t.Helper()
 	for _, op := range ops {
-		check(client.Do(peers.WithTimeout(t), op))(t)
+		peers.MustValue(client.Do(peers.WithTimeout(t), op))(t)
 	}
 }
 
@@ -62,11 +62,11 @@ func TestQuotaOnEveryMember(t *testing.T) {
 
 		used := measure(t, m.Server, "/a/").Total.LiveBytes
 		for name, want := range map[string]int64{"used_bytes": used, "limit_bytes": quotaBytes, "rejected_total": 4} {
-			if got := metric(t, m.Server, "kvorum_prefix_quota_"+name+`{prefix="/a/"}`); got != float64(want) {
+			if got := m.Metrics(t)["kvorum_prefix_quota_"+name+`{prefix="/a/"}`]; got != float64(want) {
 				t.Errorf("%s: %s is %v, want %d", m.Name, name, got, want)
 			}
 		}
-		if strings.Contains(fetch(t, "GET", m.URL()+"/metrics", ""), "/private") {
+		if strings.Contains(m.MetricsText(t), "/private") {
 			t.Error("the metrics name a prefix that has no quota")
 		}
 		// Space that is freed through another member is available at once.
@@ -76,7 +76,7 @@ func TestQuotaOnEveryMember(t *testing.T) {
 		}
 		mustDo(t, m.Conn, clientv3.OpDelete("/a/", clientv3.WithPrefix()))
 	}
-	if alarms := check(seats[0].Conn.AlarmList(peers.WithTimeout(t)))(t).Alarms; len(alarms) > 0 {
+	if alarms := peers.MustValue(seats[0].Conn.AlarmList(peers.WithTimeout(t)))(t).Alarms; len(alarms) > 0 {
 		t.Errorf("unexpected alarms: %v", alarms)
 	}
 }
@@ -117,7 +117,7 @@ func TestQuotaCoversJSONLocksAndElections(t *testing.T) {
 	} {
 		expectContains(t, fetch(t, "POST", m.URL()+"/v3/"+path, body), "429 ", `\"/a/\" is limited`)
 	}
-	if leases := check(client.Leases(peers.WithTimeout(t)))(t).Leases; len(leases) != 1 {
+	if leases := peers.MustValue(client.Leases(peers.WithTimeout(t)))(t).Leases; len(leases) != 1 {
 		t.Errorf("want only the leader's lease, got %v", leases)
 	}
 }
@@ -146,13 +146,13 @@ func TestPermissions(t *testing.T) {
 	admin, ctx := m.Client(t), peers.WithTimeout(t)
 	mustDo(t, admin, put("/a/x/1", 9000), put("/b/secret", 900))
 	for _, name := range []string{"root", "reader", "writer"} {
-		check(admin.UserAdd(ctx, name, "pw"))(t)
-		check(admin.RoleAdd(ctx, name))(t)
-		check(admin.UserGrantRole(ctx, name, name))(t)
+		peers.MustValue(admin.UserAdd(ctx, name, "pw"))(t)
+		peers.MustValue(admin.RoleAdd(ctx, name))(t)
+		peers.MustValue(admin.UserGrantRole(ctx, name, name))(t)
 	}
-	check(admin.RoleGrantPermission(ctx, "reader", "/a/", "/a0", clientv3.PermissionType(clientv3.PermRead)))(t)
-	check(admin.RoleGrantPermission(ctx, "writer", "/a/", "/a0", clientv3.PermissionType(clientv3.PermWrite)))(t)
-	check(admin.AuthEnable(ctx))(t)
+	peers.MustValue(admin.RoleGrantPermission(ctx, "reader", "/a/", "/a0", clientv3.PermissionType(clientv3.PermRead)))(t)
+	peers.MustValue(admin.RoleGrantPermission(ctx, "writer", "/a/", "/a0", clientv3.PermissionType(clientv3.PermWrite)))(t)
+	peers.MustValue(admin.AuthEnable(ctx))(t)
 
 	if r := measure(t, m, "--user=root:pw"); r.Total.Keys != 2 || len(r.Quotas) != 3 {
 		t.Errorf("root does not see everything: %+v", r)
@@ -170,7 +170,7 @@ func TestPermissions(t *testing.T) {
 	expectContains(t, fetch(t, "POST", m.URL()+"/v3/kvorum/usage", "{}"), "user name is empty")
 
 	for _, name := range []string{"root", "writer"} {
-		client := check(clientv3.New(clientv3.Config{
+		client := peers.MustValue(clientv3.New(clientv3.Config{
 			Endpoints: []string{m.Addr}, Username: name, Password: "pw", Logger: admin.GetLogger()}))(t)
 		defer client.Close()
 		expectQuotaError(t, do(t, client, put("/a/2", 2000)))

@@ -35,7 +35,7 @@ func TestConcurrentAndAbandonedScans(t *testing.T) {
 	for n := range 50 {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(n)*time.Millisecond)
 		defer cancel()
-		request := check(http.NewRequestWithContext(ctx, "POST", m.URL()+"/v3/kvorum/usage", nil))(t)
+		request := peers.MustValue(http.NewRequestWithContext(ctx, "POST", m.URL()+"/v3/kvorum/usage", nil))(t)
 		group.Go(func() {
 			if response, err := http.DefaultClient.Do(request); err == nil {
 				response.Body.Close()
@@ -47,7 +47,7 @@ func TestConcurrentAndAbandonedScans(t *testing.T) {
 	client := m.Client(t)
 	expectEqualToRangeRead(t, client, r)
 	// A scan that was never released would block the compaction.
-	check(client.Compact(peers.WithTimeout(t), r.Revision, clientv3.WithCompactPhysical()))(t)
+	peers.MustValue(client.Compact(peers.WithTimeout(t), r.Revision, clientv3.WithCompactPhysical()))(t)
 	m.Stop()
 }
 
@@ -76,7 +76,7 @@ func TestUsageOfAMillionKeys(t *testing.T) {
 		for len(done) == 0 {
 			during = append(during, timePut())
 		}
-		scans = append(scans, check(time.Since(begin), <-done)(t))
+		scans = append(scans, peers.MustValue(time.Since(begin), <-done)(t))
 		for len(without) < len(during) {
 			without = append(without, timePut())
 		}

@@ -19,7 +19,7 @@ import (
 // writeRandomly changes keys under /registry/, revokes a lease, and compacts a part of the history.
 func writeRandomly(t *testing.T, client *clientv3.Client, random *rand.Rand) {
 	t.Helper()
-	lease := check(client.Grant(peers.WithTimeout(t), 600))(t).ID
+	lease := peers.MustValue(client.Grant(peers.WithTimeout(t), 600))(t).ID
 	for range 80 {
 		group := fmt.Sprintf("/registry/%s/", []string{"pods", "events", "configmaps", "\xff\x00"}[random.IntN(4)])
 		key := fmt.Sprint(group, random.IntN(3), "/", random.IntN(4))
@@ -32,10 +32,10 @@ func writeRandomly(t *testing.T, client *clientv3.Client, random *rand.Rand) {
 		case 2:
 			op = clientv3.OpTxn(nil, []clientv3.Op{op, clientv3.OpPut("/outside", key)}, nil)
 		}
-		check(client.Do(peers.WithTimeout(t), op))(t)
+		peers.MustValue(client.Do(peers.WithTimeout(t), op))(t)
 	}
-	revision := check(client.Revoke(peers.WithTimeout(t), lease))(t).Header.Revision
-	check(client.Compact(peers.WithTimeout(t), revision-random.Int64N(30), clientv3.WithCompactPhysical()))(t)
+	revision := peers.MustValue(client.Revoke(peers.WithTimeout(t), lease))(t).Header.Revision
+	peers.MustValue(client.Compact(peers.WithTimeout(t), revision-random.Int64N(30), clientv3.WithCompactPhysical()))(t)
 }
 
 func startWithShortLog(t *testing.T) *peers.Cluster {
@@ -73,7 +73,7 @@ func expectExactAfterChanges(t *testing.T, c *peers.Cluster) {
 		writeRandomly(t, leader.Conn, random)
 		follower.Start()
 		expectExact(t, follower.Server)
-		if metric(t, follower.Server, "etcd_network_snapshot_receive_success") == 0 {
+		if follower.Metrics(t).Sum("etcd_network_snapshot_receive_success", "") == 0 {
 			t.Error("the follower caught up without a snapshot")
 		}
 		writeRandomly(t, leader.Conn, random)
@@ -132,7 +132,7 @@ func TestUsageOfKubernetes(t *testing.T) {
 	if r.Total.Keys < 100 {
 		t.Errorf("Kubernetes has written only %d keys", r.Total.Keys)
 	}
-	t.Logf("\n%s", check(usageCommand(t, m, "/registry/", "--limit=3", "--top-keys=2").Output())(t))
+	t.Logf("\n%s", peers.MustValue(usageCommand(t, m, "/registry/", "--limit=3", "--top-keys=2").Output())(t))
 	stop()
 	expectExactAfterChanges(t, c)
 }
@@ -152,7 +152,7 @@ func TestUsageDuringNoSpaceAlarm(t *testing.T) {
 	t.Parallel()
 	m := peers.StartKvorum(t, "--quota-backend-bytes=500000")
 	client := m.Client(t)
-	check(client.Put(peers.WithTimeout(t), "/calm/key", value(60000)))(t)
+	peers.MustValue(client.Put(peers.WithTimeout(t), "/calm/key", value(60000)))(t)
 	for err := error(nil); !errors.Is(err, rpctypes.ErrNoSpace); {
 		if err != nil {
 			t.Fatal(err)
@@ -174,10 +174,10 @@ func TestUsageWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c := peers.StartCluster(t, threeMembers[:2])
 	m, client := c.Members[0], c.Members[0].Client(t)
-	check(client.Put(peers.WithTimeout(t), "key", "v"))(t)
+	peers.MustValue(client.Put(peers.WithTimeout(t), "key", "v"))(t)
 	c.Members[1].Kill()
 	peers.Eventually(t, func() string {
-		if metric(t, m, "etcd_server_has_leader") != 0 {
+		if m.Metrics(t)["etcd_server_has_leader"] != 0 {
 			return "the member still has a leader"
 		}
 		return ""

@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"kvorum/tests/compat/peers"
 )
 
 // freezeScript keeps the file system of descriptor 3 frozen until its standard input is closed.
@@ -25,7 +27,7 @@ fsfreeze --unfreeze /proc/self/fd/3`
 func (v *Volume) Freeze() (thaw func()) {
 	v.t.Helper()
 	root, err := os.Open(v.Root)
-	must(v.t, err)
+	peers.Must(v.t, err)
 	defer root.Close()
 	guard := exec.Command("sh", "-c", freezeScript)
 	guard.ExtraFiles = []*os.File{root}
@@ -34,10 +36,10 @@ func (v *Volume) Freeze() (thaw func()) {
 	var stderr bytes.Buffer
 	guard.Stderr = &stderr
 	stdin, err := guard.StdinPipe()
-	must(v.t, err)
+	peers.Must(v.t, err)
 	stdout, err := guard.StdoutPipe()
-	must(v.t, err)
-	must(v.t, guard.Start())
+	peers.Must(v.t, err)
+	peers.Must(v.t, guard.Start())
 	thaw = sync.OnceFunc(func() {
 		stdin.Close()
 		if err := guard.Wait(); err != nil {
@@ -46,7 +48,7 @@ func (v *Volume) Freeze() (thaw func()) {
 	})
 	v.t.Cleanup(thaw)
 	_, err = bufio.NewReader(stdout).ReadString('\n')
-	must(v.t, err)
+	peers.Must(v.t, err)
 	return thaw
 }
 
@@ -61,9 +63,9 @@ const (
 func (v *Volume) Fail() (afterReboot func() *Volume) {
 	v.t.Helper()
 	root, err := os.Open(v.Root)
-	must(v.t, err)
+	peers.Must(v.t, err)
 	defer root.Close()
-	must(v.t, unix.IoctlSetPointerInt(int(root.Fd()), ext4Shutdown, ext4NoLogFlush))
+	peers.Must(v.t, unix.IoctlSetPointerInt(int(root.Fd()), ext4Shutdown, ext4NoLogFlush))
 	return func() *Volume { return fromImage(v.t, v.image) }
 }
 
@@ -71,7 +73,7 @@ func (v *Volume) Fail() (afterReboot func() *Volume) {
 func (v *Volume) FillBlocks() (release func()) {
 	v.t.Helper()
 	filler, err := os.CreateTemp(v.Root, "filler-")
-	must(v.t, err)
+	peers.Must(v.t, err)
 	defer filler.Close()
 	for offset, step := int64(0), int64(imageBytes); step >= 4096; {
 		if err := unix.Fallocate(int(filler.Fd()), 0, offset, step); err == nil {
@@ -82,19 +84,19 @@ func (v *Volume) FillBlocks() (release func()) {
 			v.t.Fatal(err)
 		}
 	}
-	return func() { must(v.t, os.Remove(filler.Name())) }
+	return func() { peers.Must(v.t, os.Remove(filler.Name())) }
 }
 
 // FillInodes allocates all free inodes, until release is called.
 func (v *Volume) FillInodes() (release func()) {
 	v.t.Helper()
 	dir, err := os.MkdirTemp(v.Root, "filler-")
-	must(v.t, err)
+	peers.Must(v.t, err)
 	for i := 0; err == nil; i++ {
 		err = unix.Mknod(filepath.Join(dir, strconv.Itoa(i)), unix.S_IFREG|0o600, 0)
 	}
 	if !errors.Is(err, unix.ENOSPC) {
 		v.t.Fatal(err)
 	}
-	return func() { must(v.t, os.RemoveAll(dir)) }
+	return func() { peers.Must(v.t, os.RemoveAll(dir)) }
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"kvorum/tests/compat/peers"
 )
 
 // The images are sparse. An empty volume is well above the thresholds of the low-space warnings.
@@ -37,9 +39,9 @@ var emptyImage = sync.OnceValues(func() (string, error) {
 // New returns an empty volume.
 func New(t testing.TB) *Volume {
 	t.Helper()
-	must(t, Available())
+	peers.Must(t, Available())
 	image, err := emptyImage()
-	must(t, err)
+	peers.Must(t, err)
 	return fromImage(t, image)
 }
 
@@ -47,7 +49,7 @@ func New(t testing.TB) *Volume {
 func fromImage(t testing.TB, source string) *Volume {
 	t.Helper()
 	dir, err := os.MkdirTemp(workspace, "volume-")
-	must(t, err)
+	peers.Must(t, err)
 	v := &Volume{Root: filepath.Join(dir, "root"), t: t, image: filepath.Join(dir, "image")}
 	t.Cleanup(func() {
 		unix.Unmount(v.Root, unix.MNT_DETACH) // Fails only if the mount below did.
@@ -55,24 +57,24 @@ func fromImage(t testing.TB, source string) *Volume {
 			t.Error(err)
 		}
 	})
-	must(t, os.Mkdir(v.Root, 0o700))
-	must(t, CopyFile(source, v.image))
+	peers.Must(t, os.Mkdir(v.Root, 0o700))
+	peers.Must(t, CopyFile(source, v.image))
 	// mount(8) sets the loop device's autoclear flag.
-	must(t, run("mount", "-n", "-t", "ext4", "-o", "loop,noatime,noinit_itable", v.image, v.Root))
+	peers.Must(t, run("mount", "-n", "-t", "ext4", "-o", "loop,noatime,noinit_itable", v.image, v.Root))
 	return v
 }
 
 // Mount also mounts the volume at path, over whatever is there.
 func (v *Volume) Mount(path string) {
 	v.t.Helper()
-	must(v.t, os.MkdirAll(path, 0o700))
-	must(v.t, unix.Mount(v.Root, path, "", unix.MS_BIND, ""))
+	peers.Must(v.t, os.MkdirAll(path, 0o700))
+	peers.Must(v.t, unix.Mount(v.Root, path, "", unix.MS_BIND, ""))
 }
 
 // Unmount detaches the topmost mount at path, as `umount --lazy` does. Open files stay usable.
 func Unmount(t testing.TB, path string) {
 	t.Helper()
-	must(t, unix.Unmount(path, unix.MNT_DETACH))
+	peers.Must(t, unix.Unmount(path, unix.MNT_DETACH))
 }
 
 // Snapshot returns copies of the volumes at one point in time, as a VM snapshot does.
@@ -92,11 +94,4 @@ func run(program string, args ...string) error {
 		return fmt.Errorf("%s %q: %w: %s", program, args, err, out)
 	}
 	return nil
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

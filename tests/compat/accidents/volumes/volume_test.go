@@ -37,9 +37,9 @@ func has(v *Volume, name string) bool {
 
 func TestSnapshotHasOnlyEarlierWrites(t *testing.T) {
 	v := newOrSkip(t)
-	must(t, write(v, "before"))
+	peers.Must(t, write(v, "before"))
 	snapshot := Snapshot(v)[0]
-	must(t, write(v, "after"))
+	peers.Must(t, write(v, "after"))
 	if !has(snapshot, "before") || has(snapshot, "after") {
 		t.Errorf("before: %t, after: %t", has(snapshot, "before"), has(snapshot, "after"))
 	}
@@ -53,7 +53,7 @@ func TestFaultsFailWritesUntilTheyAreRepaired(t *testing.T) {
 			t.Errorf("a write without free %s returned %v", name, err)
 		}
 		release()
-		must(t, write(v, name))
+		peers.Must(t, write(v, name))
 	}
 	// A freeze syncs the volume. Otherwise, the failure could undo the removal of a filler.
 	thaw := v.Freeze()
@@ -62,7 +62,7 @@ func TestFaultsFailWritesUntilTheyAreRepaired(t *testing.T) {
 	if err := write(v, "failed"); !errors.Is(err, syscall.EIO) {
 		t.Errorf("a write to a failed volume returned %v", err)
 	}
-	must(t, write(afterReboot(), "rebooted"))
+	peers.Must(t, write(afterReboot(), "rebooted"))
 }
 
 // The test runs itself as a victim, which freezes a volume under a writer and is then killed.
@@ -72,7 +72,7 @@ func TestKilledRunLeavesNoLoopDevice(t *testing.T) {
 		v := New(t)
 		v.Freeze()
 		writer := exec.Command("touch", filepath.Join(v.Root, "blocked"))
-		must(t, writer.Start())
+		peers.Must(t, writer.Start())
 		fmt.Println(filepath.Base(filepath.Dir(v.image)))
 		t.Fatalf("the writer was not blocked: %v", writer.Wait())
 	}
@@ -83,12 +83,12 @@ func TestKilledRunLeavesNoLoopDevice(t *testing.T) {
 	victim.Env = append(os.Environ(), victimEnv+"=1", stageEnv+"=")
 	victim.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	stdout, err := victim.StdoutPipe()
-	must(t, err)
-	must(t, victim.Start())
+	peers.Must(t, err)
+	peers.Must(t, victim.Start())
 	name, _ := bufio.NewReader(stdout).ReadString('\n')
 	name = strings.TrimSpace(name)
 	device := loopDeviceOf(name)
-	must(t, syscall.Kill(-victim.Process.Pid, syscall.SIGKILL))
+	peers.Must(t, syscall.Kill(-victim.Process.Pid, syscall.SIGKILL))
 	victim.Wait()
 	if device == "" {
 		t.Fatalf("the victim has no loop device; it printed %q", name)
