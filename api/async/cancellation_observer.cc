@@ -22,11 +22,10 @@ Detached CancellationObserver::WatchDeadline(EventLoop* loop, TimePoint deadline
   deadline_over_.Set();  // May destroy *this.
 }
 
-Task<bool> CancellationObserver::End() {
+Task<void> CancellationObserver::End() {
   deadline_.Cancel();
   co_await deadline_over_.Wait();
   co_await over_.Wait();
-  co_return true;
 }
 
 void CancellationObserver::Complete(bool /*ok*/) {

@@ -64,7 +64,7 @@ class CancellationObserver final : public Tag {
   // Call WatchDeadline when the RPC starts and End before it finishes, both on the event loop's
   // thread.
   Detached WatchDeadline(EventLoop* loop, TimePoint deadline);
-  Task<bool> End();
+  Task<void> End();
 
   void Complete(bool ok) override;
 

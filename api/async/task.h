@@ -1,8 +1,8 @@
 #pragma once
 // The two coroutine types of the front end.
 //
-//   Task<T>   Lazy. It runs when awaited, on the awaiter's thread, and yields a T. The Task object
-//             owns the coroutine frame.
+//   Task<T>   Lazy. It runs when awaited, on the awaiter's thread, and yields a T, which may be
+//             void. The Task object owns the coroutine frame.
 //   Detached  Eager. It runs up to its first suspension when called, and destroys itself when it
 //             ends. Whatever it refers to must outlive it (see EventLoop::Hold).
 //
@@ -23,6 +23,20 @@
 
 namespace kvorum::api {
 
+// The part of a Task's promise that receives the operand of co_return.
+template <typename T>
+struct TaskResult {
+  void return_value(T result) { value.emplace(std::move(result)); }
+  T Take() { return std::move(*value); }
+
+  std::optional<T> value;
+};
+template <>
+struct TaskResult<void> {
+  void return_void() {}
+  void Take() {}
+};
+
 template <typename T>
 class [[nodiscard]] Task {
  public:
@@ -40,7 +54,7 @@ class [[nodiscard]] Task {
     handle_.promise().awaiter = awaiter;
     return handle_;
   }
-  T await_resume() { return std::move(*handle_.promise().value); }
+  T await_resume() { return handle_.promise().Take(); }
 
  private:
   explicit Task(Handle handle) : handle_(handle) {}
@@ -48,7 +62,7 @@ class [[nodiscard]] Task {
 };
 
 template <typename T>
-struct Task<T>::promise_type {
+struct Task<T>::promise_type : TaskResult<T> {
   struct FinalAwaiter {
     bool await_ready() noexcept { return false; }
     std::coroutine_handle<> await_suspend(Handle finished) noexcept {
@@ -60,11 +74,9 @@ struct Task<T>::promise_type {
   Task get_return_object() { return Task(Handle::from_promise(*this)); }
   std::suspend_always initial_suspend() noexcept { return {}; }
   FinalAwaiter final_suspend() noexcept { return {}; }
-  void return_value(T result) { value.emplace(std::move(result)); }
   void unhandled_exception() { std::terminate(); }
 
   std::coroutine_handle<> awaiter;
-  std::optional<T> value;
 };
 
 struct Detached {

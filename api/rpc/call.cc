@@ -71,12 +71,11 @@ Detached StreamCall::StopAtDeadline() {
   deadline_over_.Set();  // May destroy *this.
 }
 
-Task<bool> StreamCall::End(grpc::Status status) {
+Task<void> StreamCall::End(grpc::Status status) {
   Finish(FinalStatus(status));
   co_await Done();
   deadline_.Cancel();
   co_await deadline_over_.Wait();
-  co_return true;
 }
 
 }  // namespace kvorum::api

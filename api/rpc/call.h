@@ -122,7 +122,7 @@ class StreamCall {
   void OnDone(std::function<void()> work) { done_.work = std::move(work); }
 
   // Called by Service to finish the stream with `status`. The status of an earlier Stop wins.
-  Task<bool> End(grpc::Status status);
+  Task<void> End(grpc::Status status);
   // Returns the status that End(status) sends.
   const grpc::Status& FinalStatus(const grpc::Status& status) const {
     return stopped_ ? stop_status_ : status;

@@ -23,9 +23,8 @@ void KeepAlivePipeline::Add(etcdserverpb::LeaseKeepAliveResponse response) {
   Renew(&queue_.back());
 }
 
-Task<bool> KeepAlivePipeline::Drain() {
+Task<void> KeepAlivePipeline::Drain() {
   while (!queue_.empty()) co_await Flushed();
-  co_return true;
 }
 
 Detached KeepAlivePipeline::Renew(Renewal* renewal) {

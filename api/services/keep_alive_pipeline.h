@@ -37,7 +37,7 @@ class KeepAlivePipeline {
   // Renews the lease that `response` names, and then sends `response` with the TTL.
   void Add(etcdserverpb::LeaseKeepAliveResponse response);
   // Waits for all renewals and writes. It must complete before the pipeline is destroyed.
-  Task<bool> Drain();
+  Task<void> Drain();
 
  private:
   struct Renewal {

@@ -173,12 +173,11 @@ Detached SnapshotStream::WarnWhileSlow() {
 }
 
 // Runs on the read pool, because unpinning the records may delete files under RocksDB's locks.
-Task<bool> SnapshotStream::CloseFile() {
-  if (file_ == nullptr) co_return true;
+Task<void> SnapshotStream::CloseFile() {
+  if (file_ == nullptr) co_return;
   const Error entered = co_await EnterReadPool(server_);
   file_.reset();  // Runs on this thread if the pool is full.
   if (entered == Error::kOk) co_await loop_.Switch();
-  co_return entered == Error::kOk;
 }
 
 }  // namespace kvorum::api

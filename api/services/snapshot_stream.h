@@ -50,7 +50,7 @@ class SnapshotStream {
   Task<server::Error> PlanFile();
   Task<server::Error> SendFile();
   Task<server::Error> SendBatches();
-  Task<bool> CloseFile();
+  Task<void> CloseFile();
   Detached StartBatch();
   server::Error FillBatch();
   ByteBuffer Message(Slice blob) const;

@@ -27,6 +27,8 @@ constexpr char kExportMethod[] = "/opentelemetry.proto.collector.trace.v1.TraceS
 constexpr size_t kMaxResponseBytes = 1 << 20;
 // Bounds the time to reconnect to a restarted collector.
 constexpr int kMaxReconnectBackoffMs = 5000;
+// No retry starts later than this after the first attempt.
+constexpr Duration kRetryLimit = std::chrono::minutes(1);
 constexpr Duration kStopCheckInterval = std::chrono::milliseconds(10);
 
 metrics::Counter& spans_dropped_total = metrics::Default().AddCounter(
@@ -146,7 +148,7 @@ void SpanExporter::Send(const std::vector<EndedSpans>& batch) {
   const ClockPair clocks = {.now = SystemClock().Now(), .wall_now = SystemClock().WallNow()};
   const grpc::Slice bytes(SerializeBounded(ToOtlp(batch, options_.settings, clocks)));
   const grpc::ByteBuffer request(&bytes, 1);
-  const TimePoint limit = clocks.now + options_.retry_limit;
+  const TimePoint limit = clocks.now + kRetryLimit;
   grpc::Status status = Export(request);
   for (Backoff backoff; !status.ok();) {
     const std::optional<Duration> throttle = MinRetryDelay(status);

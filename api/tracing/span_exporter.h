@@ -41,10 +41,8 @@ class SpanExporter final : public SpanSink {
     int64_t batch_bytes = 1 << 20;
     // Maximum time that the first span of a batch waits to be sent.
     Duration interval = std::chrono::seconds(1);
-    // The backoff doubles after each retry. No retry starts over `retry_limit` after the first
-    // attempt.
+    // The backoff doubles after each retry.
     Duration first_backoff = std::chrono::seconds(1);
-    Duration retry_limit = std::chrono::minutes(1);
     // Timeout for one attempt to export a batch, and for exporting all remaining spans in Stop.
     Duration timeout = std::chrono::seconds(10);
     Duration stop_timeout = std::chrono::seconds(2);

@@ -3,7 +3,6 @@
 
 #include <absl/cleanup/cleanup.h>
 #include <absl/synchronization/mutex.h>
-#include <sys/resource.h>
 
 #include <atomic>
 #include <cstdio>
@@ -15,6 +14,7 @@
 #include <vector>
 
 #include "api/api.h"
+#include "api/listener/port_mux.h"
 #include "base/build_info.h"
 #include "base/clock.h"
 #include "base/files/descriptor_limit.h"
@@ -67,8 +67,6 @@
 namespace kvorum {
 namespace {
 
-// File descriptors reserved for files and threads. The limit must be higher to serve any client.
-constexpr rlim_t kReservedDescriptors = 150;
 constexpr char kTooFewDescriptors[] =
     "file descriptor limit of etcd process is too low; please set higher";
 
@@ -78,10 +76,8 @@ int FailStart(const Status& status) {
   return EXIT_FAILURE;
 }
 
-bool EnoughDescriptors() {
-  rlimit limit = {};
-  return getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur > kReservedDescriptors;
-}
+// Returns false if no descriptor is left for a client connection.
+bool EnoughDescriptors() { return api::DescriptorLimit() > 0; }
 
 void LogStart(const server::Config& config, const server::CompactionRetention& retention) {
   const bool by_revision = retention.mode == server::CompactionMode::kRevision;

@@ -24,8 +24,6 @@ class BodyReader {
   void Read(std::shared_ptr<Exchange> exchange, size_t limit_bytes,
             std::function<void(StatusOr<std::string>)> done);
 
-  size_t held_bytes() const { return *held_bytes_; }
-
  private:
   class Reading;
 

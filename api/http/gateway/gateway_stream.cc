@@ -89,7 +89,7 @@ Detached GatewayStream::SendBody(std::shared_ptr<GatewayStream> self) {
       self->Cancel();
       co_return;
     }
-    if (!open || at_end) co_await self->CloseRequests();
+    if (!open || at_end) self->CloseRequests();
   }
 }
 
@@ -117,18 +117,16 @@ Task<bool> GatewayStream::SendValue(std::string value) {
   co_return sent;
 }
 
-Task<bool> GatewayStream::CloseRequests() {
-  if (over_) co_return false;
-  call_->HalfClose();
-  co_return true;
+void GatewayStream::CloseRequests() {
+  if (!over_) call_->HalfClose();
 }
 
 // Forwards responses until the service ends the stream. Cancels the call if the client disconnects.
-Task<bool> GatewayStream::ForwardResponses() {
+Task<void> GatewayStream::ForwardResponses() {
   for (bool client_there = true;;) {
     ByteBuffer bytes;
     const bool received = co_await Operation([&](Tag* tag) { return call_->Receive(&bytes, tag); });
-    if (!received) co_return client_there;
+    if (!received) co_return;
     if (!client_there) continue;
     const auto print = [&]() -> StatusOr<std::string> {
       ASSIGN_OR_RETURN(const std::string json,
@@ -160,8 +158,8 @@ Task<bool> GatewayStream::WriteLine(std::string line) {
   co_return outcome == LargeResponses::Outcome::kWritten;
 }
 
-Task<bool> GatewayStream::EndResponse(grpc::Status status) {
-  if (evicted_) co_return false;
+Task<void> GatewayStream::EndResponse(grpc::Status status) {
+  if (evicted_) co_return;
   if (gateway_.stopping_ && status.error_code() == grpc::StatusCode::CANCELLED) {
     status = ToStatus(server::Error::kStopped);
   }
@@ -174,7 +172,6 @@ Task<bool> GatewayStream::EndResponse(grpc::Status status) {
   }
   if (!status.ok()) co_await ResponseWrite(exchange_.get(), &loop(), ErrorLine(status));
   exchange_->End();
-  co_return true;
 }
 
 }  // namespace kvorum::api

@@ -49,11 +49,11 @@ class GatewayStream {
   // over.
   Task<bool> SendValues(JsonFramer& framer, std::string_view bytes, bool at_end);
   Task<bool> SendValue(std::string value);
-  Task<bool> CloseRequests();
-  Task<bool> ForwardResponses();
+  void CloseRequests();
+  Task<void> ForwardResponses();
   // Returns false if the client is gone or has been evicted.
   Task<bool> WriteLine(std::string line);
-  Task<bool> EndResponse(grpc::Status status);
+  Task<void> EndResponse(grpc::Status status);
   EventLoop& loop() { return gateway_.loop_; }
 
   Gateway& gateway_;

@@ -31,7 +31,7 @@ LargeResponses::LargeResponses(EventLoop* loop, const LocalCaller* services, Bud
                                Duration stall_timeout)
     : loop_(*loop), services_(*services), stall_timeout_(stall_timeout), budgets_(*budgets) {}
 
-Task<bool> LargeResponses::Reserve(ResponseBudget::Reservation* reservation, size_t message_bytes) {
+Task<void> LargeResponses::Reserve(ResponseBudget::Reservation* reservation, size_t message_bytes) {
   ResponseBudget* const budget =
       message_bytes <= kLargestValueMessageBytes ? &budgets_.values : &budgets_.ranges;
   // Base64 adds a third. Write charges the exact size.
@@ -39,7 +39,6 @@ Task<bool> LargeResponses::Reserve(ResponseBudget::Reservation* reservation, siz
   while (!granted) {
     granted = co_await reservation->Wait(&loop_, SystemClock().Now() + stall_timeout_);
   }
-  co_return true;
 }
 
 Task<LargeResponses::Outcome> LargeResponses::Write(const Recipient* recipient, std::string text,

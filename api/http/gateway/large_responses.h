@@ -43,8 +43,8 @@ class LargeResponses {
   LargeResponses(EventLoop* loop, const LocalCaller* services, Budgets* budgets,
                  Duration stall_timeout);
 
-  // Waits until there is memory for the JSON form of a message of `message_bytes`. Returns true.
-  Task<bool> Reserve(ResponseBudget::Reservation* reservation, size_t message_bytes);
+  // Waits until there is memory for the JSON form of a message of `message_bytes`.
+  Task<void> Reserve(ResponseBudget::Reservation* reservation, size_t message_bytes);
   // Writes `text`, after Exchange::StartResponse. The text takes over `reservation`, unless that is
   // null.
   Task<Outcome> Write(const Recipient* recipient, std::string text,

@@ -15,10 +15,6 @@ std::vector<uint16_t> Numbers(const unsigned char* bytes, size_t size) {
   return numbers;
 }
 
-uint16_t WireNumber(Version version) {
-  return version == Version::kTls12 ? TLS1_2_VERSION : TLS1_3_VERSION;
-}
-
 std::vector<std::string_view> AlpnNames(std::string_view wire) {
   std::vector<std::string_view> names;
   while (!wire.empty()) {
@@ -30,6 +26,10 @@ std::vector<std::string_view> AlpnNames(std::string_view wire) {
 }
 
 }  // namespace
+
+uint16_t WireNumber(Version version) {
+  return version == Version::kTls12 ? TLS1_2_VERSION : TLS1_3_VERSION;
+}
 
 std::vector<uint16_t> OfferedVersions(SSL* ssl) {
   const unsigned char* list = nullptr;

@@ -12,6 +12,9 @@
 
 namespace kvorum::tls {
 
+// Returns the number of `version` in the protocol, which OpenSSL also uses.
+uint16_t WireNumber(Version version);
+
 // Returns the TLS versions that the client offers, as Go interprets them.
 std::vector<uint16_t> OfferedVersions(SSL* ssl);
 

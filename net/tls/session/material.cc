@@ -9,6 +9,7 @@
 #include "net/tls/files/system_cas.h"
 #include "net/tls/go_errors.h"
 #include "net/tls/session/ciphers.h"
+#include "net/tls/session/client_hello.h"
 #include "net/tls/session/key_usage.h"
 #include "net/tls/session/session_impl.h"
 #include "net/tls/x509/chain.h"
@@ -22,10 +23,6 @@ bool SetGroups(SSL_CTX* ctx) {
   if (SSL_CTX_set1_groups_list(ctx, "*X25519MLKEM768/*X25519:P-256:P-384:P-521") == 1) return true;
   ERR_clear_error();
   return SSL_CTX_set1_groups_list(ctx, "X25519:P-256:P-384:P-521") == 1;
-}
-
-int OpenSslNumber(Version version) {
-  return version == Version::kTls12 ? TLS1_2_VERSION : TLS1_3_VERSION;
 }
 
 Status OpenSslFailure(std::string_view what) {
@@ -63,8 +60,8 @@ Status SetAlgorithms(const Options& options, Material* material) {
   ASSIGN_OR_RETURN(const std::string list, OpenSslCiphers(options.cipher_suites, &unsupported));
   material->has_tls12_ciphers = !list.empty();
   const bool good =
-      SSL_CTX_set_min_proto_version(ctx, OpenSslNumber(options.min_version)) == 1 &&
-      SSL_CTX_set_max_proto_version(ctx, OpenSslNumber(options.max_version)) == 1 &&
+      SSL_CTX_set_min_proto_version(ctx, WireNumber(options.min_version)) == 1 &&
+      SSL_CTX_set_max_proto_version(ctx, WireNumber(options.max_version)) == 1 &&
       (list.empty() || SSL_CTX_set_cipher_list(ctx, list.c_str()) == 1) &&
       SSL_CTX_set_ciphersuites(ctx, std::string(OpenSslTls13Ciphers()).c_str()) == 1 &&
       SetGroups(ctx);

@@ -30,9 +30,8 @@ Delivery Deliver(const PeerContext& context, raft::Message message) {
 
 Status CheckPostReply(const PeerContext& context, MemberId to, const std::string& url,
                       const http::Reply& reply) {
-  constexpr int kNoContent = 204;
   constexpr int kForbidden = 403;
-  if (reply.status == kNoContent) return absl::OkStatus();
+  if (reply.status == http::kNoContent) return absl::OkStatus();
   // A proxy, or a web server that has taken over a dead peer's address, may respond with 403 too.
   const std::string* const cluster = http::FindHeader(reply.headers, "X-Etcd-Cluster-ID");
   if (reply.status == kForbidden && cluster != nullptr &&
