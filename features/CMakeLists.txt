@@ -42,12 +42,14 @@ kvorum_library(kvorum_features
     join/replaced_members.cc
     join/replacement.cc
     join/replacement_status.cc
+    join/responder.cc
     join/restored_member.cc
     join/restorer.cc
     join/service.cc
     join/service_drain.cc
     join/settings.cc
     join/survey.cc
+    join/surveyor.cc
     join/transport_port.cc
     join/waiting_port.cc
     leadership/attach.cc

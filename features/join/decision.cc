@@ -18,7 +18,7 @@ namespace {
 
 using Kind = Decision::Kind;
 
-struct Responder {
+struct Respondent {
   std::string url;
   const Response* response;
 
@@ -32,9 +32,9 @@ Decision WaitFor(Reason reason, std::string detail) {
 }
 
 // Returns the state of the leader, or else the one that lists the most members.
-const State& BestInformed(const std::vector<Responder>& peers) {
+const State& BestInformed(const std::vector<Respondent>& peers) {
   return std::ranges::max(peers, {},
-                          [](const Responder& peer) {
+                          [](const Respondent& peer) {
                             return std::pair(peer.leads(), peer.state().members.size());
                           })
       .state();
@@ -47,7 +47,7 @@ class Decider {
   explicit Decider(const View& view) : view_(view), self_(view.self) {
     for (const auto& [url, response] : view.responses) {
       if (!response.ok()) continue;
-      const Responder& peer = all_.emplace_back(Responder{.url = url, .response = &*response});
+      const Respondent& peer = all_.emplace_back(Respondent{.url = url, .response = &*response});
       if (peer.state().has_data && peer.state().cluster != ClusterId(0)) {
         clusters_[peer.state().cluster].push_back(peer);
       }
@@ -64,7 +64,7 @@ class Decider {
     if (self_.phase == Phase::kDamaged) {
       return WaitFor(Reason::kNoLeader, "no running member of the cluster has responded");
     }
-    for (const Responder& peer : all_) {
+    for (const Respondent& peer : all_) {
       if (!peer.state().has_data) continue;
       return WaitFor(Reason::kPeerHasData,
                      StrCat(peer.url, " has data, but its files are damaged"));
@@ -86,7 +86,7 @@ class Decider {
     }
     keep_only([](const auto& cluster) {
       return std::ranges::any_of(cluster.second,
-                                 [](const Responder& peer) { return peer.response->same_token; });
+                                 [](const Respondent& peer) { return peer.response->same_token; });
     });
   }
 
@@ -125,7 +125,7 @@ class Decider {
   // Gives up the ID if any peer, or the member's own WAL, has evidence against it.
   std::optional<Decision> CheckId() const {
     std::optional<std::string> conflict = FindIdConflict(view_, self_.members);
-    for (const Responder& peer : all_) {
+    for (const Respondent& peer : all_) {
       if (!conflict) conflict = FindIdConflict(view_, peer.state().members);
     }
     if (!conflict) return std::nullopt;
@@ -175,7 +175,7 @@ class Decider {
   // ---- This member may have been removed ----
 
   std::optional<Decision> CheckRemoval() const {
-    for (const Responder& peer : all_) {
+    for (const Respondent& peer : all_) {
       if (self_.phase == Phase::kDamaged && peer.state().cluster == view_.known_cluster &&
           ListsAsReplaced(peer.state(), view_.old_id)) {
         return Decision{.kind = Kind::kReplaced};
@@ -191,7 +191,7 @@ class Decider {
 
   // Any voter may be the only one that knows of a replacement, so all of them must deny it.
   Decision RemovedByOperator() const {
-    const auto leader = std::ranges::find_if(all_, [this](const Responder& peer) {
+    const auto leader = std::ranges::find_if(all_, [this](const Respondent& peer) {
       return peer.leads() && peer.state().cluster == view_.known_cluster;
     });
     const std::string_view question =
@@ -217,9 +217,9 @@ class Decider {
   // ---- A cluster exists ----
 
   // A recovery from quorum loss keeps the cluster ID, so two clusters can share one.
-  static std::optional<Decision> CheckSplit(const std::vector<Responder>& peers) {
-    for (const Responder& one : peers) {
-      for (const Responder& other : peers) {
+  static std::optional<Decision> CheckSplit(const std::vector<Respondent>& peers) {
+    for (const Respondent& one : peers) {
+      for (const Respondent& other : peers) {
         if (!one.leads() || !other.leads() || one.state().id == other.state().id) continue;
         if (FindMember(one.state().members, other.state().id) != nullptr) continue;
         return WaitFor(Reason::kDifferentClusters,
@@ -229,7 +229,7 @@ class Decider {
     return std::nullopt;
   }
 
-  Decision Join(ClusterId cluster, const std::vector<Responder>& peers) const {
+  Decision Join(ClusterId cluster, const std::vector<Respondent>& peers) const {
     if (const std::optional<Decision> split = CheckSplit(peers)) return *split;
     const State& informant = BestInformed(peers);
     const std::vector<server::MemberInfo>& members = informant.members;
@@ -241,7 +241,7 @@ class Decider {
     if (empty && FindMember(members, self_.id) != nullptr) {
       return IfWitnessedBy(informant, enter(self_.id));
     }
-    for (const Responder& peer : peers) {
+    for (const Respondent& peer : peers) {
       if (peer.runs_auto_join()) continue;
       const server::MemberInfo* const reserved = empty ? ReservedLearner(peers) : nullptr;
       if (reserved != nullptr) return enter(reserved->id);
@@ -250,17 +250,17 @@ class Decider {
                             " runs etcd, or kvorum without --auto-join, or a proxy blocks its path "
                             "/kvorum/join"));
     }
-    for (const Responder& peer : peers) {
+    for (const Respondent& peer : peers) {
       if (peer.response->same_token) continue;
       return WaitFor(Reason::kSettingsDiffer,
                      StrCat(peer.url, " has a different --initial-cluster-token"));
     }
     if (!IsOwnCluster(view_, cluster, members)) return OtherCluster(cluster, peers.front().url);
     // A listed name may have several addresses, and lead to another member next time.
-    auto leader = std::ranges::find_if(peers, [](const Responder& peer) {
+    auto leader = std::ranges::find_if(peers, [](const Respondent& peer) {
       return peer.leads() && ShareUrl({peer.url}, peer.state().peer_urls);
     });
-    if (leader == peers.end()) leader = std::ranges::find_if(peers, &Responder::leads);
+    if (leader == peers.end()) leader = std::ranges::find_if(peers, &Respondent::leads);
     Decision decision = leader == peers.end() ? WithoutLeader(cluster, members)
                                               : Decision{.kind = Kind::kAskLeader,
                                                          .plan = {.cluster = cluster},
@@ -281,13 +281,13 @@ class Decider {
 
   // Returns the learner that an operator has added for this member. No leader can be asked, so a
   // majority of the voters must respond, and all responses must agree that it has never run.
-  const server::MemberInfo* ReservedLearner(const std::vector<Responder>& peers) const {
+  const server::MemberInfo* ReservedLearner(const std::vector<Respondent>& peers) const {
     const std::vector<server::MemberInfo>& members = peers.front().state().members;
     const auto reserved = std::ranges::find_if(members, [&](const server::MemberInfo& member) {
       return IsReservedFor(member, self_.peer_urls);
     });
     if (reserved == members.end()) return nullptr;
-    for (const Responder& peer : peers) {
+    for (const Respondent& peer : peers) {
       const server::MemberInfo* const theirs = FindMember(peer.state().members, reserved->id);
       if (theirs == nullptr || *theirs != *reserved) return nullptr;
     }
@@ -346,7 +346,7 @@ class Decider {
                      "replaced never founds a cluster");
     }
     if (const std::optional<Decision> wait = WaitForOthers()) return *wait;
-    for (const Responder& peer : all_) {
+    for (const Respondent& peer : all_) {
       const State& state = peer.state();
       if (FindMember(state.members, self_.id) == nullptr) continue;
       const bool restored = AreRestoredFounders(state.members, state.cluster);
@@ -378,7 +378,7 @@ class Decider {
   // kept for as long as a peer may turn out to have a WAL that names it.
   Decision RenewId() const {
     if (const std::optional<Decision> wait = WaitForListed()) return *wait;
-    for (const Responder& peer : all_) {
+    for (const Respondent& peer : all_) {
       if (peer.state().phase != Phase::kRunning) continue;
       return WaitFor(Reason::kStarting, StrCat(peer.url, " is starting a cluster"));
     }
@@ -387,7 +387,7 @@ class Decider {
 
   std::optional<Decision> CheckList() const {
     const size_t size = view_.list.size();
-    for (const Responder& peer : all_) {
+    for (const Respondent& peer : all_) {
       if (!peer.state().cluster_exists) continue;
       return WaitFor(Reason::kClusterExists,
                      StrCat("no member with data has responded, and ", peer.url,
@@ -511,8 +511,8 @@ class Decider {
 
   const View& view_;
   const State& self_;
-  std::vector<Responder> all_;
-  std::map<ClusterId, std::vector<Responder>> clusters_;  // The peers that have data.
+  std::vector<Respondent> all_;
+  std::map<ClusterId, std::vector<Respondent>> clusters_;  // The peers that have data.
 };
 
 }  // namespace

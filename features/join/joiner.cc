@@ -1,13 +1,9 @@
 #include "features/join/joiner.h"
 
-#include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/files/durable_dirs.h"
-#include "base/go/urls.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/sha256.h"
@@ -32,10 +28,7 @@ constexpr int kGiveUpTimeouts = 10;
 constexpr int kBackupCheckTimeouts = 5;
 constexpr int kStartCheckTimeouts = 5;
 
-constexpr Duration kLookupInterval = std::chrono::seconds(5);
 constexpr Duration kWaitLogInterval = std::chrono::minutes(1);
-constexpr size_t kMaxOtherUrls = 256;
-constexpr size_t kMaxAddressesOfName = 32;
 
 constexpr char kRemovalByOperator[] =
     "an operator has removed this member from the cluster; move its data directory aside to let it "
@@ -53,79 +46,19 @@ metrics::Gauge& SpareGauge() {
 
 }  // namespace
 
-// Reports this member's state to its peers, and collects the URLs of those that are in a cluster.
-class Joiner::Responder {
- public:
-  explicit Responder(std::string token_digest) : token_digest_(std::move(token_digest)) {}
-
-  StatusOr<std::string> Respond(const std::string& bytes) {
-    ASSIGN_OR_RETURN(const Request request, ParseRequest(bytes));
-    if (request.sender.has_data || request.sender.recovering) AddOthers(request.sender.peer_urls);
-    absl::MutexLock lock(&mutex_);
-    Response response{.sender = state_, .same_token = request.token_digest == token_digest_};
-    if (request.sender.recovering) {
-      response.known_urls.assign(others_.begin(), others_.end());
-      response.known_urls.resize(std::min(others_.size(), kMaxListItems));
-    }
-    return Encode(response);
-  }
-
-  void AddOthers(const std::vector<std::string>& urls) {
-    const StatusOr<std::vector<Url>> parsed = ParseUrlList(urls);
-    if (!parsed.ok()) return;
-    absl::MutexLock lock(&mutex_);
-    for (const Url& url : *parsed) {
-      // The new peer may have data, which would veto a new cluster.
-      if (others_.size() < kMaxOtherUrls && others_.insert(url.text).second) {
-        state_.confirmed_list.clear();
-      }
-    }
-  }
-
-  // Adds the peers that `response` names.
-  void Learn(const Response& response) {
-    AddOthers(response.known_urls);
-    if (!response.sender.has_data) return;
-    for (const server::MemberInfo& member : response.sender.members) AddOthers(member.peer_urls);
-  }
-
-  // Forgets all other peers. A newcomer may wait for months, while the hosts come and go.
-  void KeepOnly(const std::vector<server::MemberInfo>& members) {
-    absl::MutexLock lock(&mutex_);
-    std::erase_if(others_, [&members](const std::string& url) {
-      return std::ranges::none_of(members, [&url](const server::MemberInfo& member) {
-        return ShareUrl(member.peer_urls, {url});
-      });
-    });
-  }
-
-  std::set<std::string> others() const {
-    absl::MutexLock lock(&mutex_);
-    return others_;
-  }
-
-  // `surveyed` are the other peers that the caller has taken into account.
-  void Publish(State state, const std::set<std::string>& surveyed) {
-    absl::MutexLock lock(&mutex_);
-    state_ = std::move(state);
-    if (surveyed != others_) state_.confirmed_list.clear();
-  }
-
-  const std::string& token_digest() const { return token_digest_; }
-
- private:
-  const std::string token_digest_;
-  mutable absl::Mutex mutex_;
-  State state_ ABSL_GUARDED_BY(mutex_);
-  std::set<std::string> others_ ABSL_GUARDED_BY(mutex_);
-};
-
 Joiner::Joiner(Deps deps)
     : deps_(std::move(deps)),
       config_(*deps_.config),
       election_timeout_(ElectionTimeout(config_)),
       directory_(deps_.env, server::DataPaths::Of(config_)),
       responder_(std::make_shared<Responder>(HexSha256(config_.initial_cluster_token))),
+      surveyor_({.config = deps_.config,
+                 .clock = deps_.clock,
+                 .port = deps_.port,
+                 .responder = responder_.get(),
+                 .discover = deps_.hooks.discover,
+                 .resolve = deps_.options.size != 0 ? deps_.hooks.resolve : nullptr,
+                 .query_members = deps_.query_members}),
       restorer_(RestorerDeps()) {
   view_.list_has_names = !deps_.hooks.discover;
   view_.expected_size = deps_.options.expect;
@@ -168,7 +101,6 @@ Status Joiner::Begin(const Status& damage) {
                          const auto& respond) { respond(responder->Respond(request)); },
        .on_raft_request = std::bind_front(&Responder::AddOthers, responder_)});
   began_ = deps_.clock->Now();
-  next_lookup_ = began_;
   return absl::OkStatus();
 }
 
@@ -448,7 +380,7 @@ Restorer::Deps Joiner::RestorerDeps() {
     return Wait(Reason::kRestoring, detail).status();
   };
   const auto on_recovering = [this](bool recovering) {
-    if (recovering) next_lookup_ = deps_.clock->Now();
+    if (recovering) surveyor_.LookUpSoon();
     view_.origin.reset();
     view_.proposed.clear();
     view_.self.confirmed_list.clear();
@@ -491,98 +423,7 @@ Status Joiner::FoundAlone(const std::shared_ptr<server::LocalRequest>& request) 
   return absl::OkStatus();
 }
 
-// ---- The peers ----------------------------------------------------------------------------------
-
-// A failed lookup keeps the previous list.
-void Joiner::RefreshList() {
-  if (deps_.clock->Now() < next_lookup_) return;
-  if (deps_.hooks.discover) {
-    const StatusOr<std::string> text = deps_.hooks.discover();
-    StatusOr<server::InitialCluster> list =
-        text.ok() ? server::ParseInitialCluster(*text) : text.status();
-    view_.list_error = std::string(list.status().message());
-    if (list.ok()) view_.list = *std::move(list);
-  }
-  if (deps_.hooks.resolve && deps_.options.size != 0) ResolveList();
-  next_lookup_ = deps_.clock->Now() + kLookupInterval;
-}
-
-// The first address of a name may be a dead host's, another newcomer's or this member's own.
-void Joiner::ResolveList() {
-  addresses_.clear();
-  for (const auto& [name, urls] : view_.list) {
-    if (name == config_.name) continue;
-    for (const std::string& text : urls) {
-      const StatusOr<Url> url = ParseUrl(text);
-      if (!url.ok() || url->is_unix()) continue;
-      StatusOr<std::vector<std::string>> found = deps_.hooks.resolve(url->hostname());
-      if (!found.ok() || found->size() < 2) continue;
-      found->resize(std::min(found->size(), kMaxAddressesOfName));
-      addresses_[text] = *std::move(found);
-    }
-  }
-}
-
-Responses Joiner::SurveyAndWait(const std::set<std::string>& urls, const Request& request,
-                                Duration timeout, const Addresses& addresses,
-                                Responses* by_address) {
-  Responses result;
-  Notification done;
-  Survey(
-      *deps_.port, urls, request, timeout,
-      [&](Responses responses) {
-        result = std::move(responses);
-        done.Notify();
-      },
-      addresses, by_address);
-  done.Wait();
-  return result;
-}
-
-bool Joiner::SurveyPeers() {
-  view_.has_listened = deps_.clock->Now() - began_ >= kListenTimeouts * election_timeout_;
-  view_.others = responder_->others();
-  std::set<std::string> urls = view_.others;
-  for (const auto& [name, listed] : view_.list) {
-    if (name != config_.name) urls.insert(listed.begin(), listed.end());
-  }
-  for (const server::MemberInfo& founder : view_.self.members) {
-    if (founder.id == view_.self.id) continue;
-    urls.insert(founder.peer_urls.begin(), founder.peer_urls.end());
-  }
-  for (const std::string& own : view_.self.peer_urls) urls.erase(own);
-  by_address_.clear();
-  view_.responses = SurveyAndWait(
-      urls,
-      {.sender = view_.self, .token_digest = responder_->token_digest(), .obstacle = obstacle_},
-      SurveyTimeout(config_), addresses_, &by_address_);
-  const auto is_self = [this](const auto& entry) {
-    // A clone of this directory has the same ID, but other URLs.
-    return entry.second.ok() && entry.second->sender.id == view_.self.id &&
-           ShareUrl(entry.second->sender.peer_urls, view_.self.peer_urls);
-  };
-  is_listed_ =
-      std::erase_if(view_.responses, is_self) + std::erase_if(by_address_, is_self) > 0 ||
-      std::ranges::any_of(view_.list, [this](const auto& listed) {
-        return listed.first == config_.name || ShareUrl(listed.second, view_.self.peer_urls);
-      });
-  // One name may lead to two clusters.
-  for (const auto& [address, response] : by_address_) {
-    if (response.ok() && response->same_token) responder_->Learn(*response);
-  }
-  for (auto& [url, response] : view_.responses) {
-    if (absl::IsUnimplemented(response.status())) {
-      const StatusOr<server::Peers::Cluster> cluster = deps_.query_members(url);
-      if (!cluster.ok()) continue;
-      response = Response{.sender = {.phase = Phase::kRunning,
-                                     .cluster = cluster->id,
-                                     .has_data = true,
-                                     .members = cluster->members}};
-    }
-    if (response.ok()) responder_->Learn(*response);
-  }
-  return responder_->others() == view_.others;
-}
+// ---- The steps ----------------------------------------------------------------------------------
 
 StatusOr<bool> Joiner::BindToList() {
   const std::string digest =
@@ -603,15 +444,16 @@ StatusOr<Duration> Joiner::Step() {
     const std::shared_ptr<server::LocalRequest> request = deps_.hooks.take_recovery();
     if (request != nullptr) restorer_.BeginRecovery(request, view_.self.phase);
   }
-  RefreshList();
-  if (!SurveyPeers()) {
+  surveyor_.RefreshList(&view_);
+  view_.has_listened = deps_.clock->Now() - began_ >= kListenTimeouts * election_timeout_;
+  if (!surveyor_.SurveyPeers(obstacle_, &view_)) {
     view_.proposed.clear();
     return Duration::zero();
   }
   if (restorer_.recovering()) {
     Responses peers = view_.responses;
-    peers.insert(by_address_.begin(), by_address_.end());
-    return restorer_.ContinueRecovery(peers, is_listed_);
+    peers.insert(surveyor_.by_address().begin(), surveyor_.by_address().end());
+    return restorer_.ContinueRecovery(peers, surveyor_.is_listed());
   }
   const Decision decision = Decide(view_);
   if (decision.own_cluster != ClusterId(0)) view_.known_cluster = decision.own_cluster;
@@ -708,7 +550,9 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
                         .server_version = server::kServerVersion,
                         .obstacle = obstacle_};
   const StatusOr<Response> response =
-      SurveyAndWait({decision.leader_url}, request, config_.request_timeout()).begin()->second;
+      SurveyAndWait(*deps_.port, {decision.leader_url}, request, config_.request_timeout())
+          .begin()
+          ->second;
   if (!response.ok()) {
     return Wait(Reason::kNoLeader, StrCat("the leader at ", decision.leader_url,
                                           " has not responded: ", response.status().message()));

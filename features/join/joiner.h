@@ -2,8 +2,10 @@
 // Joiner brings a member that runs with --auto-join to the point where it has a WAL and may start
 // Raft. It founds a cluster, joins one, or replaces the member's lost or damaged former self.
 //
-// In each step it surveys the peers, decides (decision.h) and acts. Its progress is durable
-// (directory.h), so a crash at any point is resumed. Meanwhile it reports its state to the peers.
+// In each step it surveys the peers (surveyor.h), decides (decision.h) and acts. Its progress is
+// durable (directory.h), so a crash at any point is resumed. Meanwhile it reports its state to the
+// peers (responder.h), and may restore a backup (restorer.h).
+//
 // The running member's side is in service.h, and the protocol in docs/design/auto-join.md.
 //
 // Threads: one thread calls the methods, which block on the disk and the network.
@@ -24,7 +26,9 @@
 #include "features/join/directory.h"
 #include "features/join/join_port.h"
 #include "features/join/options.h"
+#include "features/join/responder.h"
 #include "features/join/restorer.h"
+#include "features/join/surveyor.h"
 #include "server/config.h"
 #include "server/exit_on_corruption.h"
 #include "server/peer/peers.h"
@@ -86,8 +90,6 @@ class Joiner {
   StatusOr<Outcome> Run(const Status& damage);
 
  private:
-  class Responder;
-
   Status LoadDirectory();
   Status LoadLog(const std::optional<Record>& record);
   Status BecomeEmpty(Record record);
@@ -100,13 +102,6 @@ class Joiner {
   Status SaveWithNewId(Record record, bool promotable);
   Status FinishReplacement();
 
-  void RefreshList();
-  void ResolveList();
-  Responses SurveyAndWait(const std::set<std::string>& urls, const Request& request,
-                          Duration timeout, const Addresses& addresses = {},
-                          Responses* by_address = nullptr);
-  // Fills in the responses of `view_`. Returns false if more peers were found meanwhile.
-  bool SurveyPeers();
   // Returns false if the ID has confirmed another list, and had to be replaced.
   StatusOr<bool> BindToList();
   StatusOr<Duration> Act(const Decision& decision);
@@ -130,15 +125,12 @@ class Joiner {
   const Duration election_timeout_;
   Directory directory_;
   const std::shared_ptr<Responder> responder_;  // Shared with the port's handlers.
+  Surveyor surveyor_;
   Record record_;
   bool record_is_deferred_ = false;  // True if `record_` has not been written yet.
   Status damage_;
   View view_;
-  Addresses addresses_;     // Those of the listed URLs.
-  Responses by_address_;    // The last survey's responses from each of `addresses_`.
-  bool is_listed_ = false;  // Whether the list led to this member in the last survey.
   TimePoint began_;
-  TimePoint next_lookup_;
   std::optional<Reason> logged_reason_;
   TimePoint next_log_;
   TimePoint reason_since_;
