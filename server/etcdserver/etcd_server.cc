@@ -20,7 +20,6 @@
 namespace kvorum::server {
 namespace {
 
-constexpr size_t kRaftThread = 2;  // Index in threads_.
 // A follower with a slow disk keeps receiving entries for this many appends. Each may be followed
 // by a commit notice, and all must fit in peer::kStreamQueueMessages.
 constexpr int kInflightMessages = 4096;
@@ -342,34 +341,33 @@ bool EtcdServer::WatchShell::Step(Wait wait) {
   return false;
 }
 
-bool EtcdServer::StepStage(size_t stage) {
+Stage& EtcdServer::stage(size_t id) {
   Stage* const stages[kStages] = {&timers_, &raft_,        &wal_,      &apply_,
                                   &watch_,  &maintenance_, &log_reads_};
-  return stages[stage]->Step(Wait::kNo);
+  return *stages[id];
 }
 
 bool EtcdServer::Step() {
   bool any = false;
-  for (size_t stage = 0; stage < kStages; ++stage) any |= StepStage(stage);
+  for (size_t id = 0; id < kStages; ++id) any |= StepStage(id);
   return extensions_.Step() || any;
 }
 
 void EtcdServer::Start() {
   StartPeers();  // Must precede the first applied configuration change.
   read_pool_.Start();
-  const auto start = [this](Stage& stage, const char* name) {
-    threads_.push_back(std::make_unique<StageThread>(stage, name));
+  const auto start = [this](StageId id, const char* name) {
+    threads_.emplace_back(id, std::make_unique<StageThread>(stage(id), name));
   };
   health_.Start(timers_);
   extensions_.Start();
-  start(timers_, "timers");
-  start(maintenance_, "maintenance");
-  static_assert(kRaftThread == 2);
-  start(raft_, "raft");
-  start(wal_, "wal");
-  start(apply_, "apply");
-  start(watch_, "watch");
-  start(log_reads_, "log-reads");
+  start(kTimersStage, "timers");
+  start(kMaintenanceStage, "maintenance");
+  start(kRaftStage, "raft");
+  start(kWalStage, "wal");
+  start(kApplyStage, "apply");
+  start(kWatchStage, "watch");
+  start(kLogReadStage, "log-reads");
 }
 
 void EtcdServer::TransferLeadership() {
@@ -410,9 +408,9 @@ void EtcdServer::Stop() {
   peers_.Stop();
   wal_.StopWaitingForSpace();
   // Stops the threads in pipeline order, so that each stage drains its predecessor's output.
-  for (size_t i = 0; i < threads_.size(); ++i) {
-    threads_[i]->Stop();
-    if (i == kRaftThread) raft_.Close();
+  for (const auto& [id, thread] : threads_) {
+    thread->Stop();
+    if (id == kRaftStage) raft_.Close();
   }
   threads_.clear();
   state_->wal_progress().SetHalted(true);

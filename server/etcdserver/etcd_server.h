@@ -7,9 +7,7 @@
 // component, etcd_server_jobs.cc contains the background jobs, and etcd_server_calls.cc the request
 // handlers.
 
-#include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
-
+#include <atomic>
 #include <memory>
 #include <string>
 #include <utility>
@@ -76,10 +74,19 @@ class EtcdServer final : public Server {
   // Steps every stage once, as an alternative to Start(). Returns false if no stage had work. Time
   // advances only through `deps.clock`.
   bool Step();
-  // StepStage steps a single stage, identified by a number below kStages. Extensions have none.
-  static constexpr size_t kStages = 7;
-  static constexpr size_t kWalStage = 2;
-  bool StepStage(size_t stage);
+  // The stages, in the order in which Step runs them. Extensions have none.
+  enum StageId : size_t {
+    kTimersStage,
+    kRaftStage,
+    kWalStage,
+    kApplyStage,
+    kWatchStage,
+    kMaintenanceStage,
+    kLogReadStage,
+  };
+  static constexpr size_t kStages = kLogReadStage + 1;
+  // Steps only the stage with the StageId `id`.
+  bool StepStage(size_t id) { return stage(id).Step(Wait::kNo); }
   // Returns the view through which features attach to this member; see server/extension/host.h.
   ExtensionHost host();
   // Reacts to the loss of a directory: the member raises the condition, leaves every quorum and
@@ -229,6 +236,7 @@ class EtcdServer final : public Server {
   RaftLoop::Output RaftOutput();
   WalStage::Output WalOutput();
   ApplyStage::Output ApplyOutput();
+  Stage& stage(size_t id);
   void AddJobs();
   void CollectIdentity(metrics::Samples* samples);
   void AddAutoCompaction();
@@ -323,7 +331,7 @@ class EtcdServer final : public Server {
 
   std::atomic<bool> stopped_ = false;
   // In shutdown order. Empty if the stages are stepped.
-  std::vector<std::unique_ptr<StageThread>> threads_;
+  std::vector<std::pair<StageId, std::unique_ptr<StageThread>>> threads_;
 };
 
 }  // namespace kvorum::server

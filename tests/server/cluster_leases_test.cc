@@ -13,8 +13,6 @@ namespace {
 
 class ClusterLeasesTest : public ::testing::Test {
  protected:
-  static constexpr size_t kTimersStage = 0;
-  static constexpr size_t kApplyStage = 3;
   static constexpr LeaseId kLease{7};
   static constexpr int64_t kTtl = 60;
   using Stalled = std::function<bool(size_t member, size_t stage)>;
@@ -75,7 +73,9 @@ class ClusterLeasesTest : public ::testing::Test {
     }
   }
   static Stalled ApplyStageOf(size_t stalled) {
-    return [=](size_t member, size_t stage) { return member == stalled && stage == kApplyStage; };
+    return [=](size_t member, size_t stage) {
+      return member == stalled && stage == EtcdServer::kApplyStage;
+    };
   }
 
   void ExpectAllSucceeded() {
@@ -231,7 +231,7 @@ TEST_F(ClusterLeasesTest, LeaderThatLosesItsQuorumDuringARenewalReportsNoLeader)
 
 TEST_F(ClusterLeasesTest, FollowerFindsALeaseThatHasExpiredButIsNotRevoked) {
   const Stalled expiry = [this](size_t member, size_t stage) {
-    return member == old_ && stage == kTimersStage;
+    return member == old_ && stage == EtcdServer::kTimersStage;
   };
   StepExcept(std::chrono::seconds(kTtl + 5), expiry);
   TestTimeToLive& lookup = lookups_.emplace_back();

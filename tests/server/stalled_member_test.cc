@@ -125,7 +125,6 @@ TEST_F(StalledMemberTest, AcceptsWatchesIfNoQuorumServes) {
 }
 
 TEST_F(StalledMemberTest, StalledBackendRefusesWatchesUnderAStarvedLeader) {
-  constexpr size_t kApplyStage = 3;
   OpenAndStall(3);
   cluster_->RepairDisk(stalled_);
   ReportStall("data");
@@ -136,7 +135,7 @@ TEST_F(StalledMemberTest, StalledBackendRefusesWatchesUnderAStarvedLeader) {
     cluster_->network.Deliver();
     for (size_t i = 0; i < 3; ++i) {
       for (size_t stage = 0; stage < EtcdServer::kStages; ++stage) {
-        if (i != stalled_ || stage != kApplyStage) cluster_->at(i).StepStage(stage);
+        if (i != stalled_ || stage != EtcdServer::kApplyStage) cluster_->at(i).StepStage(stage);
       }
     }
     cluster_->clock.Advance(std::chrono::milliseconds(10));

@@ -250,7 +250,6 @@ TEST_F(LeaderRemovalTest, LosesNoWriteWhicheverMemberReceivesIt) {
 }
 
 TEST_F(LeaderRemovalTest, WaitsUntilTheSuccessorHasAppliedAnEntryOfItsTerm) {
-  constexpr size_t kApplyStage = 3;
   Open(3);
   StartWrite();
   cluster_->Step();  // The write enters the Raft log, but the followers will not apply it yet.
@@ -259,7 +258,7 @@ TEST_F(LeaderRemovalTest, WaitsUntilTheSuccessorHasAppliedAnEntryOfItsTerm) {
     cluster_->network.Deliver();
     for (size_t i = 0; i < 3; ++i) {
       for (size_t stage = 0; stage < EtcdServer::kStages; ++stage) {
-        if (i == leader_ || stage != kApplyStage) cluster_->at(i).StepStage(stage);
+        if (i == leader_ || stage != EtcdServer::kApplyStage) cluster_->at(i).StepStage(stage);
       }
     }
     cluster_->clock.Advance(1ms);

@@ -12,9 +12,6 @@ using ::testing::ContainsRegex;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-constexpr size_t kRaftStage = 1;
-constexpr size_t kApplyStage = 3;
-
 class TraceLogTest : public ::testing::Test {
  protected:
   void SetUp() override { member_.OpenAndWaitReady(); }
@@ -23,13 +20,13 @@ class TraceLogTest : public ::testing::Test {
   std::string LinesOf(etcdserverpb::InternalRaftRequest request, Duration delay) {
     testing::internal::CaptureStderr();
     const auto call = member_.Start(std::move(request));
-    member_.server->StepStage(kRaftStage);
+    member_.server->StepStage(EtcdServer::kRaftStage);
     member_.server->StepStage(EtcdServer::kWalStage);
     member_.clock.Advance(delay);
     while (!call->done()) {
-      member_.server->StepStage(kRaftStage);
+      member_.server->StepStage(EtcdServer::kRaftStage);
       member_.server->StepStage(EtcdServer::kWalStage);
-      member_.server->StepStage(kApplyStage);
+      member_.server->StepStage(EtcdServer::kApplyStage);
     }
     EXPECT_EQ(call->error, Error::kOk);
     return testing::internal::GetCapturedStderr();

@@ -17,10 +17,6 @@ using std::chrono::seconds;
 
 class LeaseCallsTest : public ::testing::Test {
  protected:
-  static constexpr size_t kTimers = 0;
-  static constexpr size_t kRaft = 1;
-  static constexpr size_t kWal = 2;
-
   // As time passes for a member whose threads run.
   void Pass(Duration total, Duration chunk = milliseconds(100)) {
     for (Duration passed(0); passed < total; passed += chunk) {
@@ -29,9 +25,9 @@ class LeaseCallsTest : public ::testing::Test {
     }
   }
   void Commit() {  // and do not apply
-    member_.server->StepStage(kRaft);
-    member_.server->StepStage(kWal);
-    member_.server->StepStage(kRaft);
+    member_.server->StepStage(EtcdServer::kRaftStage);
+    member_.server->StepStage(EtcdServer::kWalStage);
+    member_.server->StepStage(EtcdServer::kRaftStage);
   }
   static etcdserverpb::InternalRaftRequest GrantRequest(int64_t id, int64_t ttl) {
     etcdserverpb::InternalRaftRequest request;
@@ -62,12 +58,12 @@ TEST_F(LeaseCallsTest, LimitsConcurrentRevocations) {
   member_.OpenAndWaitReady();
   GrantMany(2 * LeaseScheduler::kMaxPendingRevokes, 2);
   member_.clock.Advance(seconds(3));
-  member_.server->StepStage(kRaft);  // ticks
+  member_.server->StepStage(EtcdServer::kRaftStage);  // ticks
   const uint64_t before = LastCommitted();
-  member_.server->StepStage(kTimers);
+  member_.server->StepStage(EtcdServer::kTimersStage);
   Commit();
   EXPECT_EQ(LastCommitted(), before + LeaseScheduler::kMaxPendingRevokes);
-  member_.server->StepStage(kTimers);
+  member_.server->StepStage(EtcdServer::kTimersStage);
   Commit();
   EXPECT_EQ(LastCommitted(), before + LeaseScheduler::kMaxPendingRevokes) << "none is applied yet";
   member_.StepUntilIdle();
@@ -88,7 +84,7 @@ TEST_F(LeaseCallsTest, NothingIsRevokedWhileTheRaftLoopHangs) {
   GrantMany(10, 2);
   member_.clock.Advance(seconds(3));
   const uint64_t before = LastCommitted();
-  member_.server->StepStage(kTimers);
+  member_.server->StepStage(EtcdServer::kTimersStage);
   Commit();
   EXPECT_EQ(LastCommitted(), before);
   Pass(seconds(1));
@@ -100,7 +96,7 @@ TEST_F(LeaseCallsTest, NoStalledRevocationWarningWithoutLeases) {
   const auto scan_while_raft_hangs = [this] {
     member_.clock.Advance(seconds(3));
     testing::internal::CaptureStderr();
-    member_.server->StepStage(kTimers);
+    member_.server->StepStage(EtcdServer::kTimersStage);
     return testing::internal::GetCapturedStderr();
   };
   const char* const warning = "Ignore the lease revoking request";
@@ -181,7 +177,7 @@ TEST_F(LeaseCallsTest, WaitsAtMostOneSecondForCommittedEntries) {
   TestRenew renew;
   StartRenew(7, &renew);
   member_.clock.Advance(LeaseCalls::kApplyWait);
-  member_.server->StepStage(kRaft);
+  member_.server->StepStage(EtcdServer::kRaftStage);
   ASSERT_TRUE(renew.done());
   EXPECT_EQ(renew.error, Error::kTimeoutWaitAppliedIndex);
   member_.StepUntilIdle();
@@ -202,7 +198,7 @@ TEST_F(LeaseCallsTest, ConfirmsLeadershipAfterARaftLoopPause) {
   TestRenew refused;
   StartRenew(1, &refused);
   member_.clock.Advance(member_.config.request_timeout());
-  member_.server->StepStage(kRaft);
+  member_.server->StepStage(EtcdServer::kRaftStage);
   ASSERT_TRUE(member_.StepUntil([&] { return refused.done(); }));
   EXPECT_EQ(refused.error, Error::kNotPrimaryLessor);
 }
@@ -215,7 +211,7 @@ TEST_F(LeaseCallsTest, RenewalTimesOutWhileTheRaftLoopHangs) {
   StartRenew(1, &renew);
   member_.clock.Advance(member_.config.request_timeout());
   EXPECT_FALSE(renew.done());
-  member_.server->StepStage(kTimers);
+  member_.server->StepStage(EtcdServer::kTimersStage);
   ASSERT_TRUE(renew.done());
   EXPECT_EQ(renew.error, Error::kNotPrimaryLessor);
 }
@@ -225,7 +221,7 @@ TEST_F(LeaseCallsTest, RenewalOfAnExpiredLeaseRespondsAfterItsKeysAreDeleted) {
   GrantMany(1, 2);
   ASSERT_EQ(member_.Put("a", "1", 1), Error::kOk);
   member_.clock.Advance(seconds(3));
-  member_.server->StepStage(kRaft);
+  member_.server->StepStage(EtcdServer::kRaftStage);
   TestRenew renew;
   StartRenew(1, &renew);
   EXPECT_FALSE(renew.done());
@@ -239,7 +235,7 @@ TEST_F(LeaseCallsTest, StopFailsPendingRenewals) {
   member_.OpenAndWaitReady();
   GrantMany(1, 2);
   member_.clock.Advance(seconds(3));
-  member_.server->StepStage(kRaft);
+  member_.server->StepStage(EtcdServer::kRaftStage);
   TestRenew renew;
   StartRenew(1, &renew);
   member_.server->Stop();

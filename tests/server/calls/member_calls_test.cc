@@ -53,8 +53,6 @@ TEST_F(MemberCallsTest, VoterIsNotPromoted) {
 
 // Its addition is in the log and has not been applied yet.
 TEST_F(MemberCallsTest, APromotionWaitsForTheLearnersAddition) {
-  constexpr size_t kRaft = 1;
-  constexpr size_t kWal = 2;
   member_.OpenAndWaitReady();
   const Index before = member_.server->status().raft_index;
   TestCall add;
@@ -62,14 +60,14 @@ TEST_F(MemberCallsTest, APromotionWaitsForTheLearnersAddition) {
       {.kind = Kind::kAddLearner, .id = kStranger, .peer_urls = {"http://127.0.0.1:9"}},
       TimePoint::max(), &add);
   for (int i = 0; i < 100 && member_.server->status().raft_index == before; ++i) {
-    member_.server->StepStage(kRaft);
-    member_.server->StepStage(kWal);
+    member_.server->StepStage(EtcdServer::kRaftStage);
+    member_.server->StepStage(EtcdServer::kWalStage);
   }
   ASSERT_GT(member_.server->status().raft_index, before);
   TestCall promote;
   member_.server->ChangeMember({.kind = Kind::kPromote, .id = kStranger, .peer_urls = {}},
                                TimePoint::max(), &promote);
-  member_.server->StepStage(kRaft);
+  member_.server->StepStage(EtcdServer::kRaftStage);
   EXPECT_FALSE(promote.done());
   ASSERT_TRUE(member_.StepUntil([&] { return add.done() && promote.done(); }));
   EXPECT_EQ(add.error, Error::kOk);

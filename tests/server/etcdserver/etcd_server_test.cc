@@ -105,8 +105,8 @@ TEST_F(ServerTest, SingleMemberReadsDuringWritesUnlessItHasALearner) {
     const auto put = member_.Start(MemberHarness::PutRequest("a", "1"));
     const Index before = member_.server->status().raft_index;
     while (member_.server->status().raft_index == before) {
-      member_.server->StepStage(1);  // The Raft loop.
-      member_.server->StepStage(2);  // The WAL stage.
+      member_.server->StepStage(EtcdServer::kRaftStage);
+      member_.server->StepStage(EtcdServer::kWalStage);
     }
     EXPECT_FALSE(put->done());
     const bool reads = member_.server->ReadIndexNow();
@@ -143,7 +143,7 @@ TEST_F(ServerTest, ReadWithoutALeaderTimesOut) {
   member_.server->ReadIndex(member_.clock.Now() + std::chrono::milliseconds(1), &read);
   member_.clock.Advance(std::chrono::milliseconds(150));
   // Steps only the Raft loop, so nothing becomes durable and no leader is elected.
-  member_.server->StepStage(1);
+  member_.server->StepStage(EtcdServer::kRaftStage);
   EXPECT_TRUE(read.done());
   EXPECT_EQ(read.error, Error::kDeadlineExceeded);
 }
@@ -241,8 +241,8 @@ TEST_F(ServerTest, OverloadIsRefused) {
   }
   // Steps the Raft loop and the WAL stage, but not the apply stage.
   for (int i = 0; i < 10; ++i) {
-    member_.server->StepStage(1);
-    member_.server->StepStage(2);
+    member_.server->StepStage(EtcdServer::kRaftStage);
+    member_.server->StepStage(EtcdServer::kWalStage);
   }
   const auto late = member_.Start(MemberHarness::PutRequest("a", "1"));
   EXPECT_TRUE(late->done());
@@ -277,9 +277,9 @@ TEST_F(ServerTest, AcceptsOnlyRequestsThatFreeMemoryAtTheMemoryLimit) {
 TEST_F(ServerTest, RequestThatIsNotAppliedInTimeGetsATimeout) {
   member_.OpenAndWaitReady();
   const auto call = member_.Start(MemberHarness::PutRequest("a", "1"));
-  member_.server->StepStage(1);
+  member_.server->StepStage(EtcdServer::kRaftStage);
   member_.clock.Advance(member_.config.request_timeout());
-  member_.server->StepStage(1);
+  member_.server->StepStage(EtcdServer::kRaftStage);
   EXPECT_TRUE(call->done());
   EXPECT_EQ(call->error, Error::kTimeout);
   // The write may still be applied.
@@ -289,10 +289,11 @@ TEST_F(ServerTest, RequestThatIsNotAppliedInTimeGetsATimeout) {
 TEST_F(ServerTest, ProposalWithoutALeaderFailsWithoutEffect) {
   EXPECT_OK(member_.Open());
   const auto call = member_.Start(MemberHarness::PutRequest("a", "1"));
-  member_.server->StepStage(1);  // Nothing becomes durable, so no leader is elected.
+  member_.server->StepStage(
+      EtcdServer::kRaftStage);  // Nothing becomes durable, so no leader is elected.
   EXPECT_FALSE(call->done());
   member_.clock.Advance(member_.config.request_timeout());
-  member_.server->StepStage(1);
+  member_.server->StepStage(EtcdServer::kRaftStage);
   EXPECT_TRUE(call->done());
   EXPECT_EQ(call->error, Error::kDeadlineExceeded);
   ASSERT_TRUE(member_.StepUntil([this] { return member_.server->ready(); }));
