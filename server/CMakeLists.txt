@@ -11,7 +11,7 @@ kvorum_library(kvorum_server_member COLD
     kvorum_base kvorum_proto nlohmann_json::nlohmann_json)
 # One member: the stages between api/ and raft/, wal/ and mvcc/. Start reading at server.h.
 kvorum_library(kvorum_server
-  COLD_FOLDERS bootstrap corruption datadir jobs membership
+  COLD_FOLDERS bootstrap corruption datadir jobs membership versions
   SOURCES
     alarm/alarm_store.cc
     apply/alarm_applier.cc
@@ -89,7 +89,6 @@ kvorum_library(kvorum_server
     corruption/initial_check.cc
     corruption/member_hashes.cc
     corruption/periodic_checker.cc
-    etcdserver/directory_guard.cc
     corruption/state_differences.cc
     corruption/value_scanner.cc
     data_file.cc
@@ -97,6 +96,7 @@ kvorum_library(kvorum_server
     datadir/recovery_evidence.cc
     datadir/state_file.cc
     etcdserver/backend_catch_up.cc
+    etcdserver/directory_guard.cc
     etcdserver/etcd_server.cc
     etcdserver/etcd_server_calls.cc
     etcdserver/etcd_server_deps.cc
@@ -109,21 +109,16 @@ kvorum_library(kvorum_server
     jobs/auto_compactor.cc
     jobs/compaction_runner.cc
     jobs/defragmenter.cc
-    jobs/difference_reporter.cc
-    jobs/downgrade_files.cc
-    jobs/downgrade_monitor.cc
-    jobs/join_check.cc
     jobs/lease_scheduler.cc
     jobs/periodic_compactor.cc
     jobs/publisher.cc
-    jobs/release_check.cc
     jobs/retention.cc
     jobs/revision_compactor.cc
     jobs/revision_times.cc
     jobs/schedule_keeper.cc
     jobs/set_aside.cc
-    jobs/version_monitor.cc
     jobs/wal_purger.cc
+    lenient_protobuf.cc
     membership/etcd_releases.cc
     membership/initial_cluster.cc
     membership/member_table.cc
@@ -135,7 +130,6 @@ kvorum_library(kvorum_server
     membership/v2_request.cc
     membership/v2_store.cc
     membership/v2_store_json.cc
-    lenient_protobuf.cc
     memory_limit.cc
     metrics.cc
     own_facts.cc
@@ -154,9 +148,9 @@ kvorum_library(kvorum_server
     stages/disk_usage.cc
     stages/held_proposals.cc
     stages/job_stage.cc
+    stages/leader_pause.cc
     stages/leader_transfers.cc
     stages/local_snapshot.cc
-    stages/leader_pause.cc
     stages/log_read_stage.cc
     stages/log_retention.cc
     stages/raft_fence.cc
@@ -165,6 +159,13 @@ kvorum_library(kvorum_server
     stages/stage.cc
     stages/timeout_reason.cc
     stages/wal_stage.cc
+    versions/difference_reporter.cc
+    versions/downgrade_files.cc
+    versions/downgrade_monitor.cc
+    versions/first_proposal_gate.cc
+    versions/older_cluster_check.cc
+    versions/version_monitor.cc
+    versions/versioning.cc
     wait/internal_call.cc
     wait/log_timeline.cc
     wait/read_index.cc

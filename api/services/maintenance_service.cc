@@ -238,8 +238,8 @@ Task<grpc::Status> MaintenanceService::BeginDowngrade(
 }
 
 // Without a downgrade in progress, this ends the hold of a cluster at version 3.5
-// (server/jobs/version_monitor.h), and otherwise succeeds without effect. etcd also reports success
-// if it cannot reach a quorum, whereas kvorum returns the error.
+// (server/versions/version_monitor.h), and otherwise succeeds without effect. etcd also reports
+// success if it cannot reach a quorum, whereas kvorum returns the error.
 Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
   const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
   if (current != Error::kOk) co_return current;

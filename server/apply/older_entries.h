@@ -1,7 +1,8 @@
 #pragma once
 // OlderEntries collects the applied entries that an older etcd release may have applied
 // differently, including the v2 data that kvorum drops. The apply stage cannot tell which releases
-// the other members run, so jobs/join_check.h and jobs/difference_reporter.h evaluate the findings.
+// the other members run, so versions/older_cluster_check.h and versions/difference_reporter.h
+// evaluate the findings.
 //
 // Threads: the On methods run on the apply stage. The others are thread-safe.
 

@@ -118,8 +118,8 @@ Status CheckMemberRelease(const MemberInfo& member, const peer::Versions& versio
 // must not vote a second time under its old ID. Every peer is queried, because one that is behind
 // may not know that the member has run.
 //
-// Also fails if another founder runs an unsupported release. server/jobs/release_check.h checks the
-// releases of members that start later.
+// Also fails if another founder runs an unsupported release. server/versions/first_proposal_gate.h
+// checks the releases of members that start later.
 Status CheckRunningMembers(const ClusterPlan& plan, Peers* peers) {
   if (peers == nullptr) return absl::OkStatus();
   for (const MemberInfo& member : plan.members) {

@@ -39,7 +39,7 @@ StatusOr<raftpb::ConfState> WriteMembers(const std::vector<raftpb::ConfChange>& 
 }
 
 // A restored cluster has no etcd member to return to, so it must not be held at version 3.5
-// (server/jobs/version_monitor.h). Its first leader decides the version again.
+// (server/versions/version_monitor.h). Its first leader decides the version again.
 Status ForgetHeldVersion(mvcc::Backend& backend) {
   constexpr std::string_view kKey = "clusterVersion";
   ASSIGN_OR_RETURN(const auto version, backend.Get(mvcc::Bucket::kCluster, kKey));

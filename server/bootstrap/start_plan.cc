@@ -293,7 +293,8 @@ class StartPlanner {
     if (uses_database && backend_ && backend_->dir)
       plan_.kept_stores.push_back(backend_->dir->path);
     if (uses_database || !database_) return absl::OkStatus();
-    // The running member removes its own file once no rollback needs it (jobs/downgrade_files.h).
+    // The running member removes its own file once no rollback needs it
+    // (versions/downgrade_files.h).
     plan_.deletes_database = action == StartAction::kInstall || !HasDatabase(Origin::kOwn);
     if (!HasDatabase(Origin::kOwn) || !database_->applied) return absl::OkStatus();
     return CheckWalReaches(database_->applied->index, paths_.etcd_database());

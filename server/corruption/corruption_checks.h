@@ -61,13 +61,14 @@ class CorruptionChecks {
   void OnDivergentEntry();
   // Returns the number of those checks that have ended.
   uint64_t divergence_checks() const { return divergence_ == nullptr ? 0 : divergence_->checks(); }
+  // Calls `done` once everything that is committed now has been applied. Thread-safe.
+  void CatchUp(OnDone done);
 
  private:
   void AddPeriodicCheck();
   void AddCompactHashCheck();
   void AddDivergenceCheck();
   void AddDigestCheck();
-  void CatchUp(OnDone done);
   void Hash(const std::function<void(PeriodicChecker::OwnHash)>& done);
   void RaiseCorrupt(MemberId id);
 

@@ -7,7 +7,6 @@
 #include "base/log/log.h"
 #include "base/threads/notification.h"
 #include "server/bootstrap/directory_ids.h"
-#include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/next_step.h"
 #include "server/etcdserver/backend_catch_up.h"
 #include "server/exit_on_corruption.h"
@@ -158,7 +157,9 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
                   .last = recovered.snapshot_index,
                   .bytes_since_last = recovered.log_bytes},
                  state_->store(), state_->membership(),
-                 [this](WalStage::LocalSnapshot own) { downgrade_files_.Take(std::move(own)); }),
+                 [this](WalStage::LocalSnapshot own) {
+                   versions_.downgrade_files().Take(std::move(own));
+                 }),
       applier_(*state_, config.quota_backend_bytes, [this] { corruption_.OnDivergentEntry(); }),
       apply_(ApplyOptions(), ApplyOutput()),
       watch_(state_->watches(), *deps.clock),
@@ -169,13 +170,11 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       // Entries have no timestamp, so the token of a replayed login may have expired long ago.
       publisher_(
           config_, identity_.cluster, state_->membership(), proposer_,
-          [this] { return join_check_.passed() && release_check_.passed(); },
+          [this] { return versions_.MayPublish(); },
           [this] {
             state_->auth().tokens().InvalidateAll();
             extensions_.observers().Notify(&ApplyObserver::OnCaughtUp);
           }),
-      versions_(VersionMonitorDeps()),
-      downgrade_files_(DowngradeFilesDeps()),
       delayed_(*deps.clock),
       leases_(LeaseCallsDeps()),
       members_(MemberCallsDeps()),
@@ -424,19 +423,7 @@ void EtcdServer::Stop() {
   wal_.Close();
   if (schedule_ != nullptr) schedule_->Finish();
   // This comes last because it can be slow. A kill during it loses only that file.
-  if (config_.snap_db_on_stop) LeaveEtcdDatabase();
-}
-
-void EtcdServer::LeaveEtcdDatabase() {
-  if (!state_->wal_progress().Covers(apply_.applied())) {
-    LOG_ERROR("failed to write etcd's bbolt file", {"error", "the WAL's disk is full"});
-    return;
-  }
-  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
-  const Status written = store == nullptr
-                             ? absl::UnavailableError("the RocksDB backend is being rebuilt")
-                             : WriteEtcdDatabase(*deps_.env, DataPaths::Of(config_), *store);
-  if (!written.ok()) LOG_ERROR("failed to write etcd's bbolt file", {"error", written});
+  versions_.LeaveEtcdDatabase();
 }
 
 }  // namespace kvorum::server

@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "server/apply/digest_recorder.h"
-#include "server/apply/older_entries.h"
 #include "server/apply/uber_applier.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/replicated_state.h"
@@ -33,13 +32,8 @@
 #include "server/health/peer_view.h"
 #include "server/jobs/compaction_runner.h"
 #include "server/jobs/defragmenter.h"
-#include "server/jobs/difference_reporter.h"
-#include "server/jobs/downgrade_files.h"
-#include "server/jobs/join_check.h"
 #include "server/jobs/lease_scheduler.h"
 #include "server/jobs/publisher.h"
-#include "server/jobs/release_check.h"
-#include "server/jobs/version_monitor.h"
 #include "server/jobs/wal_purger.h"
 #include "server/server.h"
 #include "server/stages/apply_stage.h"
@@ -53,6 +47,7 @@
 #include "server/stages/read_pool.h"
 #include "server/stages/timeout_reason.h"
 #include "server/stages/wal_stage.h"
+#include "server/versions/versioning.h"
 #include "server/wait/read_index.h"
 #include "server/wait/request_id.h"
 #include "server/wait/wait_list.h"
@@ -100,7 +95,7 @@ class EtcdServer final : public Server {
   // this member, which was fenced at `lost_at`. Blocks. REQUIRES: Start() was called.
   bool OthersServe(TimePoint lost_at);
   // See VersionMonitor::DelayRaise.
-  void DelayVersionRaise(Duration delay) { versions_.DelayRaise(delay); }
+  void DelayVersionRaise(Duration delay) { versions_.monitor().DelayRaise(delay); }
   // Starts serving peers. Start() calls this.
   void StartPeers() { peers_.Start(); }
   // Returns true once the member's attributes are applied. The non-blocking form of WaitReady.
@@ -222,11 +217,7 @@ class EtcdServer final : public Server {
   MemberCalls::Deps MemberCallsDeps();
   PeerService::Deps PeerServiceDeps(std::vector<MemberInfo> remotes);
   LeaderTransfers::Deps LeaderTransfersDeps();
-  VersionMonitor::Deps VersionMonitorDeps();
-  JoinCheck::Deps JoinCheckDeps();
-  ReleaseCheck::Deps ReleaseCheckDeps();
-  DifferenceReporter::Deps DifferenceReporterDeps();
-  DowngradeFiles::Deps DowngradeFilesDeps();
+  Versioning::Deps VersioningDeps();
   WalPurger::Deps WalPurgerDeps();
   LeaseScheduler::Deps LeaseSchedulerDeps();
   CorruptionChecks::Deps CorruptionChecksDeps();
@@ -257,8 +248,6 @@ class EtcdServer final : public Server {
   bool QuorumMayHaveRestarted(TimePoint since) const;
   // Returns true if `other` has the same hash at this member's revision. Blocks.
   bool HasSameHistory(const MemberInfo& other);
-  // Writes the bbolt file for --snap-db-on-stop.
-  void LeaveEtcdDatabase();
   // Transfers leadership to another voter, if there is one. Blocks until the transfer finishes.
   void TransferLeadership();
   // Fast-forwards election ticks so that a starting member does not wait a full election timeout.
@@ -287,13 +276,13 @@ class EtcdServer final : public Server {
   WaitList wait_list_;
   ReadIndexQueue read_index_;
 
-  // The stages, and objects that only they use.
+  // The stages, and the objects that they need.
   WalStage wal_;
   LogReadStage log_reads_;
   RaftLoop raft_;
   LocalSnapshots snapshots_;
   UberApplier applier_;
-  OlderEntries older_entries_{*state_, [this] { differences_.RunSoon(); }};
+  Versioning versions_{VersioningDeps()};  // The apply stage reports to it.
   ApplyStage apply_;
   WatchShell watch_;
   JobStage timers_;
@@ -309,11 +298,6 @@ class EtcdServer final : public Server {
   ScheduleKeeper* schedule_ = nullptr;         // Owned by maintenance_. May be null.
   Proposer proposer_;
   Publisher publisher_;
-  VersionMonitor versions_;
-  JoinCheck join_check_{JoinCheckDeps()};
-  ReleaseCheck release_check_{ReleaseCheckDeps()};
-  DifferenceReporter differences_{DifferenceReporterDeps()};
-  DowngradeFiles downgrade_files_;
   WalPurger wal_purger_{WalPurgerDeps()};
   DelayedCalls delayed_;
   LeaseCalls leases_;

@@ -18,7 +18,7 @@ void EtcdServer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> requ
                          TimePoint deadline, ProposalWaiter* waiter) {
   // `downgrade cancel` leaves the version empty, because only the members' versions can decide it.
   if (request->has_cluster_version_set() && request->cluster_version_set().ver().empty()) {
-    return versions_.EndHold(deadline, waiter);
+    return versions_.monitor().EndHold(deadline, waiter);
   }
   proposer_.Propose(std::move(request), deadline, waiter);
 }
@@ -223,7 +223,7 @@ ServerStatus EtcdServer::status() {
   if (!shortage.empty()) status.errors.push_back(std::move(shortage));
   status.disk_free_bytes = space_guard_.usage().free_bytes();
   status.disk_free_inodes = space_guard_.usage().free_inodes();
-  status.storage_version = downgrade_files_.storage_version();
+  status.storage_version = versions_.downgrade_files().storage_version();
   status.downgrade_target = state_->membership().downgrade().target_version;
   return status;
 }

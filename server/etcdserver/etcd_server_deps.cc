@@ -10,7 +10,6 @@
 #include "server/etcdserver/etcd_server.h"
 #include "server/health/cpu_meter.h"
 #include "server/jobs/schedule_keeper.h"
-#include "server/membership/initial_cluster.h"
 
 namespace kvorum::server {
 
@@ -27,7 +26,7 @@ ApplyStage::Options EtcdServer::ApplyOptions() {
           .expected_duration = config_.warning_apply_duration,
           .observers = &extensions_.observers(),
           .digests = &digests_,
-          .older = &older_entries_};
+          .older = &versions_.older_entries()};
 }
 
 DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
@@ -184,56 +183,21 @@ LeaderTransfers::Deps EtcdServer::LeaderTransfersDeps() {
 
 // ---- Background jobs ----------------------------------------------------------------------------
 
-VersionMonitor::Deps EtcdServer::VersionMonitorDeps() {
-  return {.membership = &state_->membership(),
-          .raft = &raft_,
-          .proposer = &proposer_,
-          .peers = &peer_view_};
-}
-
-JoinCheck::Deps EtcdServer::JoinCheckDeps() {
-  return {.joins = deps_.peers != nullptr && config_.initial_cluster_state == "existing",
+Versioning::Deps EtcdServer::VersioningDeps() {
+  return {.config = &config_,
           .env = deps_.env,
-          .member_dir = DataPaths::Of(config_).member,
-          .members = VersionMonitorDeps(),
-          .auth = &state_->auth(),
-          .entries = &older_entries_,
-          .catch_up =
-              [this](OnDone done) {
-                ReadIndex(deps_.clock->Now() + config_.request_timeout(),
-                          NewInternalWait(std::move(done)));
-              },
-          .compare_hashes = [this] { corruption_.OnDivergentEntry(); },
-          .comparisons = [this] { return corruption_.divergence_checks(); }};
-}
-
-ReleaseCheck::Deps EtcdServer::ReleaseCheckDeps() {
-  const bool joins = config_.initial_cluster_state == "existing";
-  const StatusOr<InitialCluster> listed = ParseInitialCluster(config_.initial_cluster);
-  return {.alone = deps_.peers == nullptr || (!joins && listed.ok() && listed->size() == 1),
-          .joins = joins,
-          .members = VersionMonitorDeps(),
-          .has_joined = [this] { return join_check_.passed(); }};
-}
-
-DifferenceReporter::Deps EtcdServer::DifferenceReporterDeps() {
-  return {.members = VersionMonitorDeps(),
-          .entries = &older_entries_,
-          .conditions = &conditions_,
-          .compare_hashes = [this] { corruption_.OnDivergentEntry(); }};
-}
-
-DowngradeFiles::Deps EtcdServer::DowngradeFilesDeps() {
-  return {.env = deps_.env,
           .clock = deps_.clock,
-          .paths = DataPaths::Of(config_),
-          .membership = &state_->membership(),
-          .store = &state_->store(),
-          .wal = &state_->wal_progress(),
+          .state = state_.get(),
+          .has_peers = deps_.peers != nullptr,
+          .members = {.membership = &state_->membership(),
+                      .raft = &raft_,
+                      .proposer = &proposer_,
+                      .peers = &peer_view_},
+          .wal = &wal_,
+          .apply = &apply_,
           .snapshots = &snapshots_,
-          .save = [this](WalStage::LocalSnapshot own) { wal_.Push(std::move(own)); },
-          .request_commit = [this] { apply_.RequestCommit(); },
-          .committed = [this] { return raft_.committed(); }};
+          .corruption = &corruption_,
+          .conditions = &conditions_};
 }
 
 WalPurger::Deps EtcdServer::WalPurgerDeps() {
@@ -281,7 +245,7 @@ CorruptionChecks::Deps EtcdServer::CorruptionChecksDeps() {
           .apply = &apply_,
           .digests = &digests_,
           .conditions = &conditions_,
-          .on_diverged = [this] { return join_check_.OnHashMismatch(); }};
+          .on_diverged = [this] { return versions_.older_cluster_check().OnHashMismatch(); }};
 }
 
 Defragmenter::Options EtcdServer::DefragmenterOptions() {

@@ -14,7 +14,6 @@
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
 #include "server/jobs/auto_compactor.h"
-#include "server/jobs/downgrade_monitor.h"
 #include "server/jobs/schedule_keeper.h"
 #include "server/wait/internal_call.h"
 #include "wal/snap/snap_db.h"
@@ -43,15 +42,13 @@ metrics::Gauge& snapshot_in_progress =
 
 }  // namespace
 
+// Jobs that are due at the same time run in this order.
 void EtcdServer::AddJobs() {
   timers_.Add(peer_view_);
   timers_.Add(url_check_);
-  timers_.Add(release_check_);
+  timers_.Add(versions_.first_proposal_gate());
   timers_.Add(publisher_);
-  timers_.Add(versions_);
-  timers_.Add(differences_);
-  timers_.Add(
-      std::make_unique<DowngradeMonitor>(VersionMonitorDeps(), config_.downgrade_check_time));
+  versions_.AddMonitors(timers_);
   timers_.Add(
       [this, until = TimePoint()](TimePoint now) mutable { return AdvanceTicks(now, &until); });
   timers_.Add([this, below_at = deps_.clock->Now()](TimePoint now) mutable {
@@ -68,10 +65,10 @@ void EtcdServer::AddJobs() {
   });
   AddAutoCompaction();
   corruption_.AddJobs();
-  maintenance_.Add(join_check_);
+  maintenance_.Add(versions_.older_cluster_check());
   maintenance_.Add(compactions_);
   maintenance_.Add(defragmenter_);
-  maintenance_.Add(downgrade_files_);
+  maintenance_.Add(versions_.downgrade_files());
   maintenance_.Add(wal_purger_);
   maintenance_.Add([this](TimePoint now) { return PurgeFiles(now); });
   maintenance_.Add(exchange_);
@@ -127,7 +124,7 @@ void EtcdServer::OnTermStarted(Term term) {
   // The raft loop may have lost leadership meanwhile, and its Demote may have run before Promote.
   if (!raft_.is_leader()) state_->lessor().Demote();
   lease_scheduler_.RunSoon();  // Spreads out the expiry times if there are many leases.
-  versions_.RunSoon();
+  versions_.monitor().RunSoon();
   peer_view_.RunSoon();
   extensions_.observers().Notify(&ApplyObserver::OnElected);
 }
@@ -136,12 +133,12 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
   const Index index = snapshot.metadata.index;
   snapshot_in_progress.Set(1);
   if (exchange_.IsNew(index)) {
-    older_entries_.OnSnapshot(snapshot.data.view());
+    versions_.older_entries().OnSnapshot(snapshot.data.view());
     LOG_INFO("applying snapshot", {"current-applied-index", apply_.applied().value()},
              {"incoming-leader-snapshot-index", index.value()},
              {"incoming-leader-snapshot-term", snapshot.metadata.term.value()});
   }
-  downgrade_files_.OnReplaced();
+  versions_.downgrade_files().OnReplaced();
   const Status installed = exchange_.Install(index);
   if (absl::IsResourceExhausted(installed) || absl::IsUnavailable(installed)) return installed;
   if (!installed.ok()) {

@@ -1,7 +1,7 @@
 #pragma once
 // Publisher proposes this member's name and client URLs at startup, and retries until the entry is
 // applied. The member is ready once that has happened and the cluster has agreed on a version
-// (server/jobs/version_monitor.h).
+// (server/versions/version_monitor.h).
 //
 // Step runs on the `timers` thread; the other methods are thread-safe. Follows etcd
 // server/etcdserver/server.go publishV3.

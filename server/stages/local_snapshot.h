@@ -8,8 +8,8 @@
 // is durable up to S. At most one snapshot is pending.
 //
 // While the cluster version is that of the previous release, a member may be replaced by etcd of
-// that release. For that case jobs/downgrade_files.h maintains a bbolt file that covers the last
-// snapshot. A snapshot is then due immediately, because that etcd cannot replay the earlier
+// that release. For that case versions/downgrade_files.h maintains a bbolt file that covers the
+// last snapshot. A snapshot is then due immediately, because that etcd cannot replay the earlier
 // entries. Later snapshots wait until the Raft log has grown by the size of the bbolt file.
 //
 // Runs on the apply stage. Follows etcd server/etcdserver/server.go

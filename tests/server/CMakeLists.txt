@@ -25,7 +25,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     health/peer_view_test.cc
     health/slowness_check_test.cc
     jobs/auto_compactor_test.cc
-    jobs/version_monitor_test.cc
+    versions/version_monitor_test.cc
     member_test.cc
     membership/membership_test.cc
     membership/same_machine_test.cc
@@ -70,8 +70,8 @@ kvorum_test(server_test PROGRAM server_tests
 kvorum_test(server_jobs_test PROGRAM server_tests
   SOURCES
     jobs/compaction_pace_test.cc
-    jobs/downgrade_files_test.cc
-    jobs/downgrade_monitor_test.cc
+    versions/downgrade_files_test.cc
+    versions/downgrade_monitor_test.cc
     jobs/wal_purger_test.cc
     jobs/schedule_keeper_test.cc
   DEPS kvorum_server kvorum_testing)
@@ -83,7 +83,7 @@ kvorum_test(older_etcd_test PROGRAM server_fault_tests
     auth/ineffective_grant_test.cc
     membership/etcd_releases_test.cc
     membership/v2_store_test.cc
-    older_etcd_test.cc
+    versions/older_etcd_test.cc
   DEPS kvorum_server kvorum_testing)
 kvorum_test(server_digest_test PROGRAM server_fault_tests
   SOURCES

@@ -1,7 +1,7 @@
 #pragma once
-// JoinCheck decides whether a member that was added to a cluster of older etcd releases may stay.
-// The peer protocol shows neither v2 data nor users, so the member first receives the cluster's
-// state. It proposes nothing until the check has passed, and exits with the remedy if
+// OlderClusterCheck decides whether a member that was added to a cluster of older etcd releases may
+// stay. The peer protocol shows neither v2 data nor users, so the member first receives the
+// cluster's state. It proposes nothing until the check has passed, and exits with the remedy if
 //
 //   - the cluster has v2 keys, users or roles, which kvorum would lose;
 //   - ordinary requests could make kvorum diverge from a member (ForeseeDifference); or
@@ -16,7 +16,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,14 +24,14 @@
 #include "base/files/env.h"
 #include "server/apply/older_entries.h"
 #include "server/auth/auth_store.h"
+#include "server/corruption/corruption_checks.h"
 #include "server/datadir/state_file.h"
-#include "server/jobs/version_monitor.h"
 #include "server/stages/job_stage.h"
-#include "server/wait/internal_call.h"
+#include "server/versions/version_monitor.h"
 
 namespace kvorum::server {
 
-class JoinCheck final : public Job {
+class OlderClusterCheck final : public Job {
  public:
   static constexpr Duration kInterval = std::chrono::milliseconds(10);
 
@@ -44,13 +43,9 @@ class JoinCheck final : public Job {
     VersionMonitor::Deps members;
     const AuthStore* auth = nullptr;
     const OlderEntries* entries = nullptr;
-    // Waits until everything that is committed now has been applied.
-    std::function<void(OnDone)> catch_up;
-    // Starts the comparisons of key hashes with the peers, and returns how many have ended.
-    std::function<void()> compare_hashes;
-    std::function<uint64_t()> comparisons;
+    CorruptionChecks* corruption = nullptr;
   };
-  explicit JoinCheck(Deps deps);
+  explicit OlderClusterCheck(Deps deps);
 
   TimePoint Step(TimePoint now) override;
 

@@ -1,4 +1,4 @@
-#include "server/jobs/release_check.h"
+#include "server/versions/first_proposal_gate.h"
 
 #include <utility>
 
@@ -16,11 +16,11 @@ bool HasPublishedClientUrls(const Membership& membership) {
 
 }  // namespace
 
-ReleaseCheck::ReleaseCheck(Deps deps)
+FirstProposalGate::FirstProposalGate(Deps deps)
     : deps_(std::move(deps)),
       passed_(deps_.alone || HasPublishedClientUrls(*deps_.members.membership)) {}
 
-TimePoint ReleaseCheck::Step(TimePoint now) {
+TimePoint FirstProposalGate::Step(TimePoint now) {
   const Membership& membership = *deps_.members.membership;
   if (passed() || HasPublishedClientUrls(membership)) return Pass();
   if (!deps_.has_joined()) return now + kInterval;
@@ -49,7 +49,7 @@ TimePoint ReleaseCheck::Step(TimePoint now) {
   return now + kInterval;
 }
 
-TimePoint ReleaseCheck::Pass() {
+TimePoint FirstProposalGate::Pass() {
   passed_.store(true);
   return TimePoint::max();
 }

@@ -8,16 +8,15 @@
 //
 // Step runs on the `timers` thread.
 
-#include <functional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "base/clock.h"
 #include "server/apply/older_entries.h"
 #include "server/conditions.h"
-#include "server/jobs/version_monitor.h"
+#include "server/corruption/corruption_checks.h"
 #include "server/stages/job_stage.h"
+#include "server/versions/version_monitor.h"
 
 namespace kvorum::server {
 
@@ -30,9 +29,9 @@ class DifferenceReporter final : public Job {
     VersionMonitor::Deps members;
     OlderEntries* entries = nullptr;
     Conditions* conditions = nullptr;
-    std::function<void()> compare_hashes;
+    CorruptionChecks* corruption = nullptr;
   };
-  explicit DifferenceReporter(Deps deps) : deps_(std::move(deps)) {}
+  explicit DifferenceReporter(const Deps& deps) : deps_(deps) {}
 
   TimePoint Step(TimePoint now) override;
 

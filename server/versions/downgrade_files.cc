@@ -1,4 +1,4 @@
-#include "server/jobs/downgrade_files.h"
+#include "server/versions/downgrade_files.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "server/jobs/downgrade_monitor.h"
+#include "server/versions/downgrade_monitor.h"
 
 #include <algorithm>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "server/jobs/join_check.h"
+#include "server/versions/older_cluster_check.h"
 
 #include <string_view>
 #include <utility>
@@ -41,17 +41,17 @@ std::string DescribeMismatch(const std::optional<OlderEntries::Finding>& finding
 
 }  // namespace
 
-JoinCheck::JoinCheck(Deps deps)
+OlderClusterCheck::OlderClusterCheck(Deps deps)
     : deps_(std::move(deps)),
       marker_(*deps_.env, deps_.member_dir, kRefusedFile),
       passed_(!deps_.joins || HasPublishedBefore(*deps_.members.membership)) {}
 
-bool JoinCheck::OnHashMismatch() {
+bool OlderClusterCheck::OnHashMismatch() {
   mismatch_.store(true);
   return !passed();
 }
 
-TimePoint JoinCheck::Step(TimePoint now) {
+TimePoint OlderClusterCheck::Step(TimePoint now) {
   if (passed()) return TimePoint::max();
   if (!started_) {
     const std::optional<std::string> reason = marker_.Read().value_or(std::nullopt);
@@ -72,8 +72,8 @@ TimePoint JoinCheck::Step(TimePoint now) {
     if (!caught_up) return catch_up();
     // The hashes replace the findings of the interrupted check, but nothing replaces its v2 data.
     if (version.starts_with("3.5.")) ExitAsRefused(kInterruptedJoin);
-    awaited_comparisons_ = deps_.comparisons() + 2;
-    deps_.compare_hashes();
+    awaited_comparisons_ = deps_.corruption->divergence_checks() + 2;
+    deps_.corruption->OnDivergentEntry();
   }
   started_ = true;
   const bool suspicious = deps_.entries->first_finding() || deps_.entries->DescribeV2Data();
@@ -93,17 +93,17 @@ TimePoint JoinCheck::Step(TimePoint now) {
   return HasComparedHashes() && !mismatch_.load() ? Pass() : now + kInterval;
 }
 
-bool JoinCheck::HasCaughtUp() {
+bool OlderClusterCheck::HasCaughtUp() {
   if (read_->load() == Read::kNone) {
     read_->store(Read::kPending);
-    deps_.catch_up([read = read_](Error error) {
+    deps_.corruption->CatchUp([read = read_](Error error) {
       read->store(error == Error::kOk ? Read::kDone : Read::kNone);
     });
   }
   return read_->load() == Read::kDone;
 }
 
-void JoinCheck::CheckReleases(const MemberVersions& versions) {
+void OlderClusterCheck::CheckReleases(const MemberVersions& versions) {
   const ClusterUsage usage = UsageOf(*deps_.auth);
   for (const auto& [id, version] : versions) {
     const std::optional<Release> release = ParseServerVersion(version.value_or(""));
@@ -112,28 +112,28 @@ void JoinCheck::CheckReleases(const MemberVersions& versions) {
   }
 }
 
-bool JoinCheck::HasComparedHashes() {
+bool OlderClusterCheck::HasComparedHashes() {
   if (!awaited_comparisons_) {
     if (!deps_.entries->first_finding()) return true;
     // The next comparison to end may have begun before this member had caught up.
-    awaited_comparisons_ = deps_.comparisons() + 2;
-    deps_.compare_hashes();
+    awaited_comparisons_ = deps_.corruption->divergence_checks() + 2;
+    deps_.corruption->OnDivergentEntry();
   }
-  return deps_.comparisons() >= *awaited_comparisons_;
+  return deps_.corruption->divergence_checks() >= *awaited_comparisons_;
 }
 
-void JoinCheck::Mark(const std::string& reason) {
+void OlderClusterCheck::Mark(const std::string& reason) {
   marked_ = true;
   marker_.TryWrite(reason);
 }
 
-void JoinCheck::Refuse(const std::string& reason) {
+void OlderClusterCheck::Refuse(const std::string& reason) {
   Mark(reason);
   ExitAsRefused(reason);
 }
 
 // A marker that cannot be removed is ignored once the member has published.
-TimePoint JoinCheck::Pass() {
+TimePoint OlderClusterCheck::Pass() {
   if (marked_) marker_.Remove().IgnoreError();
   passed_.store(true);
   return TimePoint::max();

@@ -5,9 +5,9 @@
 // Step runs on the `timers` thread. Follows etcd server/etcdserver/version/monitor.go.
 
 #include "base/clock.h"
-#include "server/jobs/version_monitor.h"
 #include "server/membership/membership.h"
 #include "server/stages/job_stage.h"
+#include "server/versions/version_monitor.h"
 
 namespace kvorum::server {
 

@@ -1,8 +1,8 @@
 #pragma once
-// ReleaseCheck delays a member's first proposal until it is safe for every other member. The peer
-// transport excludes etcd 3.4, but an etcd 3.5 leader would replicate the entry to a 3.4 member,
-// which then panics at every start. The checks at bootstrap (server/bootstrap/cluster_plan.h) miss
-// members that start later.
+// FirstProposalGate delays a member's first proposal until it is safe for every other member. The
+// peer transport excludes etcd 3.4, but an etcd 3.5 leader would replicate the entry to a 3.4
+// member, which then panics at every start. The checks at bootstrap
+// (server/bootstrap/cluster_plan.h) miss members that start later.
 //
 // The member does not exit, because it may already be needed for the quorum. It logs the remedy and
 // does not become ready until the obstacle is gone. A member that has published is not checked.
@@ -15,12 +15,12 @@
 #include <string>
 
 #include "base/clock.h"
-#include "server/jobs/version_monitor.h"
 #include "server/stages/job_stage.h"
+#include "server/versions/version_monitor.h"
 
 namespace kvorum::server {
 
-class ReleaseCheck final : public Job {
+class FirstProposalGate final : public Job {
  public:
   static constexpr Duration kInterval = std::chrono::milliseconds(10);
   static constexpr Duration kRetryInterval = std::chrono::seconds(2);
@@ -34,7 +34,7 @@ class ReleaseCheck final : public Job {
     // Returns false while a joining member's membership may be outdated.
     std::function<bool()> has_joined;
   };
-  explicit ReleaseCheck(Deps deps);
+  explicit FirstProposalGate(Deps deps);
 
   TimePoint Step(TimePoint now) override;
 

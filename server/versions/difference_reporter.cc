@@ -1,7 +1,8 @@
-#include "server/jobs/difference_reporter.h"
+#include "server/versions/difference_reporter.h"
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "base/log/log.h"
 #include "base/strings.h"
@@ -57,7 +58,7 @@ void DifferenceReporter::Report(const OlderEntries::Finding& finding,
                           .subject = finding.subject,
                           .reason = reason,
                           .entries = finding.entries});
-  deps_.compare_hashes();
+  deps_.corruption->OnDivergentEntry();
   if (finding.changes_keys) return;
   const bool of_learner = finding.difference == ReleaseDifference::kLearnerUpdate;
   if (of_learner) learners_.push_back(finding.subject);

@@ -1,4 +1,4 @@
-#include "server/jobs/version_monitor.h"
+#include "server/versions/version_monitor.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,73 @@
+#include "server/versions/versioning.h"
+
+#include <memory>
+#include <utility>
+
+#include "base/log/log.h"
+#include "server/bootstrap/etcd_files.h"
+#include "server/membership/initial_cluster.h"
+
+namespace kvorum::server {
+namespace {
+
+bool JoinsCluster(const Config& config) { return config.initial_cluster_state == "existing"; }
+
+bool FoundsAlone(const Config& config) {
+  const StatusOr<InitialCluster> listed = ParseInitialCluster(config.initial_cluster);
+  return !JoinsCluster(config) && listed.ok() && listed->size() == 1;
+}
+
+}  // namespace
+
+Versioning::Versioning(const Deps& deps)
+    : deps_(deps),
+      older_entries_(*deps.state, [this] { differences_.RunSoon(); }),
+      monitor_(deps.members),
+      downgrade_monitor_(deps.members, deps.config->downgrade_check_time),
+      older_cluster_({.joins = deps.has_peers && JoinsCluster(*deps.config),
+                      .env = deps.env,
+                      .member_dir = DataPaths::Of(*deps.config).member,
+                      .members = deps.members,
+                      .auth = &deps.state->auth(),
+                      .entries = &older_entries_,
+                      .corruption = deps.corruption}),
+      gate_({.alone = !deps.has_peers || FoundsAlone(*deps.config),
+             .joins = JoinsCluster(*deps.config),
+             .members = deps.members,
+             .has_joined = [this] { return older_cluster_.passed(); }}),
+      differences_({.members = deps.members,
+                    .entries = &older_entries_,
+                    .conditions = deps.conditions,
+                    .corruption = deps.corruption}),
+      downgrade_files_(
+          {.env = deps.env,
+           .clock = deps.clock,
+           .paths = DataPaths::Of(*deps.config),
+           .membership = &deps.state->membership(),
+           .store = &deps.state->store(),
+           .wal = &deps.state->wal_progress(),
+           .snapshots = deps.snapshots,
+           .save = [this](WalStage::LocalSnapshot own) { deps_.wal->Push(std::move(own)); },
+           .request_commit = [this] { deps_.apply->RequestCommit(); },
+           .committed = [this] { return deps_.members.raft->committed(); }}) {}
+
+void Versioning::AddMonitors(JobStage& timers) {
+  timers.Add(monitor_);
+  timers.Add(differences_);
+  timers.Add(downgrade_monitor_);
+}
+
+void Versioning::LeaveEtcdDatabase() {
+  if (!deps_.config->snap_db_on_stop) return;
+  if (!deps_.state->wal_progress().Covers(deps_.apply->applied())) {
+    LOG_ERROR("failed to write etcd's bbolt file", {"error", "the WAL's disk is full"});
+    return;
+  }
+  const std::shared_ptr<mvcc::Store> store = deps_.state->store().GetReadable();
+  const Status written = store == nullptr
+                             ? absl::UnavailableError("the RocksDB backend is being rebuilt")
+                             : WriteEtcdDatabase(*deps_.env, DataPaths::Of(*deps_.config), *store);
+  if (!written.ok()) LOG_ERROR("failed to write etcd's bbolt file", {"error", written});
+}
+
+}  // namespace kvorum::server
