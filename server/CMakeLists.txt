@@ -117,7 +117,6 @@ kvorum_library(kvorum_server
     jobs/revision_times.cc
     jobs/schedule_keeper.cc
     jobs/set_aside.cc
-    jobs/wal_purger.cc
     lenient_protobuf.cc
     membership/etcd_releases.cc
     membership/initial_cluster.cc
@@ -140,12 +139,14 @@ kvorum_library(kvorum_server
     snapshot/member_database.cc
     snapshot/snapshot_dispatcher.cc
     snapshot/snapshot_pacer.cc
+    space/disk_space.cc
+    space/disk_space_guard.cc
+    space/disk_usage.cc
+    space/wal_purger.cc
     stages/apply_stage.cc
     stages/apply_stall.cc
     stages/delayed_calls.cc
     stages/disk_health.cc
-    stages/disk_space_guard.cc
-    stages/disk_usage.cc
     stages/held_proposals.cc
     stages/job_stage.cc
     stages/leader_pause.cc

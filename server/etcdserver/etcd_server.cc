@@ -165,7 +165,6 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       watch_(state_->watches(), *deps.clock),
       timers_(*deps.clock),
       maintenance_(*deps.clock),
-      space_guard_(SpaceGuardOptions()),
       proposer_(ProposerDeps()),
       // Entries have no timestamp, so the token of a replayed login may have expired long ago.
       publisher_(
@@ -191,7 +190,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
             apply_.RequestCommit();
             return !apply_.disk_full();
           },
-          [this] { space_guard_.ReclaimSpace(); }),
+          [this] { space_.guard().ReclaimSpace(); }),
       defragmenter_(DefragmenterOptions()),
       exchange_(StoreExchangeDeps()) {
   state_->wal_progress().SetSynced(raft_.node().stable_index());
@@ -230,7 +229,7 @@ ExtensionHost EtcdServer::host() {
           .compactor = compactor_,
           .recovered_commit = recovered_commit_,
           .ready = [this] { return ready(); },
-          .lacks_space = [this] { return !SpaceShortage().empty(); }};
+          .lacks_space = [this] { return !space_.Shortage().empty(); }};
 }
 
 void EtcdServer::EndCalls() {
@@ -245,7 +244,7 @@ void EtcdServer::EndCalls() {
 
 WalStage::Output EtcdServer::WalOutput() {
   return {.on_durable = [this](WalStage::Durable done) { raft_.OnDurable(std::move(done)); },
-          .on_segments_changed = [this] { wal_purger_.RunSoon(); },
+          .on_segments_changed = [this] { space_.wal_purger().RunSoon(); },
           .has_directory_access =
               [this] { return CheckDirectoryAccess(*deps_.env, DataPaths::Of(config_).wal).ok(); }};
 }
@@ -269,7 +268,7 @@ RaftLoop::Output EtcdServer::RaftOutput() {
       .max_gap_bytes = [this]() -> uint64_t {
         if (config_.apply_after_local_sync) return 0;
         // An applied entry that the WAL cannot store would block the flushes that free space.
-        return std::min(config_.log_bounds.inflight_bytes, space_guard_.AssuredWalBytes());
+        return std::min(config_.log_bounds.inflight_bytes, space_.guard().AssuredWalBytes());
       },
       .apply =
           [this](std::vector<LogEntry> entries) {
@@ -279,7 +278,7 @@ RaftLoop::Output EtcdServer::RaftOutput() {
             apply_.Push(std::move(entries), sole ? Wakeup::kMayWait : Wakeup::kNow);
           },
       .disk_full = [this] { return apply_.disk_full() || wal_.waits_for_space(); },
-      .space_low = [this] { return space_guard_.low(); },
+      .space_low = [this] { return space_.guard().low(); },
       .voter_serves =
           [this](Index index) {
             const Duration timeout = std::chrono::milliseconds(config_.election_timeout_ms);
@@ -326,7 +325,7 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
           },
       .on_compaction = [this] { compactions_.RunSoon(); },
       .install = [this](const raft::SnapshotPtr& snapshot) { return Install(*snapshot); },
-      .reclaim_space = [this] { space_guard_.ReclaimSpace(); },
+      .reclaim_space = [this] { space_.guard().ReclaimSpace(); },
       .raise_no_space = [this](const std::vector<uint64_t>& ids) { proposer_.RaiseNoSpace(ids); },
   };
 }

@@ -34,11 +34,10 @@
 #include "server/jobs/defragmenter.h"
 #include "server/jobs/lease_scheduler.h"
 #include "server/jobs/publisher.h"
-#include "server/jobs/wal_purger.h"
 #include "server/server.h"
+#include "server/space/disk_space.h"
 #include "server/stages/apply_stage.h"
 #include "server/stages/delayed_calls.h"
-#include "server/stages/disk_space_guard.h"
 #include "server/stages/job_stage.h"
 #include "server/stages/leader_transfers.h"
 #include "server/stages/local_snapshot.h"
@@ -208,7 +207,7 @@ class EtcdServer final : public Server {
   // These return the dependencies of one component each. They run during construction, so they
   // must not use a member that is declared after that component, except to take its address.
   ApplyStage::Options ApplyOptions();
-  DiskSpaceGuard::Options SpaceGuardOptions();
+  DiskSpace::Deps DiskSpaceDeps();
   PeerView::Deps PeerViewDeps();
   HealthMonitor::Deps HealthMonitorDeps();
   StoreExchange::Deps StoreExchangeDeps();
@@ -218,7 +217,6 @@ class EtcdServer final : public Server {
   PeerService::Deps PeerServiceDeps(std::vector<MemberInfo> remotes);
   LeaderTransfers::Deps LeaderTransfersDeps();
   Versioning::Deps VersioningDeps();
-  WalPurger::Deps WalPurgerDeps();
   LeaseScheduler::Deps LeaseSchedulerDeps();
   CorruptionChecks::Deps CorruptionChecksDeps();
   Defragmenter::Options DefragmenterOptions();
@@ -242,8 +240,6 @@ class EtcdServer final : public Server {
   peer::Report OwnReport();
   // Returns the voter that should follow this leader. Blocks. REQUIRES: Start() was called.
   std::optional<MemberId> FindSuccessor();
-  // Returns the error text if this member lacks disk space for writes, or else an empty string.
-  std::string SpaceShortage() const;
   // Returns true if a quorum of voters has not been connected continuously since `since`.
   bool QuorumMayHaveRestarted(TimePoint since) const;
   // Returns true if `other` has the same hash at this member's revision. Blocks.
@@ -253,10 +249,8 @@ class EtcdServer final : public Server {
   // Fast-forwards election ticks so that a starting member does not wait a full election timeout.
   // `*until` is the end of the startup window; the first call sets it.
   TimePoint AdvanceTicks(TimePoint now, TimePoint* until);
-  TimePoint PurgeFiles(TimePoint now);
   // `*below_at` is the last time at which the process was below its memory limit.
   TimePoint ReportMemoryLimit(TimePoint now, TimePoint* below_at);
-  TimePoint FlushStore(TimePoint now);
   void JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until);
   // Handles a failed read of the store. Exits if the store is damaged, else returns kInternal.
   Error OnReadFault(const Status& status);
@@ -289,16 +283,14 @@ class EtcdServer final : public Server {
   JobStage maintenance_;
 
   // Request handlers and background jobs, which build on the stages.
-  DiskSpaceGuard space_guard_;
+  DiskSpace space_{DiskSpaceDeps()};
   PeerView peer_view_{PeerViewDeps()};
   PeerUrlCheck url_check_{config_, state_->membership(), deps_.peers, conditions_};
   HealthMonitor health_{HealthMonitorDeps()};  // It runs only after Start().
-  Job* flush_job_ = nullptr;                   // Runs FlushStore. Owned by maintenance_.
   const AutoCompactor* compactor_ = nullptr;   // Owned by timers_. May be null.
   ScheduleKeeper* schedule_ = nullptr;         // Owned by maintenance_. May be null.
   Proposer proposer_;
   Publisher publisher_;
-  WalPurger wal_purger_{WalPurgerDeps()};
   DelayedCalls delayed_;
   LeaseCalls leases_;
   MemberCalls members_;

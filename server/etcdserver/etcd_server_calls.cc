@@ -218,20 +218,14 @@ ServerStatus EtcdServer::status() {
     status.errors.push_back(DescribeAlarm(alarm));
   }
   // A member with threads refreshes this in the background, so that no disk can block its status.
-  if (!health_.started()) space_guard_.Refresh();
-  std::string shortage = SpaceShortage();
+  if (!health_.started()) space_.guard().Refresh();
+  std::string shortage = space_.Shortage();
   if (!shortage.empty()) status.errors.push_back(std::move(shortage));
-  status.disk_free_bytes = space_guard_.usage().free_bytes();
-  status.disk_free_inodes = space_guard_.usage().free_inodes();
+  status.disk_free_bytes = space_.guard().usage().free_bytes();
+  status.disk_free_inodes = space_.guard().usage().free_inodes();
   status.storage_version = versions_.downgrade_files().storage_version();
   status.downgrade_target = state_->membership().downgrade().target_version;
   return status;
-}
-
-std::string EtcdServer::SpaceShortage() const {
-  std::string shortage = space_guard_.Shortage();
-  if (shortage.empty() && raft_.facts().disk_full) return "etcdserver: no space left on the disk";
-  return shortage;
 }
 
 }  // namespace kvorum::server

@@ -29,17 +29,17 @@ ApplyStage::Options EtcdServer::ApplyOptions() {
           .older = &versions_.older_entries()};
 }
 
-DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
-  return {.env = deps_.env,
-          .paths = DataPaths::Of(config_),
-          .store = &state_->store(),
+DiskSpace::Deps EtcdServer::DiskSpaceDeps() {
+  return {.config = &config_,
+          .env = deps_.env,
           .clock = deps_.clock,
-          .log = &wal_,
-          .segment_bytes = config_.log_bounds.segment_bytes,
-          .on_low = [this] {
-            flush_job_->RunSoon();
-            wal_purger_.RunSoon();
-          }};
+          .state = state_.get(),
+          .raft = &raft_,
+          .wal = &wal_,
+          .apply = &apply_,
+          .snapshots = &snapshots_,
+          .extensions = &extensions_,
+          .conditions = &conditions_};
 }
 
 PeerView::Deps EtcdServer::PeerViewDeps() {
@@ -69,7 +69,7 @@ HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {
           .wal = &wal_.activity(),
           .peers = &peer_view_,
           .ticks = [&cpu] { return cpu.total(); },
-          .measure_space = [this] { space_guard_.RefreshAll(); }};
+          .measure_space = [this] { space_.guard().RefreshAll(); }};
 }
 
 StoreExchange::Deps EtcdServer::StoreExchangeDeps() {
@@ -98,7 +98,7 @@ Proposer::Deps EtcdServer::ProposerDeps() {
           .wait_list = &wait_list_,
           .raft = &raft_,
           .apply = &apply_,
-          .space_guard = &space_guard_,
+          .space_guard = &space_.guard(),
           .memory = deps_.memory,
           .extensions = &extensions_,
           .state = state_.get()};
@@ -161,7 +161,7 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
               [this] { wait_list_.Close(Error::kTimeout, WaitList::OwnRemoval::kYes); },
           .report = [this] { return OwnReport(); },
           .compaction_schedule = [this] { return schedule_ == nullptr ? "" : schedule_->Report(); },
-          .on_snapshot_lacks_space = [this] { wal_purger_.OnSnapshotLacksSpace(); }};
+          .on_snapshot_lacks_space = [this] { space_.wal_purger().OnSnapshotLacksSpace(); }};
 }
 
 LeaderTransfers::Deps EtcdServer::LeaderTransfersDeps() {
@@ -198,30 +198,6 @@ Versioning::Deps EtcdServer::VersioningDeps() {
           .snapshots = &snapshots_,
           .corruption = &corruption_,
           .conditions = &conditions_};
-}
-
-WalPurger::Deps EtcdServer::WalPurgerDeps() {
-  const auto needs = [this]() -> WalPurger::Needs {
-    const bool exports = config_.snap_db_on_stop || state_->membership().at_former_release();
-    // Partly filled pages make a bbolt file up to twice as large as its records.
-    const auto file_bytes = 2 * static_cast<uint64_t>(state_->store()->size_in_use_bytes());
-    return {.applied = apply_.applied(),
-            .first_locked = wal_.first_locked_segment(),
-            .followers_from = raft_.first_index(),
-            .extensions_from = extensions_.FirstNeededEntry(),
-            .spare_bytes = wal_.spare_bytes(),
-            .export_bytes = exports ? file_bytes : 0};
-  };
-  return {.env = deps_.env,
-          .paths = DataPaths::Of(config_),
-          .max_wals = config_.max_wals,
-          .needs = needs,
-          .next_segment_fits = [this](uint64_t free) { return space_guard_.NextSegmentFits(free); },
-          .request_snapshot =
-              [this](Index index) {
-                snapshots_.WantAt(index);
-                apply_.RequestCommit();
-              }};
 }
 
 LeaseScheduler::Deps EtcdServer::LeaseSchedulerDeps() {

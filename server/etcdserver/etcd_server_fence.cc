@@ -21,7 +21,7 @@ void EtcdServer::Fence(Condition loss) {
   if (!publisher_.ready()) state_->auth().tokens().InvalidateAll();
   // An intact backend can make the writes durable that only the lost WAL held. In a lost data
   // directory, the flush would fail, and RocksDB would then reject the last committed entries.
-  if (loss.subject != "data") flush_job_->RunSoon();
+  if (loss.subject != "data") space_.FlushSoon();
   conditions_.Raise(std::move(loss));
   publisher_.Stop();
 }

@@ -9,21 +9,16 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
-#include "server/bootstrap/received_snapshot.h"
 #include "server/datadir/core_files.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/jobs/schedule_keeper.h"
 #include "server/wait/internal_call.h"
-#include "wal/snap/snap_db.h"
 
 namespace kvorum::server {
 namespace {
 
-constexpr Duration kPurgeInterval = std::chrono::seconds(30);
-// Periodic flushes keep the WAL replay short even if snapshots are rare.
-constexpr Duration kFlushInterval = std::chrono::seconds(30);
 // Unread cached records are evicted within twice this interval. The allocator keeps their pages for
 // another 10 s, and the goal is to return the memory of a range read within 30 s.
 constexpr Duration kForgetInterval = std::chrono::seconds(7);
@@ -69,17 +64,16 @@ void EtcdServer::AddJobs() {
   maintenance_.Add(compactions_);
   maintenance_.Add(defragmenter_);
   maintenance_.Add(versions_.downgrade_files());
-  maintenance_.Add(wal_purger_);
-  maintenance_.Add([this](TimePoint now) { return PurgeFiles(now); });
+  space_.AddPurgers(maintenance_);
   maintenance_.Add(exchange_);
   maintenance_.Add(peers_.checkpoint_inbox());
   maintenance_.Add(directory_ids_);
-  maintenance_.Add([this](TimePoint now) { return space_guard_.Step(now); });
+  maintenance_.Add(space_.guard());
   maintenance_.Add([this](TimePoint now) {
     state_->store()->ForgetUnread();
     return now + kForgetInterval;
   });
-  flush_job_ = &maintenance_.Add([this](TimePoint now) { return FlushStore(now); });
+  space_.AddFlush(maintenance_);
 }
 
 void EtcdServer::AddAutoCompaction() {
@@ -110,7 +104,7 @@ void EtcdServer::AddAutoCompaction() {
                            .times = times,
                            .ready = [this] { return ready(); },
                            .applied = [this] { return applied(); },
-                           .lacks_space = [this] { return !SpaceShortage().empty(); }},
+                           .lacks_space = [this] { return !space_.Shortage().empty(); }},
       StateFile(*deps_.env, DataPaths::Of(config_).member, kCompactionFile));
   schedule_ = keeper.get();
   maintenance_.Add(std::move(keeper));
@@ -194,21 +188,6 @@ TimePoint EtcdServer::AdvanceTicks(TimePoint now, TimePoint* until) {
   return TimePoint::max();
 }
 
-TimePoint EtcdServer::PurgeFiles(TimePoint now) {
-  Env& env = *deps_.env;
-  const DataPaths paths = DataPaths::Of(config_);
-  const Status purged = wal::snap::PurgeSnapFiles(env, paths.snap, config_.max_snapshots).status();
-  if (!purged.ok()) LOG_WARN("failed to purge files", {"error", purged});
-  // Removes received snapshot files that Raft did not use, once the flushed store covers them.
-  const StatusOr<Index> flushed = state_->store()->backend().FlushedIndex();
-  if (flushed.ok()) {
-    const Status removed =
-        RemoveReceivedSnapshots(env, paths, [&flushed](Index index) { return index <= *flushed; });
-    if (!removed.ok()) LOG_WARN("failed to purge files", {"error", removed});
-  }
-  return now + kPurgeInterval;
-}
-
 TimePoint EtcdServer::ReportMemoryLimit(TimePoint now, TimePoint* below_at) {
   if (!deps_.memory->exists()) return TimePoint::max();
   if (!deps_.memory->Reached()) {
@@ -226,18 +205,6 @@ TimePoint EtcdServer::ReportMemoryLimit(TimePoint now, TimePoint* below_at) {
                        .detail = std::move(detail)});
   }
   return now + kMemoryCheckInterval;
-}
-
-TimePoint EtcdServer::FlushStore(TimePoint now) {
-  // The flush would fail and stop all writes, which can continue until the memtable is full.
-  if (conditions_.Has(ConditionType::kDiskFailing, kNoAccessSubject)) return now + kFlushInterval;
-  const std::shared_ptr<mvcc::Store> store = state_->store().Get();
-  mvcc::Backend& backend = store->backend();
-  const StatusOr<Index> flushed = backend.FlushedIndex();
-  Status status = flushed.status();
-  if (flushed.ok() && *flushed < apply_.applied()) status = backend.RequestFlush();
-  if (!status.ok()) LOG_WARN("failed to flush the backend", {"error", status});
-  return now + kFlushInterval;
 }
 
 }  // namespace kvorum::server

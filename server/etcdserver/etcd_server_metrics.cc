@@ -109,7 +109,7 @@ void EtcdServer::CollectMetrics(metrics::Samples* samples) {
                     "Number of revisions whose events have not yet been dispatched to watchers.",
                     state_->watches().stats().streams > 0 ? untold : 0);
   WriteSteps::Collect(samples);
-  space_guard_.usage().Collect(samples);
+  space_.guard().usage().Collect(samples);
 }
 
 void EtcdServer::CollectIdentity(metrics::Samples* samples) {

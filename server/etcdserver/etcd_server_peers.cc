@@ -8,12 +8,6 @@
 #include "server/etcdserver/etcd_server.h"
 
 namespace kvorum::server {
-namespace {
-
-// A disk is nearly full if it has less free space than this many WAL segments.
-constexpr uint64_t kNearlyFullSegments = 2;
-
-}  // namespace
 
 std::string EtcdServer::OwnFault() const {
   const OwnHealth health{.self = identity_.member,
@@ -33,11 +27,7 @@ peer::Report EtcdServer::OwnReport() {
   for (const auto& [id, voter] : VotersAmong(peer_view_.Current())) {
     if (voter.connected()) ++report.connected_voters;
   }
-  for (const auto& [part, bytes] : space_guard_.usage().free_bytes()) {
-    const uint64_t segment = config_.log_bounds.segment_bytes;
-    report.nearly_full |= part == "wal" ? !space_guard_.NextSegmentFits(bytes)
-                                        : bytes < kNearlyFullSegments * segment;
-  }
+  report.nearly_full = space_.NearlyFull();
   health_.slowness().AddToReport(deps_.clock->Now(), &report);
   extensions_.AddToReport(&report);
   return report;

@@ -65,14 +65,14 @@ kvorum_test(server_test PROGRAM server_tests
     etcdserver/etcd_server_metrics_test.cc
     etcdserver/etcd_server_test.cc
     jobs/defragment_test.cc
-    stages/disk_full_test.cc
+    space/disk_full_test.cc
   DEPS kvorum_server kvorum_testing)
 kvorum_test(server_jobs_test PROGRAM server_tests
   SOURCES
     jobs/compaction_pace_test.cc
     versions/downgrade_files_test.cc
     versions/downgrade_monitor_test.cc
-    jobs/wal_purger_test.cc
+    space/wal_purger_test.cc
     jobs/schedule_keeper_test.cc
   DEPS kvorum_server kvorum_testing)
 target_compile_definitions(server_tests PRIVATE

@@ -23,13 +23,14 @@
 #include "base/clock.h"
 #include "base/files/env.h"
 #include "server/bootstrap/data_paths.h"
-#include "server/stages/disk_usage.h"
+#include "server/space/disk_usage.h"
+#include "server/stages/job_stage.h"
 #include "server/stages/wal_stage.h"
 #include "server/store_slot.h"
 
 namespace kvorum::server {
 
-class DiskSpaceGuard {
+class DiskSpaceGuard final : public Job {
  public:
   // The free space required in addition to the size of the unflushed memtables.
   static constexpr int64_t kReservedBytes = 16 << 20;
@@ -72,7 +73,7 @@ class DiskSpaceGuard {
   // Makes the WAL release its spare segment if it shares the store's disk. Thread-safe.
   void ReclaimSpace();
   // The periodic job that checks the disk for the server log and for metrics. It may block.
-  TimePoint Step(TimePoint now);
+  TimePoint Step(TimePoint now) override;
   // Like Refresh, and also updates the free space that usage() reports. It may block. Thread-safe.
   void RefreshAll();
   const DiskUsage& usage() const { return usage_; }

@@ -1,4 +1,4 @@
-#include "server/jobs/wal_purger.h"
+#include "server/space/wal_purger.h"
 
 #include <gtest/gtest.h>
 

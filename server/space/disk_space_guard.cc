@@ -1,4 +1,4 @@
-#include "server/stages/disk_space_guard.h"
+#include "server/space/disk_space_guard.h"
 
 #include <algorithm>
 #include <optional>

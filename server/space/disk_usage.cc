@@ -1,4 +1,4 @@
-#include "server/stages/disk_usage.h"
+#include "server/space/disk_usage.h"
 
 #include <optional>
 #include <vector>

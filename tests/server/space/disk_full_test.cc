@@ -7,8 +7,8 @@
 #include <functional>
 
 #include "base/strings.h"
+#include "server/space/disk_space_guard.h"
 #include "server/stages/disk_health.h"
-#include "server/stages/disk_space_guard.h"
 #include "tests/server/cluster_harness.h"
 
 namespace kvorum::server {
