@@ -11,7 +11,7 @@ kvorum_library(kvorum_server_member COLD
     kvorum_base kvorum_proto nlohmann_json::nlohmann_json)
 # One member: the stages between api/ and raft/, wal/ and mvcc/. Start reading at server.h.
 kvorum_library(kvorum_server
-  COLD_FOLDERS bootstrap corruption datadir jobs membership versions
+  COLD_FOLDERS bootstrap compaction corruption datadir jobs membership versions
   SOURCES
     alarm/alarm_store.cc
     apply/alarm_applier.cc
@@ -81,6 +81,15 @@ kvorum_library(kvorum_server
     calls/peer_service.cc
     calls/proposer.cc
     calls/range_reader.cc
+    compaction/auto_compactor.cc
+    compaction/compaction_runner.cc
+    compaction/compactions.cc
+    compaction/defragmenter.cc
+    compaction/periodic_compactor.cc
+    compaction/retention.cc
+    compaction/revision_compactor.cc
+    compaction/revision_times.cc
+    compaction/schedule_keeper.cc
     corruption/compact_hash_checker.cc
     corruption/corruption_checks.cc
     corruption/digest_checker.cc
@@ -106,16 +115,8 @@ kvorum_library(kvorum_server
     etcdserver/etcd_server_peers.cc
     etcdserver/store_exchange.cc
     extension/extensions.cc
-    jobs/auto_compactor.cc
-    jobs/compaction_runner.cc
-    jobs/defragmenter.cc
     jobs/lease_scheduler.cc
-    jobs/periodic_compactor.cc
     jobs/publisher.cc
-    jobs/retention.cc
-    jobs/revision_compactor.cc
-    jobs/revision_times.cc
-    jobs/schedule_keeper.cc
     jobs/set_aside.cc
     lenient_protobuf.cc
     membership/etcd_releases.cc

@@ -11,8 +11,8 @@
 #include "base/utf8.h"
 #include "net/tls/session/reload_status.h"
 #include "proto/kvorum.pb.h"
+#include "server/compaction/auto_compactor.h"
 #include "server/conditions.h"
-#include "server/jobs/auto_compactor.h"
 
 namespace kvorum::health {
 namespace {

@@ -8,12 +8,11 @@
 #include "base/threads/notification.h"
 #include "server/bootstrap/directory_ids.h"
 #include "server/bootstrap/next_step.h"
+#include "server/compaction/auto_compactor.h"
 #include "server/etcdserver/backend_catch_up.h"
 #include "server/exit_on_corruption.h"
 #include "server/fatal.h"
 #include "server/health/disk_probe.h"
-#include "server/jobs/auto_compactor.h"
-#include "server/jobs/schedule_keeper.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::server {
@@ -182,26 +181,14 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       transfers_(LeaderTransfersDeps()),
       lease_scheduler_(LeaseSchedulerDeps()),
       corruption_(CorruptionChecksDeps()),
-      compactions_(
-          state_->store(), state_->watches(), *deps.clock,
-          {.batch_limit = config_.compaction_batch_limit,
-           .rest = config_.compaction_sleep_interval},
-          [this] {
-            apply_.RequestCommit();
-            return !apply_.disk_full();
-          },
-          [this] { space_.guard().ReclaimSpace(); }),
-      defragmenter_(DefragmenterOptions()),
       exchange_(StoreExchangeDeps()) {
   state_->wal_progress().SetSynced(raft_.node().stable_index());
   AddJobs();
   AddIdleMetrics();
   state_->SetFlushListener([this] {
     apply_.OnFlushed();
-    compactions_.RunSoon();
+    compactions_.runner().RunSoon();
   });
-  const uint64_t threshold_bytes = config_.bootstrap_defrag_threshold_bytes;
-  if (threshold_bytes > 0) defragmenter_.WantAtStart(threshold_bytes);
 }
 
 EtcdServer::~EtcdServer() {
@@ -226,7 +213,7 @@ ExtensionHost EtcdServer::host() {
           .peers = peers_,
           .peer_view = peer_view_,
           .conditions = conditions_,
-          .compactor = compactor_,
+          .compactor = compactions_.auto_compactor(),
           .recovered_commit = recovered_commit_,
           .ready = [this] { return ready(); },
           .lacks_space = [this] { return !space_.Shortage().empty(); }};
@@ -238,8 +225,7 @@ void EtcdServer::EndCalls() {
   wait_list_.Close(Error::kStopped);
   read_index_.Close(Error::kStopped);
   transfers_.Close(Error::kStopped);
-  compactions_.Close(Error::kStopped);
-  defragmenter_.Close(Error::kStopped);
+  compactions_.Close();
 }
 
 WalStage::Output EtcdServer::WalOutput() {
@@ -323,7 +309,7 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
             const bool leads = raft_.is_leader() && raft_.term() == term;
             extensions_.observers().Notify(&ApplyObserver::OnTermChanged, index, term, leads);
           },
-      .on_compaction = [this] { compactions_.RunSoon(); },
+      .on_compaction = [this] { compactions_.runner().RunSoon(); },
       .install = [this](const raft::SnapshotPtr& snapshot) { return Install(*snapshot); },
       .reclaim_space = [this] { space_.guard().ReclaimSpace(); },
       .raise_no_space = [this](const std::vector<uint64_t>& ids) { proposer_.RaiseNoSpace(ids); },
@@ -420,7 +406,7 @@ void EtcdServer::Stop() {
   const Status flushed = state_->store()->backend().Flush();
   if (!flushed.ok()) LOG_WARN("failed to flush the backend", {"error", flushed});
   wal_.Close();
-  if (schedule_ != nullptr) schedule_->Finish();
+  compactions_.SaveSchedule();
   // This comes last because it can be slow. A kill during it loses only that file.
   versions_.LeaveEtcdDatabase();
 }

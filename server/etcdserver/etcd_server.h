@@ -23,6 +23,7 @@
 #include "server/calls/page_counts.h"
 #include "server/calls/peer_service.h"
 #include "server/calls/proposer.h"
+#include "server/compaction/compactions.h"
 #include "server/conditions.h"
 #include "server/corruption/corruption_checks.h"
 #include "server/etcdserver/store_exchange.h"
@@ -30,8 +31,6 @@
 #include "server/health/health_monitor.h"
 #include "server/health/peer_url_check.h"
 #include "server/health/peer_view.h"
-#include "server/jobs/compaction_runner.h"
-#include "server/jobs/defragmenter.h"
 #include "server/jobs/lease_scheduler.h"
 #include "server/jobs/publisher.h"
 #include "server/server.h"
@@ -52,9 +51,6 @@
 #include "server/wait/wait_list.h"
 
 namespace kvorum::server {
-
-class AutoCompactor;
-class ScheduleKeeper;
 
 class EtcdServer final : public Server {
  public:
@@ -115,7 +111,7 @@ class EtcdServer final : public Server {
   void Refuse(const etcdserverpb::InternalRaftRequest& request, Error malformed, TimePoint deadline,
               ProposalWaiter* waiter) override;
   bool Abandon(ProposalWaiter* waiter) override { return wait_list_.Abandon(waiter); }
-  void WaitCompacted(Waiter* waiter) override { compactions_.Wait(waiter); }
+  void WaitCompacted(Waiter* waiter) override { compactions_.runner().Wait(waiter); }
 
   bool ReadIndexNow() override;
   void ReadIndex(TimePoint deadline, Waiter* waiter) override;
@@ -146,8 +142,10 @@ class EtcdServer final : public Server {
   }
 
   std::unique_ptr<DatabaseExport> NewDatabaseExport() override;
-  void Defragment(Waiter* waiter) override { defragmenter_.Wait(waiter); }
-  bool AbandonDefragment(Waiter* waiter) override { return defragmenter_.Abandon(waiter); }
+  void Defragment(Waiter* waiter) override { compactions_.defragmenter().Wait(waiter); }
+  bool AbandonDefragment(Waiter* waiter) override {
+    return compactions_.defragmenter().Abandon(waiter);
+  }
 
   void MoveLeader(MemberId target, TimePoint deadline, Waiter* waiter) override;
   bool AbandonMoveLeader(Waiter* waiter) override { return transfers_.Abandon(waiter); }
@@ -219,7 +217,7 @@ class EtcdServer final : public Server {
   Versioning::Deps VersioningDeps();
   LeaseScheduler::Deps LeaseSchedulerDeps();
   CorruptionChecks::Deps CorruptionChecksDeps();
-  Defragmenter::Options DefragmenterOptions();
+  Compactions::Deps CompactionsDeps();
 
   TimeoutReason::Deps TimeoutDeps();
   RaftLoop::Output RaftOutput();
@@ -228,7 +226,6 @@ class EtcdServer final : public Server {
   Stage& stage(size_t id);
   void AddJobs();
   void CollectIdentity(metrics::Samples* samples);
-  void AddAutoCompaction();
   // Fails all pending requests with kStopped.
   void EndCalls();
   void OnTermStarted(Term term);
@@ -287,8 +284,6 @@ class EtcdServer final : public Server {
   PeerView peer_view_{PeerViewDeps()};
   PeerUrlCheck url_check_{config_, state_->membership(), deps_.peers, conditions_};
   HealthMonitor health_{HealthMonitorDeps()};  // It runs only after Start().
-  const AutoCompactor* compactor_ = nullptr;   // Owned by timers_. May be null.
-  ScheduleKeeper* schedule_ = nullptr;         // Owned by maintenance_. May be null.
   Proposer proposer_;
   Publisher publisher_;
   DelayedCalls delayed_;
@@ -299,8 +294,7 @@ class EtcdServer final : public Server {
   LeaderTransfers transfers_;
   LeaseScheduler lease_scheduler_;
   CorruptionChecks corruption_;
-  CompactionRunner compactions_;
-  Defragmenter defragmenter_;
+  Compactions compactions_{CompactionsDeps()};
   StoreExchange exchange_;
   PageCounts page_counts_;
   ReadPool read_pool_;

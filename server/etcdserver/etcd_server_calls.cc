@@ -50,7 +50,7 @@ void EtcdServer::JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueu
 }
 
 bool EtcdServer::Abandon(Waiter* read_waiter) {
-  return read_index_.Abandon(read_waiter) || compactions_.Abandon(read_waiter);
+  return read_index_.Abandon(read_waiter) || compactions_.runner().Abandon(read_waiter);
 }
 
 Error EtcdServer::OnReadFault(const Status& status) {

@@ -9,7 +9,6 @@
 #include "server/bootstrap/data_paths.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/health/cpu_meter.h"
-#include "server/jobs/schedule_keeper.h"
 
 namespace kvorum::server {
 
@@ -80,7 +79,7 @@ StoreExchange::Deps EtcdServer::StoreExchangeDeps() {
           .reserve_bytes = config_.log_bounds.segment_bytes,
           .state = state_.get(),
           .memory = deps_.memory,
-          .on_store_released = [this] { compactions_.RunSoon(); },
+          .on_store_released = [this] { compactions_.runner().RunSoon(); },
           .on_read_fault = [this](const Status& fault) { return OnReadFault(fault); }};
 }
 
@@ -160,7 +159,7 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
           .on_removal_reported =
               [this] { wait_list_.Close(Error::kTimeout, WaitList::OwnRemoval::kYes); },
           .report = [this] { return OwnReport(); },
-          .compaction_schedule = [this] { return schedule_ == nullptr ? "" : schedule_->Report(); },
+          .compaction_schedule = [this] { return compactions_.ReportSchedule(); },
           .on_snapshot_lacks_space = [this] { space_.wal_purger().OnSnapshotLacksSpace(); }};
 }
 
@@ -224,12 +223,18 @@ CorruptionChecks::Deps EtcdServer::CorruptionChecksDeps() {
           .on_diverged = [this] { return versions_.older_cluster_check().OnHashMismatch(); }};
 }
 
-Defragmenter::Options EtcdServer::DefragmenterOptions() {
-  return {.store = &state_->store(),
-          .compactor = &compactions_.compactor(),
+Compactions::Deps EtcdServer::CompactionsDeps() {
+  return {.config = &config_,
+          .env = deps_.env,
           .clock = deps_.clock,
-          .path = DataPaths::Of(config_).member,
-          .request_commit = [this] { apply_.RequestCommit(); }};
+          .cluster = identity_.cluster,
+          .state = state_.get(),
+          .raft = &raft_,
+          .apply = &apply_,
+          .proposer = &proposer_,
+          .peers = deps_.peers,
+          .space = &space_,
+          .ready = [this] { return ready(); }};
 }
 
 }  // namespace kvorum::server

@@ -15,8 +15,7 @@ void EtcdServer::Fence(Condition loss) {
   raft_.SetFenced(true);
   wait_list_.Close(Error::kTimeout);  // The pending writes may still take effect.
   // These jobs rewrite files of the backend, which must now stay as they are.
-  compactions_.Close(Error::kStopped);
-  defragmenter_.Close(Error::kStopped);
+  compactions_.Close();
   // The publisher would have dropped the tokens of replayed logins, which may have expired.
   if (!publisher_.ready()) state_->auth().tokens().InvalidateAll();
   // An intact backend can make the writes durable that only the lost WAL held. In a lost data
@@ -38,9 +37,6 @@ Status EtcdServer::Unfence() {
   raft_.SetFenced(false);
   wait_list_.Reopen();
   compactions_.Reopen();
-  compactions_.RunSoon();
-  defragmenter_.Reopen();
-  defragmenter_.RunSoon();
   for (const Condition& active : conditions_.Active()) {
     if (active.type == ConditionType::kDirectoryLost) {
       conditions_.Clear(active.type, active.subject);

@@ -4,17 +4,12 @@
 #include <memory>
 #include <utility>
 
-#include "base/check.h"
 #include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
-#include "server/datadir/core_files.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
-#include "server/jobs/auto_compactor.h"
-#include "server/jobs/schedule_keeper.h"
-#include "server/wait/internal_call.h"
 
 namespace kvorum::server {
 namespace {
@@ -58,11 +53,10 @@ void EtcdServer::AddJobs() {
     if (!raft_.active(now)) read_index_.Expire(now);
     return now + kExpireInterval;
   });
-  AddAutoCompaction();
+  compactions_.AddAutoCompaction(timers_, maintenance_);
   corruption_.AddJobs();
   maintenance_.Add(versions_.older_cluster_check());
-  maintenance_.Add(compactions_);
-  maintenance_.Add(defragmenter_);
+  compactions_.AddJobs(maintenance_);
   maintenance_.Add(versions_.downgrade_files());
   space_.AddPurgers(maintenance_);
   maintenance_.Add(exchange_);
@@ -74,40 +68,6 @@ void EtcdServer::AddJobs() {
     return now + kForgetInterval;
   });
   space_.AddFlush(maintenance_);
-}
-
-void EtcdServer::AddAutoCompaction() {
-  const auto retention =
-      ParseCompactionRetention(config_.auto_compaction_mode, config_.auto_compaction_retention);
-  CHECK(retention.ok()) << retention.status();  // Already validated by OpenStepped.
-  if (retention->off()) return;
-  const auto times = std::make_shared<RevisionTimes>(*deps_.clock, retention->period);
-  auto compactor = AutoCompactor::New(
-      *retention, {.revision = [this] { return state_->store()->current_revision(); },
-                   .leads = [this] { return raft_.is_leader() && ready(); },
-                   .compact =
-                       [this](Revision revision, OnDone done) {
-                         etcdserverpb::InternalRaftRequest request;
-                         request.mutable_compaction()->set_revision(revision.value());
-                         proposer_.ProposeInternal(std::move(request), std::move(done));
-                       },
-                   .times = times});
-  compactor_ = compactor.get();
-  timers_.Add(std::move(compactor));
-  if (retention->mode != CompactionMode::kPeriodic) return;
-  auto keeper = std::make_unique<ScheduleKeeper>(
-      ScheduleKeeper::Deps{.clock = deps_.clock,
-                           .cluster = identity_.cluster,
-                           .state = state_.get(),
-                           .raft = &raft_,
-                           .peers = deps_.peers,
-                           .times = times,
-                           .ready = [this] { return ready(); },
-                           .applied = [this] { return applied(); },
-                           .lacks_space = [this] { return !space_.Shortage().empty(); }},
-      StateFile(*deps_.env, DataPaths::Of(config_).member, kCompactionFile));
-  schedule_ = keeper.get();
-  maintenance_.Add(std::move(keeper));
 }
 
 // A new leader knows all leases only at this point, when it has applied everything that its
@@ -140,7 +100,7 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
   }
   peers_.OnMembersReplaced();
   extensions_.observers().Notify(&ApplyObserver::OnSnapshot, index, snapshot.metadata.term);
-  compactions_.RunSoon();
+  compactions_.runner().RunSoon();
   exchange_.RunSoon();
   directory_ids_.RunSoon();
   snapshot_in_progress.Set(0);

@@ -24,7 +24,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     health/checks_test.cc
     health/peer_view_test.cc
     health/slowness_check_test.cc
-    jobs/auto_compactor_test.cc
+    compaction/auto_compactor_test.cc
     versions/version_monitor_test.cc
     member_test.cc
     membership/membership_test.cc
@@ -64,16 +64,16 @@ kvorum_test(server_test PROGRAM server_tests
     divergence_test.cc
     etcdserver/etcd_server_metrics_test.cc
     etcdserver/etcd_server_test.cc
-    jobs/defragment_test.cc
+    compaction/defragment_test.cc
     space/disk_full_test.cc
   DEPS kvorum_server kvorum_testing)
 kvorum_test(server_jobs_test PROGRAM server_tests
   SOURCES
-    jobs/compaction_pace_test.cc
+    compaction/compaction_pace_test.cc
     versions/downgrade_files_test.cc
     versions/downgrade_monitor_test.cc
     space/wal_purger_test.cc
-    jobs/schedule_keeper_test.cc
+    compaction/schedule_keeper_test.cc
   DEPS kvorum_server kvorum_testing)
 target_compile_definitions(server_tests PRIVATE
   KVORUM_SNAPSHOT_FIXTURES="${CMAKE_CURRENT_SOURCE_DIR}/snapshot")

@@ -16,7 +16,7 @@
 #include "features/audit/options.h"
 #include "server/auth/jwt_tokens.h"
 #include "server/auth/simple_tokens.h"
-#include "server/jobs/auto_compactor.h"
+#include "server/compaction/auto_compactor.h"
 #include "server/lease/lessor.h"
 #include "server/stages/job_stage.h"
 #include "server/wait/request_id.h"

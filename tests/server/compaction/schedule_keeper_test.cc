@@ -1,10 +1,10 @@
 // Tests that the schedule of periodic compaction outlives a process, and never runs early.
 
-#include "server/jobs/schedule_keeper.h"
+#include "server/compaction/schedule_keeper.h"
 
 #include <gtest/gtest.h>
 
-#include "server/jobs/auto_compactor.h"
+#include "server/compaction/auto_compactor.h"
 #include "tests/server/cluster_harness.h"
 
 namespace kvorum::server::schedule_test {

@@ -1,4 +1,4 @@
-#include "server/jobs/revision_times.h"
+#include "server/compaction/revision_times.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/jobs/schedule_keeper.h"
+#include "server/compaction/schedule_keeper.h"
 
 #include <algorithm>
 #include <atomic>

@@ -1,7 +1,7 @@
 #pragma once
 // RevisionCompactor keeps the last `retention` revisions. See auto_compactor.h.
 
-#include "server/jobs/auto_compactor.h"
+#include "server/compaction/auto_compactor.h"
 
 namespace kvorum::server {
 

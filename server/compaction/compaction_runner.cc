@@ -1,25 +1,22 @@
-#include "server/jobs/compaction_runner.h"
+#include "server/compaction/compaction_runner.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/log/log.h"
 #include "server/fatal.h"
-#include "server/stages/job_stage.h"
 
 namespace kvorum::server {
 
-CompactionRunner::CompactionRunner(const StoreSlot& store, const mvcc::WatchableStore& watches,
-                                   const Clock& clock, CompactionPace pace,
-                                   std::function<bool()> request_commit,
-                                   std::function<void()> reclaim_space)
-    : store_(store),
-      watches_(watches),
+CompactionRunner::CompactionRunner(const Config& config, ReplicatedState& state, const Clock& clock,
+                                   ApplyStage& apply, DiskSpaceGuard& space)
+    : store_(state.store()),
+      watches_(state.watches()),
       clock_(clock),
-      rest_(pace.rest),
-      compactor_(store, clock, pace.batch_limit),
-      request_commit_(std::move(request_commit)),
-      reclaim_space_(std::move(reclaim_space)) {}
+      rest_(config.compaction_sleep_interval),
+      compactor_(store_, clock, config.compaction_batch_limit),
+      apply_(apply),
+      space_(space) {}
 
 TimePoint CompactionRunner::Step(TimePoint now) {
   using Progress = mvcc::Compactor::Progress;
@@ -40,7 +37,8 @@ TimePoint CompactionRunner::Step(TimePoint now) {
   if (mvcc::MayRepeat(progress.status())) return now + kRetryInterval;
   if (!progress.ok())
     Fatal("failed to compact the key-value store", {{"error", progress.status()}});
-  if (*progress == Progress::kWaitCommit && !request_commit_()) {
+  if (*progress == Progress::kWaitCommit) apply_.RequestCommit();
+  if (*progress == Progress::kWaitCommit && apply_.disk_full()) {
     return AwaitFreeSpace(now,
                           absl::ResourceExhaustedError("not enough disk space to apply entries"));
   }
@@ -66,7 +64,7 @@ TimePoint CompactionRunner::AwaitFreeSpace(TimePoint now, const Status& status) 
   if (!std::exchange(waits_for_space_, true)) {
     LOG_WARN("not enough disk space to remove compacted revisions; will retry", {"error", status});
   }
-  reclaim_space_();
+  space_.ReclaimSpace();
   Resume([](Revision) { return true; }, Error::kDiskFull);
   return now + kFullDiskInterval;
 }

@@ -1,4 +1,4 @@
-#include "server/jobs/defragmenter.h"
+#include "server/compaction/defragmenter.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,10 +1,10 @@
-#include "server/jobs/auto_compactor.h"
+#include "server/compaction/auto_compactor.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "server/jobs/periodic_compactor.h"
-#include "server/jobs/revision_compactor.h"
+#include "server/compaction/periodic_compactor.h"
+#include "server/compaction/revision_compactor.h"
 
 namespace kvorum::server {
 

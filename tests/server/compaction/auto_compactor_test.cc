@@ -1,6 +1,6 @@
 // Tests both modes of automatic compaction on a manual clock, and the parsing of their flags.
 
-#include "server/jobs/auto_compactor.h"
+#include "server/compaction/auto_compactor.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

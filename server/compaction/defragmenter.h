@@ -19,8 +19,8 @@
 
 #include "base/clock.h"
 #include "base/status.h"
+#include "server/compaction/compaction_runner.h"
 #include "server/errors.h"
-#include "server/jobs/compaction_runner.h"
 #include "server/stages/job_stage.h"
 #include "server/store_slot.h"
 #include "server/waiter.h"

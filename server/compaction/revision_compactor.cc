@@ -1,4 +1,4 @@
-#include "server/jobs/revision_compactor.h"
+#include "server/compaction/revision_compactor.h"
 
 #include <utility>
 

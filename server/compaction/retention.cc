@@ -6,7 +6,7 @@
 #include "base/go/go_duration.h"
 #include "base/parse_number.h"
 #include "base/strings.h"
-#include "server/jobs/auto_compactor.h"
+#include "server/compaction/auto_compactor.h"
 
 namespace kvorum::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/jobs/periodic_compactor.h"
+#include "server/compaction/periodic_compactor.h"
 
 #include <algorithm>
 #include <utility>

@@ -16,19 +16,16 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "mvcc/store/compaction.h"
-#include "mvcc/watch/watchable_store.h"
+#include "server/bootstrap/replicated_state.h"
+#include "server/config.h"
 #include "server/errors.h"
+#include "server/space/disk_space_guard.h"
+#include "server/stages/apply_stage.h"
 #include "server/stages/job_stage.h"
 #include "server/store_slot.h"
 #include "server/waiter.h"
 
 namespace kvorum::server {
-
-// Throttles compaction. With the zero defaults, it runs half of the time.
-struct CompactionPace {
-  size_t batch_limit = 0;            // Maximum revisions removed from the index per batch.
-  Duration rest = Duration::zero();  // Sleep after each batch and each rewritten SST file.
-};
 
 // Owns the Compactor of the current store. When the store is replaced, requests that waited for a
 // compaction of the old one wait for the new one, because a checkpoint can hold compacted rows.
@@ -66,12 +63,10 @@ class CompactionRunner final : public Job {
   static constexpr Duration kRetryInterval = std::chrono::milliseconds(10);
   static constexpr Duration kFullDiskInterval = std::chrono::seconds(1);
 
-  // `request_commit` makes the apply stage commit, and returns false if the disk is full.
-  // `reclaim_space` makes other components release spare disk space. All arguments must outlive
-  // this.
-  CompactionRunner(const StoreSlot& store, const mvcc::WatchableStore& watches, const Clock& clock,
-                   CompactionPace pace, std::function<bool()> request_commit,
-                   std::function<void()> reclaim_space);
+  // `config` sets the batch size and the sleep after each batch and each rewritten SST file. By
+  // default, compaction runs half of the time. All other arguments must outlive this.
+  CompactionRunner(const Config& config, ReplicatedState& state, const Clock& clock,
+                   ApplyStage& apply, DiskSpaceGuard& space);
 
   // Does a bounded amount of work.
   TimePoint Step(TimePoint now) override;
@@ -103,8 +98,8 @@ class CompactionRunner final : public Job {
   uint64_t generation_ = 0;  // Identifies the store that was compacted last.
   CombinedPauses pauses_;
   TimePoint paused_until_;
-  const std::function<bool()> request_commit_;
-  const std::function<void()> reclaim_space_;
+  ApplyStage& apply_;
+  DiskSpaceGuard& space_;
   bool waits_for_space_ = false;
 
   absl::Mutex mutex_;

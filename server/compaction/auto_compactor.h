@@ -25,8 +25,8 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "base/types.h"
+#include "server/compaction/revision_times.h"
 #include "server/errors.h"
-#include "server/jobs/revision_times.h"
 #include "server/stages/job_stage.h"
 
 namespace kvorum::server {

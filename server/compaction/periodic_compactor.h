@@ -1,7 +1,7 @@
 #pragma once
 // PeriodicCompactor keeps the history of the last `period`. See auto_compactor.h.
 
-#include "server/jobs/auto_compactor.h"
+#include "server/compaction/auto_compactor.h"
 
 namespace kvorum::server {
 
