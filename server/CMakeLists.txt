@@ -76,6 +76,7 @@ kvorum_library(kvorum_server
     bootstrap/unapplied_entries.cc
     calls/directory_id_check.cc
     calls/lease_calls.cc
+    calls/local_reads.cc
     calls/member_calls.cc
     calls/page_counts.cc
     calls/peer_service.cc

@@ -339,7 +339,7 @@ bool EtcdServer::Step() {
 
 void EtcdServer::Start() {
   StartPeers();  // Must precede the first applied configuration change.
-  read_pool_.Start();
+  reads_.pool().Start();
   const auto start = [this](StageId id, const char* name) {
     threads_.emplace_back(id, std::make_unique<StageThread>(stage(id), name));
   };
@@ -399,7 +399,7 @@ void EtcdServer::Stop() {
   threads_.clear();
   state_->wal_progress().SetHalted(true);
   health_.Stop();
-  read_pool_.Stop();
+  reads_.pool().Stop();
   extensions_.Stop();
   state_->lessor().Demote();  // Fails renewals that wait for a revocation.
   // The flush only saves the next start a WAL replay; the data is already durable.

@@ -1,11 +1,11 @@
 #pragma once
 // EtcdServer is the only implementation of Server. It owns the pipeline stages, connects their
-// inputs and outputs, and serves the requests that need no stage.
+// inputs and outputs, and forwards each request to the owner of its subject.
 //
 // In etcd_server.cc, the constructor shows the wiring, Step shows how a test drives a member on one
 // thread, and Stop shows the shutdown order. etcd_server_deps.cc lists the dependencies of each
-// component, etcd_server_jobs.cc contains the background jobs, and etcd_server_calls.cc the request
-// handlers.
+// component, etcd_server_jobs.cc adds the background jobs, and etcd_server_calls.cc forwards the
+// requests.
 
 #include <atomic>
 #include <memory>
@@ -19,8 +19,8 @@
 #include "server/bootstrap/replicated_state.h"
 #include "server/calls/directory_id_check.h"
 #include "server/calls/lease_calls.h"
+#include "server/calls/local_reads.h"
 #include "server/calls/member_calls.h"
-#include "server/calls/page_counts.h"
 #include "server/calls/peer_service.h"
 #include "server/calls/proposer.h"
 #include "server/compaction/compactions.h"
@@ -42,7 +42,6 @@
 #include "server/stages/local_snapshot.h"
 #include "server/stages/log_read_stage.h"
 #include "server/stages/raft_loop.h"
-#include "server/stages/read_pool.h"
 #include "server/stages/timeout_reason.h"
 #include "server/stages/wal_stage.h"
 #include "server/versions/versioning.h"
@@ -109,36 +108,54 @@ class EtcdServer final : public Server {
   void Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request, TimePoint deadline,
                ProposalWaiter* waiter) override;
   void Refuse(const etcdserverpb::InternalRaftRequest& request, Error malformed, TimePoint deadline,
-              ProposalWaiter* waiter) override;
+              ProposalWaiter* waiter) override {
+    proposer_.Refuse(request, malformed, deadline, waiter);
+  }
   bool Abandon(ProposalWaiter* waiter) override { return wait_list_.Abandon(waiter); }
   void WaitCompacted(Waiter* waiter) override { compactions_.runner().Wait(waiter); }
 
   bool ReadIndexNow() override;
-  void ReadIndex(TimePoint deadline, Waiter* waiter) override;
+  void ReadIndex(TimePoint deadline, Waiter* waiter) override {
+    JoinReadRound(deadline, waiter, ReadIndexQueue::Until::kApplied);
+  }
   bool Abandon(Waiter* read_waiter) override;
-  Error Range(const etcdserverpb::RangeRequest& request, RangeResult* result) override;
+  Error Range(const etcdserverpb::RangeRequest& request, RangeResult* result) override {
+    return reads_.Range(request, result);
+  }
   std::optional<Error> RangeInMemory(const etcdserverpb::RangeRequest& request,
-                                     RangeResult* result) override;
+                                     RangeResult* result) override {
+    return reads_.RangeInMemory(request, result);
+  }
   bool RefusesDiskReads() const override { return server::RefusesDiskReads(raft_.facts()); }
   Error RangeChunk(const etcdserverpb::RangeRequest& request, bool with_count,
-                   RangeResult* result) override;
+                   RangeResult* result) override {
+    return reads_.RangeChunk(request, with_count, result);
+  }
   std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
                                               const mvcc::RangeOptions& options,
-                                              int64_t max_keys) override;
+                                              int64_t max_keys) override {
+    return reads_.MeasureRange(range, options, max_keys);
+  }
   Error ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
-                    etcdserverpb::TxnResponse* response) override;
+                    etcdserverpb::TxnResponse* response) override {
+    return reads_.ReadOnlyTxn(request, response);
+  }
   std::optional<Error> ReadOnlyTxnInMemory(const etcdserverpb::TxnRequest& request,
-                                           etcdserverpb::TxnResponse* response) override;
-  Error HashKv(Revision revision, etcdserverpb::HashKVResponse* response) override;
-  Error Hash(etcdserverpb::HashResponse* response) override;
+                                           etcdserverpb::TxnResponse* response) override {
+    return reads_.ReadOnlyTxnInMemory(request, response);
+  }
+  Error HashKv(Revision revision, etcdserverpb::HashKVResponse* response) override {
+    return reads_.HashKv(revision, response);
+  }
+  Error Hash(etcdserverpb::HashResponse* response) override { return reads_.Hash(response); }
   bool RunOnReadPool(std::function<void()> work) override {
-    return read_pool_.Run(std::move(work));
+    return reads_.pool().Run(std::move(work));
   }
   bool RunOnShortReadPool(std::function<void()> work) override {
-    return read_pool_.RunShort(std::move(work));
+    return reads_.pool().RunShort(std::move(work));
   }
   bool RunLowPriority(std::function<void()> work) override {
-    return read_pool_.RunLowPriority(std::move(work));
+    return reads_.pool().RunLowPriority(std::move(work));
   }
 
   std::unique_ptr<DatabaseExport> NewDatabaseExport() override;
@@ -163,7 +180,9 @@ class EtcdServer final : public Server {
                     ProposalWaiter* waiter) override {
     members_.Change(change, deadline, waiter);
   }
-  std::vector<etcdserverpb::AlarmMember> Alarms() override;
+  std::vector<etcdserverpb::AlarmMember> Alarms() override {
+    return state_->alarms().Get(etcdserverpb::NONE);
+  }
   const AuthStore& auth() const override { return state_->auth(); }
   const Lessor& lessor() const override { return state_->lessor(); }
 
@@ -249,8 +268,6 @@ class EtcdServer final : public Server {
   // `*below_at` is the last time at which the process was below its memory limit.
   TimePoint ReportMemoryLimit(TimePoint now, TimePoint* below_at);
   void JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until);
-  // Handles a failed read of the store. Exits if the store is damaged, else returns kInternal.
-  Error OnReadFault(const Status& status);
 
   // Constant after construction.
   const Config config_;
@@ -296,8 +313,7 @@ class EtcdServer final : public Server {
   CorruptionChecks corruption_;
   Compactions compactions_{CompactionsDeps()};
   StoreExchange exchange_;
-  PageCounts page_counts_;
-  ReadPool read_pool_;
+  LocalReads reads_{state_->store()};
 
   std::atomic<bool> stopped_ = false;
   // In shutdown order. Empty if the stages are stepped.

@@ -1,15 +1,10 @@
-// EtcdServer's request handlers, which either forward a request to a stage or serve it directly.
+// EtcdServer's request handlers, which forward each request to its owner, and the member's status.
 
 #include <algorithm>
 #include <utility>
 
-#include "base/log/log.h"
 #include "base/strings.h"
-#include "server/apply/range.h"
-#include "server/apply/txn.h"
 #include "server/etcdserver/etcd_server.h"
-#include "server/exit_on_corruption.h"
-#include "server/metrics.h"
 #include "server/snapshot/member_database.h"
 
 namespace kvorum::server {
@@ -23,18 +18,9 @@ void EtcdServer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> requ
   proposer_.Propose(std::move(request), deadline, waiter);
 }
 
-void EtcdServer::Refuse(const etcdserverpb::InternalRaftRequest& request, Error malformed,
-                        TimePoint deadline, ProposalWaiter* waiter) {
-  proposer_.Refuse(request, malformed, deadline, waiter);
-}
-
 bool EtcdServer::ReadIndexNow() {
   const std::optional<Index> point = raft_.sole_voter_read_point();
   return point && apply_.applied() >= *point && !stopped_.load(std::memory_order_relaxed);
-}
-
-void EtcdServer::ReadIndex(TimePoint deadline, Waiter* waiter) {
-  JoinReadRound(deadline, waiter, ReadIndexQueue::Until::kApplied);
 }
 
 void EtcdServer::JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until) {
@@ -51,114 +37,6 @@ void EtcdServer::JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueu
 
 bool EtcdServer::Abandon(Waiter* read_waiter) {
   return read_index_.Abandon(read_waiter) || compactions_.runner().Abandon(read_waiter);
-}
-
-Error EtcdServer::OnReadFault(const Status& status) {
-  ExitIfStoreDamaged(status);
-  LOG_ERROR("failed to read the backend", {"error", status});
-  return Error::kInternal;
-}
-
-namespace {
-
-class RangeMeter {
- public:
-  void Count(bool success) const { CountRange(success, std::chrono::steady_clock::now() - begin_); }
-
- private:
-  const TimePoint begin_ = std::chrono::steady_clock::now();
-};
-
-auto RangesOf(const mvcc::Store& store) {
-  return [&store](const mvcc::KeyRange& range, const mvcc::RangeOptions& options) {
-    return store.Range(range, options);
-  };
-}
-
-}  // namespace
-
-Error EtcdServer::Range(const etcdserverpb::RangeRequest& request, RangeResult* result) {
-  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
-  if (store == nullptr) return Error::kRebuilding;
-  const auto read = [&](const mvcc::KeyRange& range, const mvcc::RangeOptions& options) {
-    return page_counts_.Range(RangesOf(*store), range, options);
-  };
-  const RangeMeter meter;
-  const StatusOr<Error> error = ExecuteRange(request, read, result);
-  meter.Count(error.ok() && *error == Error::kOk);
-  return error.ok() ? *error : OnReadFault(error.status());
-}
-
-std::optional<Error> EtcdServer::RangeInMemory(const etcdserverpb::RangeRequest& request,
-                                               RangeResult* result) {
-  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
-  if (store == nullptr) return Error::kRebuilding;
-  const RangeMeter meter;
-  std::optional<mvcc::RangeResult> found = store->TryRangeInMemory(
-      {.key = request.key(), .end = request.range_end()}, StoreOptionsOf(request));
-  if (!found) return std::nullopt;
-  const Error error = FromStore(found->error);
-  if (error == Error::kOk) FinishRange(request, *std::move(found), result);
-  meter.Count(error == Error::kOk);
-  return error;
-}
-
-Error EtcdServer::RangeChunk(const etcdserverpb::RangeRequest& request, bool with_count,
-                             RangeResult* result) {
-  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
-  if (store == nullptr) return Error::kRebuilding;
-  const auto read = [&](const mvcc::KeyRange& range, mvcc::RangeOptions options) {
-    options.uncounted = !with_count;
-    return page_counts_.Range(RangesOf(*store), range, options);
-  };
-  const StatusOr<Error> error = ExecuteRange(request, read, result);
-  return error.ok() ? *error : OnReadFault(error.status());
-}
-
-std::optional<mvcc::RangeSize> EtcdServer::MeasureRange(const mvcc::KeyRange& range,
-                                                        const mvcc::RangeOptions& options,
-                                                        int64_t max_keys) {
-  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
-  if (store == nullptr) return mvcc::RangeSize();
-  return store->MeasureRange(range, options, max_keys);
-}
-
-Error EtcdServer::ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
-                              etcdserverpb::TxnResponse* response) {
-  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
-  if (store == nullptr) return Error::kRebuilding;
-  const StatusOr<Error> error = ReadTxn(request, *store, response);
-  return error.ok() ? *error : OnReadFault(error.status());
-}
-
-std::optional<Error> EtcdServer::ReadOnlyTxnInMemory(const etcdserverpb::TxnRequest& request,
-                                                     etcdserverpb::TxnResponse* response) {
-  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
-  if (store == nullptr) return Error::kRebuilding;
-  return ReadTxnInMemory(request, *store, response);
-}
-
-Error EtcdServer::HashKv(Revision revision, etcdserverpb::HashKVResponse* response) {
-  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
-  if (store == nullptr) return Error::kRebuilding;
-  const StatusOr<mvcc::HashKvResult> hash = store->HashKv(revision);
-  if (!hash.ok()) return OnReadFault(hash.status());
-  if (hash->error != mvcc::Error::kNone) return FromStore(hash->error);
-  response->mutable_header()->set_revision(hash->current.value());
-  response->set_hash(hash->hash);
-  response->set_hash_revision(hash->hashed.value());
-  response->set_compact_revision(hash->compacted.value());
-  return Error::kOk;
-}
-
-Error EtcdServer::Hash(etcdserverpb::HashResponse* response) {
-  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
-  if (store == nullptr) return Error::kRebuilding;
-  const StatusOr<mvcc::HashResult> hash = store->Hash();
-  if (!hash.ok()) return OnReadFault(hash.status());
-  response->mutable_header()->set_revision(hash->current.value());
-  response->set_hash(hash->hash);
-  return Error::kOk;
 }
 
 std::unique_ptr<DatabaseExport> EtcdServer::NewDatabaseExport() {
@@ -181,10 +59,6 @@ void EtcdServer::LeaseTimeToLive(LeaseId id, bool with_keys, TimePoint deadline,
                                  LeaseTimeToLiveWaiter* waiter) {
   deadline = std::min(deadline, deps_.clock->Now() + config_.request_timeout());
   leases_.TimeToLive(id, with_keys, deadline, waiter);
-}
-
-std::vector<etcdserverpb::AlarmMember> EtcdServer::Alarms() {
-  return state_->alarms().Get(etcdserverpb::NONE);
 }
 
 namespace {

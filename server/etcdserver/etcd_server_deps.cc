@@ -79,8 +79,7 @@ StoreExchange::Deps EtcdServer::StoreExchangeDeps() {
           .reserve_bytes = config_.log_bounds.segment_bytes,
           .state = state_.get(),
           .memory = deps_.memory,
-          .on_store_released = [this] { compactions_.runner().RunSoon(); },
-          .on_read_fault = [this](const Status& fault) { return OnReadFault(fault); }};
+          .on_store_released = [this] { compactions_.runner().RunSoon(); }};
 }
 
 // ---- Request handlers ---------------------------------------------------------------------------

@@ -14,9 +14,6 @@
 namespace kvorum::server {
 namespace {
 
-// Unread cached records are evicted within twice this interval. The allocator keeps their pages for
-// another 10 s, and the goal is to return the memory of a range read within 30 s.
-constexpr Duration kForgetInterval = std::chrono::seconds(7);
 constexpr Duration kExpireInterval = std::chrono::seconds(1);
 // A shorter stay at the memory limit is ordinary backpressure.
 constexpr Duration kMemoryLimitGrace = std::chrono::seconds(10);
@@ -63,10 +60,7 @@ void EtcdServer::AddJobs() {
   maintenance_.Add(peers_.checkpoint_inbox());
   maintenance_.Add(directory_ids_);
   maintenance_.Add(space_.guard());
-  maintenance_.Add([this](TimePoint now) {
-    state_->store()->ForgetUnread();
-    return now + kForgetInterval;
-  });
+  maintenance_.Add(reads_);
   space_.AddFlush(maintenance_);
 }
 

@@ -28,6 +28,7 @@
 #include "mvcc/backend/store_dir.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/replicated_state.h"
+#include "server/calls/local_reads.h"
 #include "server/memory_limit.h"
 #include "server/snapshot/member_database.h"
 #include "server/stages/job_stage.h"
@@ -52,10 +53,8 @@ class StoreExchange final : public Job {
     MemoryLimit* memory = nullptr;
     // Tells components that hold an idle reference to the store to release it.
     std::function<void()> on_store_released;
-    // See MemberDatabases.
-    std::function<Error(const Status&)> on_read_fault;
   };
-  explicit StoreExchange(Deps deps) : deps_(std::move(deps)), databases_(deps_.on_read_fault) {}
+  explicit StoreExchange(Deps deps) : deps_(std::move(deps)) {}
 
   // Returns the registry of client snapshots of the current store.
   MemberDatabases& databases() { return databases_; }
@@ -80,7 +79,7 @@ class StoreExchange final : public Job {
   Status BuildAlone(Index index);
 
   const Deps deps_;
-  MemberDatabases databases_;
+  MemberDatabases databases_{OnReadFault};
 
   // Used only by the apply stage.
   Index installing_;
