@@ -26,9 +26,11 @@ class Quota {
   Quota(int64_t quota_bytes, const StoreSlot& store);
   // Returns true if the store stays within the quota after `request`. Thread-safe.
   bool Fits(const etcdserverpb::InternalRaftRequest& request, RequestKind kind) const;
+  // Returns the effective quota, which is unlimited if negative.
+  int64_t bytes() const { return quota_bytes_; }
 
  private:
-  const int64_t quota_bytes_;  // Unlimited if negative.
+  const int64_t quota_bytes_;
   const StoreSlot& store_;
 };
 

@@ -262,11 +262,6 @@ class EtcdServer final : public Server {
   bool HasSameHistory(const MemberInfo& other);
   // Transfers leadership to another voter, if there is one. Blocks until the transfer finishes.
   void TransferLeadership();
-  // Fast-forwards election ticks so that a starting member does not wait a full election timeout.
-  // `*until` is the end of the startup window; the first call sets it.
-  TimePoint AdvanceTicks(TimePoint now, TimePoint* until);
-  // `*below_at` is the last time at which the process was below its memory limit.
-  TimePoint ReportMemoryLimit(TimePoint now, TimePoint* below_at);
   void JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until);
 
   // Constant after construction.
@@ -300,7 +295,7 @@ class EtcdServer final : public Server {
   DiskSpace space_{DiskSpaceDeps()};
   PeerView peer_view_{PeerViewDeps()};
   PeerUrlCheck url_check_{config_, state_->membership(), deps_.peers, conditions_};
-  HealthMonitor health_{HealthMonitorDeps()};  // It runs only after Start().
+  HealthMonitor health_{HealthMonitorDeps()};
   Proposer proposer_;
   Publisher publisher_;
   DelayedCalls delayed_;

@@ -78,8 +78,7 @@ ServerStatus EtcdServer::status() {
   ServerStatus status;
   status.db_size_bytes = store->size_bytes();
   status.db_size_in_use_bytes = store->size_in_use_bytes();
-  status.db_size_quota_bytes =
-      config_.quota_backend_bytes == 0 ? kDefaultQuotaBytes : config_.quota_backend_bytes;
+  status.db_size_quota_bytes = applier_.quota().bytes();
   status.leader = raft_.leader();
   status.raft_index = raft_.committed();
   status.raft_applied_index = apply_.applied();

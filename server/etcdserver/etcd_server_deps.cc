@@ -67,6 +67,8 @@ HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {
           .conditions = &conditions_,
           .wal = &wal_.activity(),
           .peers = &peer_view_,
+          .memory = deps_.memory,
+          .store = &state_->store(),
           .ticks = [&cpu] { return cpu.total(); },
           .measure_space = [this] { space_.guard().RefreshAll(); }};
 }

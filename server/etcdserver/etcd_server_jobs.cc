@@ -1,27 +1,19 @@
-// EtcdServer's background work: timer and maintenance jobs, and the handling of a new leader, a
+// EtcdServer's background work: the list of its jobs, and the handling of a new leader, a
 // received snapshot and this member's removal.
 
 #include <memory>
-#include <utility>
 
-#include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
-#include "base/strings.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
+#include "server/jobs/tick_advance.h"
 
 namespace kvorum::server {
 namespace {
 
 constexpr Duration kExpireInterval = std::chrono::seconds(1);
-// A shorter stay at the memory limit is ordinary backpressure.
-constexpr Duration kMemoryLimitGrace = std::chrono::seconds(10);
-constexpr Duration kMemoryCheckInterval = std::chrono::seconds(1);
 constexpr Duration kRemovedGrace = std::chrono::seconds(1);
-// How long and how often a starting member checks for connected peers.
-constexpr Duration kAdvanceWindow = std::chrono::seconds(5);
-constexpr Duration kAdvancePoll = std::chrono::milliseconds(50);
 
 metrics::Gauge& snapshot_in_progress =
     metrics::Default().AddGauge("etcd_server_snapshot_apply_in_progress_total",
@@ -36,11 +28,8 @@ void EtcdServer::AddJobs() {
   timers_.Add(versions_.first_proposal_gate());
   timers_.Add(publisher_);
   versions_.AddMonitors(timers_);
-  timers_.Add(
-      [this, until = TimePoint()](TimePoint now) mutable { return AdvanceTicks(now, &until); });
-  timers_.Add([this, below_at = deps_.clock->Now()](TimePoint now) mutable {
-    return ReportMemoryLimit(now, &below_at);
-  });
+  timers_.Add(std::make_unique<TickAdvance>(config_, state_->membership(), deps_.peers, raft_));
+  timers_.Add([this](TimePoint now) { return health_.CheckMemory(now); });
   timers_.Add(delayed_);
   timers_.Add(lease_scheduler_);
   timers_.Add(transfers_);
@@ -119,46 +108,6 @@ void EtcdServer::OnRemoved() {
     publisher_.Stop();
     if (deps_.on_end) deps_.on_end();
   });
-}
-
-// Shortens the leaderless period of members that start together. A member with fewer than two
-// connected peers does not fast-forward, because its election would only be disruptive.
-TimePoint EtcdServer::AdvanceTicks(TimePoint now, TimePoint* until) {
-  if (deps_.peers == nullptr || !config_.initial_election_tick_advance) return TimePoint::max();
-  if (*until == TimePoint()) *until = now + kAdvanceWindow;
-  int active = 0;
-  for (const MemberInfo& member : state_->membership().Members()) {
-    if (member.id != identity_.member && deps_.peers->ActiveSince(member.id)) ++active;
-  }
-  if (active <= 1) return now < *until ? now + kAdvancePoll : TimePoint::max();
-  const int ticks = static_cast<int>(config_.election_ticks()) - 2;
-  LOG_INFO("initialized peer connections; fast-forwarding election ticks",
-           {"local-member-id", HexId(identity_.member)}, {"forward-ticks", ticks},
-           {"active-remote-members", active});
-  raft_.Run([ticks](raft::RawNode& node) {
-    if (node.leader() != raft::kNone) return;
-    for (int i = 0; i < ticks; ++i) node.Tick();
-  });
-  return TimePoint::max();
-}
-
-TimePoint EtcdServer::ReportMemoryLimit(TimePoint now, TimePoint* below_at) {
-  if (!deps_.memory->exists()) return TimePoint::max();
-  if (!deps_.memory->Reached()) {
-    *below_at = now;
-    conditions_.Clear(ConditionType::kMemoryLimit);
-  } else if (now - *below_at >= kMemoryLimitGrace) {
-    std::string detail =
-        StrCat("The limit is ", HumanBytes(config_.memory_limit_bytes),
-               ", and the key index takes ", HumanBytes(state_->store()->index_bytes()), ".");
-    if (const int64_t reserved = deps_.memory->reserved(); reserved > 0) {
-      detail += StrCat(" The expiry of the largest lease needs ", HumanBytes(reserved), ".");
-    }
-    conditions_.Raise({.type = ConditionType::kMemoryLimit,
-                       .members = {identity_.member},
-                       .detail = std::move(detail)});
-  }
-  return now + kMemoryCheckInterval;
 }
 
 }  // namespace kvorum::server

@@ -82,9 +82,9 @@ void EtcdServer::CollectMetrics(metrics::Samples* samples) {
   samples->AddGauge("etcd_server_proposals_pending",
                     "The current number of pending proposals to commit.",
                     static_cast<double>(wait_list_.size()));
-  samples->AddGauge(
-      "etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.",
-      Number(config_.quota_backend_bytes == 0 ? kDefaultQuotaBytes : config_.quota_backend_bytes));
+  samples->AddGauge("etcd_server_quota_backend_bytes",
+                    "Current backend storage quota size in bytes.",
+                    Number(applier_.quota().bytes()));
   samples->AddGauge("etcd_debugging_auth_revision", "The current revision of auth store.",
                     static_cast<double>(auth().revision()));
   samples->AddGauge("kvorum_auth_not_enforced",

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
@@ -11,6 +12,10 @@
 
 namespace kvorum::server {
 namespace {
+
+// A shorter stay at the memory limit is ordinary backpressure.
+constexpr Duration kMemoryLimitGrace = std::chrono::seconds(10);
+constexpr Duration kMemoryCheckInterval = std::chrono::seconds(1);
 
 Status CheckAccessToAll(Env& env, const DataPaths& paths) {
   for (const std::string& directory : {paths.data, paths.member, paths.wal, paths.snap}) {
@@ -129,6 +134,25 @@ TimePoint HealthMonitor::Step(TimePoint now) {
   for (const auto& [id, peer] : peers) links[id] = peer.link.active_since;
   link_check_.Sample(links);
   return now + WatchedDisk::kSampleInterval;
+}
+
+TimePoint HealthMonitor::CheckMemory(TimePoint now) {
+  if (!deps_.memory->exists()) return TimePoint::max();
+  if (!deps_.memory->Reached()) {
+    below_limit_at_ = now;
+    deps_.conditions->Clear(ConditionType::kMemoryLimit);
+  } else if (now - below_limit_at_ >= kMemoryLimitGrace) {
+    std::string detail =
+        StrCat("The limit is ", HumanBytes(deps_.config->memory_limit_bytes),
+               ", and the key index takes ", HumanBytes((*deps_.store)->index_bytes()), ".");
+    if (const int64_t reserved = deps_.memory->reserved(); reserved > 0) {
+      detail += StrCat(" The expiry of the largest lease needs ", HumanBytes(reserved), ".");
+    }
+    deps_.conditions->Raise({.type = ConditionType::kMemoryLimit,
+                             .members = {deps_.self},
+                             .detail = std::move(detail)});
+  }
+  return now + kMemoryCheckInterval;
 }
 
 void HealthMonitor::CheckSlowness(TimePoint now, Disk& wal_disk, const PeerMap& peers) {

@@ -1,8 +1,9 @@
 #pragma once
-// HealthMonitor checks a member's disks and its peer links, and raises the conditions kDiskStalled,
-// kDiskFailing, kPeerUnreachable and kMemberSlow (docs/health.md). It is a job of `timers`.
+// HealthMonitor checks a member's disks, peer links and memory. It raises kDiskStalled,
+// kDiskFailing, kPeerUnreachable, kMemberSlow and kMemoryLimit (docs/health.md).
 //
-// The monitor runs only on a member with threads. Start and Stop are for one thread.
+// Step and CheckMemory are jobs of `timers`, and Step runs only on a member with threads. Start and
+// Stop are for one thread.
 
 #include <atomic>
 #include <functional>
@@ -18,7 +19,9 @@
 #include "server/health/peer_view.h"
 #include "server/health/slowness_check.h"
 #include "server/io_activity.h"
+#include "server/memory_limit.h"
 #include "server/stages/job_stage.h"
+#include "server/store_slot.h"
 
 namespace kvorum::server {
 
@@ -33,6 +36,8 @@ class HealthMonitor final : public Job {
     Conditions* conditions = nullptr;
     const IoActivity* wal = nullptr;
     PeerView* peers = nullptr;
+    MemoryLimit* memory = nullptr;
+    const StoreSlot* store = nullptr;
     std::function<SlownessCheck::Total()> ticks;  // See CpuMeter.
     // Measures the free disk space. It runs once a second on a probe's thread, and may block.
     std::function<void()> measure_space;
@@ -52,6 +57,7 @@ class HealthMonitor final : public Job {
   const SlownessCheck& slowness() const { return slowness_; }
 
   TimePoint Step(TimePoint now) override;
+  TimePoint CheckMemory(TimePoint now);
 
  private:
   struct Disk;
@@ -71,6 +77,7 @@ class HealthMonitor final : public Job {
   LinkCheck link_check_;
   SlownessCheck slowness_;
   TimePoint next_slowness_sample_ = TimePoint::min();
+  TimePoint below_limit_at_ = deps_.clock->Now();  // When memory was last below its limit.
 };
 
 }  // namespace kvorum::server
