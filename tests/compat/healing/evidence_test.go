@@ -103,7 +103,7 @@ func TestRecoverQuorumAdvisesANewerBackup(t *testing.T) {
 			owner := os.Getuid()
 			if owner == 0 {
 				owner = 990
-				must(t, os.Chown(filepath.Join(survivor.DataDir, "member"), owner, owner))
+				peers.Must(t, os.Chown(filepath.Join(survivor.DataDir, "member"), owner, owner))
 			}
 			mustPaste(t, steps[0])
 			if name == "AutoJoin" {
