@@ -37,8 +37,6 @@ class Snapshotter {
   // Writes `<term>-<index>.snap`. For index 0, writes nothing and returns OK.
   Status SaveSnap(const raftpb::Snapshot& snapshot);
 
-  const std::string& dir() const { return dir_; }
-
  private:
   Env& env_;
   const std::string dir_;
