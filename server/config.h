@@ -129,7 +129,7 @@ struct Config {
   // to its peers, and admits compaction claims during the alarm (server/calls/proposer.h).
   bool reclaims_space = false;
 
-  // See server/jobs/auto_compactor.h.
+  // See server/compaction/auto_compactor.h.
   std::string auto_compaction_mode = "periodic";  // or "revision"
   std::string auto_compaction_retention = "0";    // not validated yet
 
@@ -137,7 +137,7 @@ struct Config {
   Duration auth_token_ttl = std::chrono::minutes(5);  // Idle lifetime of a simple token.
   int bcrypt_cost = 10;                               // within the bounds of server/auth/password.h
 
-  // See server/jobs/compaction_runner.h.
+  // See server/compaction/compaction_runner.h.
   size_t compaction_batch_limit = 0;
   Duration compaction_sleep_interval = Duration::zero();
 

@@ -40,7 +40,7 @@ class Extension {
   // Adds the settings and faults that the health rules examine.
   virtual void Describe(kvorumpb::DescribeResponse*) const {}
   // Returns the first entry that the extension has yet to read from the WAL. On a full disk, the
-  // segments from there on are purged last (server/jobs/wal_purger.h).
+  // segments from there on are purged last (server/space/wal_purger.h).
   virtual Index FirstNeededEntry() const { return Index(UINT64_MAX); }
   // Like Server::ProbeDisks, for the extension's own disks. It appends to `suspected`.
   virtual void ProbeDisks(Duration /*max_age*/, std::vector<Condition>* /*suspected*/) {}

@@ -152,7 +152,7 @@ class Handler {
   virtual Versions GetVersions() = 0;
   virtual SpaceReport GetSpace() = 0;
   virtual Report GetReport() = 0;
-  // Returns "" if the member has none. See server/jobs/schedule_keeper.h.
+  // Returns "" if the member has none. See server/compaction/schedule_keeper.h.
   virtual std::string GetCompactionSchedule() { return ""; }
   // Reports whether a downgrade is in progress. The read is linearizable.
   virtual void DowngradeEnabled(Completion<bool> done) = 0;

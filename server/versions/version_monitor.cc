@@ -145,7 +145,7 @@ void VersionMonitor::Propose(const Deps& deps, const MemberVersions& versions, D
   const std::optional<std::string> wanted =
       DecideClusterVersion(current, versions, deps.membership->downgrade());
   if (raise.Defers(current, wanted, now) || !wanted) return;
-  // etcd 3.4 panics on this entry too. ReleaseCheck logs the obstacle.
+  // etcd 3.4 panics on this entry too. FirstProposalGate logs the obstacle.
   if (ParseMinorVersion(current) < ParseMinorVersion(kOldestPeerVersion) &&
       FindReleaseObstacle(current, versions)) {
     return;
