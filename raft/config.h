@@ -69,8 +69,6 @@ struct Config {
   // Makes a leader that has been removed or demoted step down immediately. By default it continues
   // to lead, without counting towards the quorum, until another member takes over.
   bool step_down_on_removal = false;
-  // Ends a Ready's committed entries at the first configuration change (raft.h, rule 6).
-  bool split_at_conf_change = true;
 
   // Logs role changes, elections, transfers and rejections, on the thread that drives the node. It
   // is never called per message or entry in normal operation. May be empty.

@@ -143,18 +143,17 @@ bool RaftLog::HasNextCommitted() const {
          applying_ < MaxAppliable();
 }
 
-std::vector<Entry> RaftLog::NextCommitted(bool split) const {
+std::vector<Entry> RaftLog::NextCommitted() const {
   if (!HasNextCommitted()) return {};
   CHECK_LT(applying_bytes_, max_applying_bytes_);
   std::vector<Entry> batch =
       Slice(applying_ + 1, MaxAppliable() + 1, max_applying_bytes_ - applying_bytes_);
-  if (!split) return batch;
   const auto change = std::find_if(batch.begin(), batch.end(), IsConfChange);
   if (change != batch.end()) batch.erase(change + 1, batch.end());
   return batch;
 }
 
-void RaftLog::AcceptApplying(const std::vector<Entry>& batch, bool split) {
+void RaftLog::AcceptApplying(const std::vector<Entry>& batch) {
   if (batch.empty()) return;
   CHECK_EQ(batch.front().index, applying_ + 1);
   applying_ = batch.back().index;
@@ -163,7 +162,7 @@ void RaftLog::AcceptApplying(const std::vector<Entry>& batch, bool split) {
                       .encoded_bytes = EncodedSize(batch),
                       .payload_bytes = PayloadSize(batch)});
   applying_bytes_ += batches_.back().encoded_bytes;
-  if (split && IsConfChange(batch.back())) applying_until_ = applying_;
+  if (IsConfChange(batch.back())) applying_until_ = applying_;
   // A shortened batch also means that the limit is reached, since the next entry did not fit.
   applying_paused_ = applying_bytes_ >= max_applying_bytes_ || applying_ < MaxAppliable();
 }

@@ -76,12 +76,12 @@ class RaftLog {
   // Returns the last index that may be delivered for applying now. It can decrease.
   Index MaxAppliable() const;
   bool HasNextCommitted() const;
-  // Returns the next batch of committed entries, within the remaining max_applying_bytes.
-  // With `split`, the batch ends at the first configuration change. AcceptApplying consumes it.
-  std::vector<Entry> NextCommitted(bool split) const;
-  // Marks `batch` as delivered for applying. With `split`, if the batch ends in a configuration
-  // change, the next batch is withheld until that change is applied.
-  void AcceptApplying(const std::vector<Entry>& batch, bool split);
+  // Returns the next batch of committed entries, within the remaining max_applying_bytes. The
+  // batch ends at the first configuration change. AcceptApplying consumes it.
+  std::vector<Entry> NextCommitted() const;
+  // Marks `batch` as delivered for applying. If the batch ends in a configuration change, the next
+  // batch is withheld until that change is applied.
+  void AcceptApplying(const std::vector<Entry>& batch);
   // Records that entries up to `index` are applied, and ignores a lower index than before. Returns
   // the payload bytes of the batches that this completes.
   uint64_t AppliedTo(Index index);

@@ -39,13 +39,12 @@
 //     replace a tail of the log, are never delivered early.
 //  6. A configuration change takes effect when it is applied. Call ApplyConfChange once for each
 //     committed change, in order, before OnApplied for its index. If the application rejects the
-//     change, make the call with node ID 0, which changes nothing. With
-//     Config::split_at_conf_change, a batch ends at the first change, and the next batch is
-//     delivered after OnApplied for that change. Hold back messages_after_append between taking
-//     such a batch and ApplyConfChange, so that votes are exchanged with the members of the current
-//     configuration. No election starts in that window in any case. If a snapshot supersedes a
-//     batch that was already delivered, continue as usual: the core keeps the older configuration
-//     for that batch.
+//     change, make the call with node ID 0, which changes nothing. A batch ends at the first
+//     change, and the next batch is delivered after OnApplied for that change. Hold back
+//     messages_after_append between taking such a batch and ApplyConfChange, so that votes are
+//     exchanged with the members of the current configuration. No election starts in that window in
+//     any case. If a snapshot supersedes a batch that was already delivered, continue as usual: the
+//     core keeps the older configuration for that batch.
 //  7. `snapshot` replaces the whole log and state. Make it durable (first the snapshot file, then
 //     the WAL record) before passing its append_ack; committed_entries pause until then. Queue it
 //     for the apply stage after the earlier batches and before the next one. The core already uses

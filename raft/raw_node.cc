@@ -139,7 +139,7 @@ Ready RawNode::TakeReady() {
                     hard.term != previous_hard_state_.term ||
                     hard.vote != previous_hard_state_.vote;
   if (hard != previous_hard_state_) ready.hard_state = previous_hard_state_ = hard;
-  ready.committed_entries = log.NextCommitted(core_->config().split_at_conf_change);
+  ready.committed_entries = log.NextCommitted();
   ready.read_states = std::exchange(core_->read_states(), {});
   ready.log_reads = std::exchange(core_->log_reads(), {});
   ready.messages = std::exchange(core_->messages(), {});
@@ -150,7 +150,7 @@ Ready RawNode::TakeReady() {
                       ready.messages_after_append.empty() && core_->self_responses().empty();
   if (ready.needs_append) ready.append_ack = MakeAppendAck(ready);
   log.AcceptUnstable();
-  log.AcceptApplying(ready.committed_entries, core_->config().split_at_conf_change);
+  log.AcceptApplying(ready.committed_entries);
   return ready;
 }
 

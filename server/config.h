@@ -93,7 +93,7 @@ struct Config {
   bool cluster_exists = false;
   // See server/bootstrap/force_new_cluster.h. Has no effect on a member without a WAL.
   bool force_new_cluster = false;
-  // If set, main runs the member on UnsyncedEnv().
+  // If set, main runs the member on an Env from NewUnsyncedEnv.
   bool unsafe_no_fsync = false;
 
   int64_t quota_backend_bytes = 0;  // 0: kDefaultQuotaBytes; negative: no quota

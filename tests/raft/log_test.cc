@@ -33,7 +33,7 @@ TEST_F(LogTest, DeliversUnstableEntriesWithinTheLimit) {
   log.CommitTo(Index(2));
   EXPECT_EQ(log.MaxAppliable(), Index(0));
   log.set_max_unstable_bytes(3 * sizeof(Entry));
-  EXPECT_EQ(log.NextCommitted(/*split=*/true).size(), 2u);
+  EXPECT_EQ(log.NextCommitted().size(), 2u);
   log.Append({E(4, 3)});
   EXPECT_EQ(log.MaxAppliable(), Index(0));
   log.StableTo(Id(1, 1));
@@ -202,11 +202,11 @@ TEST_F(LogTest, OnlyDurableEntriesAreReturnedForApply) {
   EXPECT_FALSE(log.HasNextCommitted());
   log.AcceptUnstable();
   log.StableTo(Id(1, 3));
-  EXPECT_EQ(log.NextCommitted(false).size(), 3u);
+  EXPECT_EQ(log.NextCommitted().size(), 3u);
   log.StableTo(Id(1, 5));
-  const auto batch = log.NextCommitted(false);
+  const auto batch = log.NextCommitted();
   EXPECT_EQ(batch.size(), 4u);
-  log.AcceptApplying(batch, false);
+  log.AcceptApplying(batch);
   EXPECT_FALSE(log.HasNextCommitted());
   EXPECT_EQ(log.applying(), Index(4));
   EXPECT_EQ(log.applied(), Index(0));
@@ -218,18 +218,18 @@ TEST_F(LogTest, BatchesStopAtTheLimitAndResumeWhenApplied) {
   for (uint64_t i = 1; i <= 5; ++i) log.Append({E(i, 1, "0123456789")});
   log.CommitTo(Index(5));
   Settle(&log);
-  auto batch = log.NextCommitted(false);
+  auto batch = log.NextCommitted();
   EXPECT_EQ(batch.size(), 2u);
-  log.AcceptApplying(batch, false);
+  log.AcceptApplying(batch);
   EXPECT_FALSE(log.HasNextCommitted());
   EXPECT_EQ(log.AppliedTo(Index(1)), 0u);  // half a batch
   EXPECT_EQ(log.AppliedTo(Index(2)), 20u);
-  batch = log.NextCommitted(false);
+  batch = log.NextCommitted();
   ASSERT_EQ(batch.size(), 2u);
   EXPECT_EQ(batch.front().index, Index(3));
-  log.AcceptApplying(batch, false);
+  log.AcceptApplying(batch);
   EXPECT_EQ(log.AppliedTo(Index(4)), 20u);
-  EXPECT_EQ(log.NextCommitted(false).size(), 1u);
+  EXPECT_EQ(log.NextCommitted().size(), 1u);
 }
 
 TEST_F(LogTest, OversizedEntryIsReturnedAlone) {
@@ -237,12 +237,12 @@ TEST_F(LogTest, OversizedEntryIsReturnedAlone) {
   log.Append({E(1, 1, "long"), E(2, 1, "long")});
   log.CommitTo(Index(2));
   Settle(&log);
-  const auto batch = log.NextCommitted(false);
+  const auto batch = log.NextCommitted();
   EXPECT_EQ(batch.size(), 1u);
-  log.AcceptApplying(batch, false);
+  log.AcceptApplying(batch);
   EXPECT_FALSE(log.HasNextCommitted());
   log.AppliedTo(Index(1));
-  EXPECT_EQ(log.NextCommitted(false).front().index, Index(2));
+  EXPECT_EQ(log.NextCommitted().front().index, Index(2));
 }
 
 TEST_F(LogTest, BatchesAreSplitAfterAConfigurationChange) {
@@ -253,12 +253,11 @@ TEST_F(LogTest, BatchesAreSplitAfterAConfigurationChange) {
   log.Append(entries);
   log.CommitTo(Index(5));
   Settle(&log);
-  EXPECT_EQ(log.NextCommitted(false).size(), 5u);
   EXPECT_TRUE(log.HasUnappliedConfChange());
   for (size_t expected : {2, 2, 1}) {
-    const auto batch = log.NextCommitted(true);
+    const auto batch = log.NextCommitted();
     EXPECT_EQ(batch.size(), expected);
-    log.AcceptApplying(batch, true);
+    log.AcceptApplying(batch);
     log.AppliedTo(batch.back().index);
   }
   EXPECT_FALSE(log.HasUnappliedConfChange());
@@ -271,16 +270,16 @@ TEST_F(LogTest, EntriesAfterAConfChangeWaitUntilItIsApplied) {
   log.Append(entries);
   Settle(&log);
   log.CommitTo(Index(1));
-  log.AcceptApplying(log.NextCommitted(true), true);
+  log.AcceptApplying(log.NextCommitted());
   log.CommitTo(Index(4));
-  const auto change = log.NextCommitted(true);
+  const auto change = log.NextCommitted();
   ASSERT_EQ(change.back().index, Index(2));
-  log.AcceptApplying(change, true);
+  log.AcceptApplying(change);
   EXPECT_FALSE(log.HasNextCommitted());
   log.AppliedTo(Index(1));  // of an earlier batch
   EXPECT_FALSE(log.HasNextCommitted());
   log.AppliedTo(Index(2));
-  EXPECT_EQ(log.NextCommitted(true).size(), 2u);
+  EXPECT_EQ(log.NextCommitted().size(), 2u);
 }
 
 TEST_F(LogTest, AppliedIndexAdvancesUpToTheCommitIndex) {
@@ -320,7 +319,7 @@ TEST_F(LogTest, SnapshotReplacesTheLogAndPausesApply) {
   EXPECT_FALSE(log.HasPendingSnapshot());
   log.StableTo(Id(3, 22));
   log.AppliedTo(Index(20));
-  EXPECT_EQ(log.NextCommitted(false).size(), 2u);
+  EXPECT_EQ(log.NextCommitted().size(), 2u);
   EXPECT_EQ(storage_.FirstIndex(), Index(21));
   EXPECT_EQ(storage_.LastIndex(), Index(22));
 }
