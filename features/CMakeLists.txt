@@ -4,7 +4,8 @@
 # parts that the tools need too are libraries of their own, in the subfolders.
 kvorum_library(kvorum_features
   COLD_FOLDERS
-    backup console health join leadership lease_keys maintenance recovery relay traffic usage
+    backup console health join join/newcomer join/protocol join/service leadership lease_keys
+    maintenance recovery relay traffic usage
   SOURCES
     backup/open_target.cc
     backup/status.cc
@@ -24,34 +25,34 @@ kvorum_library(kvorum_features
     backup/upload/timekeeper.cc
     backup/upload/timeline_finder.cc
     backup/upload/witnessed_time.cc
-    join/admission.cc
-    join/cluster_match.cc
-    join/decision.cc
-    join/directory.cc
-    join/drain.cc
-    join/follower_health.cc
-    join/id_check.cc
-    join/join_route.cc
-    join/joiner.cc
-    join/leader_view.cc
-    join/members.cc
-    join/members_service.cc
-    join/messages.cc
-    join/open_member.cc
-    join/recovery.cc
+    join/newcomer/cluster_match.cc
+    join/newcomer/decision.cc
+    join/newcomer/directory.cc
+    join/newcomer/id_check.cc
+    join/newcomer/joiner.cc
+    join/newcomer/recovery.cc
+    join/newcomer/responder.cc
+    join/newcomer/restored_member.cc
+    join/newcomer/restorer.cc
+    join/newcomer/surveyor.cc
+    join/newcomer/waiting_port.cc
+    join/protocol/join_route.cc
+    join/protocol/members.cc
+    join/protocol/messages.cc
+    join/protocol/survey.cc
+    join/protocol/transport_port.cc
     join/replaced_members.cc
-    join/replacement.cc
-    join/replacement_status.cc
-    join/responder.cc
-    join/restored_member.cc
-    join/restorer.cc
-    join/service.cc
-    join/service_drain.cc
-    join/settings.cc
-    join/survey.cc
-    join/surveyor.cc
-    join/transport_port.cc
-    join/waiting_port.cc
+    join/service/admission.cc
+    join/service/drain.cc
+    join/service/follower_health.cc
+    join/service/leader_view.cc
+    join/service/members_service.cc
+    join/service/open_member.cc
+    join/service/replacement.cc
+    join/service/replacement_status.cc
+    join/service/service.cc
+    join/service/service_drain.cc
+    join/service/settings.cc
     leadership/attach.cc
     leadership/starvation_policy.cc
     leadership/transfer_policy.cc

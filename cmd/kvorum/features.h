@@ -11,7 +11,7 @@
 #include "cmd/kvorum/flags/flags.h"
 #include "features/backup/target.h"
 #include "features/health/diagnostics_service.h"
-#include "features/join/transport_port.h"
+#include "features/join/protocol/transport_port.h"
 #include "features/prefix_quota/prefix_quotas.h"
 #include "features/recovery/quorum_recovery.h"
 #include "features/relay/relay.h"

@@ -1,7 +1,7 @@
 // Fuzzes the messages of --auto-join, and the decisions that are based on them.
 #include "base/check.h"
-#include "features/join/admission.h"
-#include "features/join/decision.h"
+#include "features/join/newcomer/decision.h"
+#include "features/join/service/admission.h"
 #include "tests/fuzz/target.h"
 
 namespace kvorum::join::join_fuzz {

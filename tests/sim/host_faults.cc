@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/strings.h"
-#include "features/join/messages.h"
+#include "features/join/protocol/messages.h"
 #include "tests/sim/coverage.h"
 
 namespace kvorum::sim {

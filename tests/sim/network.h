@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "features/join/join_port.h"
+#include "features/join/protocol/join_port.h"
 #include "server/peer/directory_id.h"
 #include "tests/sim/draw.h"
 #include "tests/sim/seeded_scheduler.h"

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "features/join/join_port.h"
+#include "features/join/protocol/join_port.h"
 #include "server/peer/peers.h"
 #include "tests/sim/network.h"
 

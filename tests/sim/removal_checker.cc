@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/strings.h"
-#include "features/join/drain.h"
+#include "features/join/protocol/survey.h"
 #include "features/join/replaced_members.h"
-#include "features/join/survey.h"
+#include "features/join/service/drain.h"
 #include "tests/sim/trace.h"
 
 namespace kvorum::sim {

@@ -126,6 +126,7 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
        {"", "async", "wire", "listener", "transport", "tracing", "rpc", "services", "http",
         "http/gateway", "main"}},
       {"features/backup", {"store", "format", "catalog", "", "restore", "upload"}},
+      {"features/join", {"", "protocol", "newcomer", "service"}},
       {"cmd/kvorum", {"flags", ""}},
       {"cmd/kvorumctl",
        {"client", "restore", "status", "history", "top", "console", "commands", ""}},

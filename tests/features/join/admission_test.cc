@@ -1,10 +1,10 @@
-#include "features/join/admission.h"
+#include "features/join/service/admission.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/sha256.h"
-#include "features/join/members.h"
+#include "features/join/protocol/members.h"
 #include "tests/features/join/fixture.h"
 #include "tests/testing/expect_ok.h"
 

@@ -1,10 +1,10 @@
-#include "features/join/drain.h"
+#include "features/join/service/drain.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "features/join/members.h"
-#include "features/join/replacement.h"
+#include "features/join/protocol/members.h"
+#include "features/join/service/replacement.h"
 #include "tests/features/join/fixture.h"
 
 namespace kvorum::join {

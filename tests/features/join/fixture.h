@@ -7,7 +7,7 @@
 
 #include "base/sha256.h"
 #include "base/strings.h"
-#include "features/join/admission.h"
+#include "features/join/service/admission.h"
 #include "server/version.h"
 
 namespace kvorum::join {

@@ -1,6 +1,6 @@
 // Tests the join port of the real transport, over loopback.
 
-#include "features/join/join_port.h"
+#include "features/join/protocol/join_port.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <atomic>
 
 #include "base/threads/notification.h"
-#include "features/join/transport_port.h"
+#include "features/join/protocol/transport_port.h"
 #include "tests/server/peer/cluster.h"
 #include "tests/testing/expect_ok.h"
 

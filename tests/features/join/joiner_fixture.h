@@ -8,7 +8,7 @@
 #include <array>
 #include <map>
 
-#include "features/join/joiner.h"
+#include "features/join/newcomer/joiner.h"
 #include "server/bootstrap/bootstrap.h"
 #include "tests/features/join/fixture.h"
 #include "tests/testing/expect_ok.h"

@@ -1,4 +1,4 @@
-#include "features/join/joiner.h"
+#include "features/join/newcomer/joiner.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,8 +11,8 @@
 #include "base/crc32c.h"
 #include "base/files/durable_dirs.h"
 #include "base/sha256.h"
-#include "features/join/members.h"
-#include "features/join/restored_member.h"
+#include "features/join/newcomer/restored_member.h"
+#include "features/join/protocol/members.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/start_plan.h"
 #include "tests/features/join/fake_backup.h"

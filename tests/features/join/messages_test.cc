@@ -1,4 +1,4 @@
-#include "features/join/messages.h"
+#include "features/join/protocol/messages.h"
 
 #include <absl/strings/str_replace.h>
 #include <gtest/gtest.h>

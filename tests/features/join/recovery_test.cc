@@ -1,6 +1,6 @@
 // Tests `kvorumutl recover-from-backup` on waiting joiners.
 
-#include "features/join/restored_member.h"
+#include "features/join/newcomer/restored_member.h"
 #include "tests/features/join/fake_backup.h"
 #include "tests/features/join/joiner_fixture.h"
 

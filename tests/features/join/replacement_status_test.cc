@@ -1,4 +1,4 @@
-#include "features/join/replacement_status.h"
+#include "features/join/service/replacement_status.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,11 +1,11 @@
-#include "features/join/replacement.h"
+#include "features/join/service/replacement.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "features/join/members.h"
+#include "features/join/protocol/members.h"
 #include "tests/features/join/fixture.h"
 
 namespace kvorum::join {

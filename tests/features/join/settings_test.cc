@@ -1,4 +1,4 @@
-#include "features/join/settings.h"
+#include "features/join/service/settings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
