@@ -1,9 +1,15 @@
 #include "cmd/kvorum/survivor_backup.h"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
+#include <functional>
 #include <future>
 #include <map>
 #include <optional>
+#include <set>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/strings.h"
@@ -65,15 +71,15 @@ StatusOr<Tail> ListTail(backup::ObjectStore& store, const std::string& timeline,
   return tail;
 }
 
-// Returns true if a known member has written `timeline`, or its writer has left `previous` for it.
+// Returns true if a known member has written `timeline`, or if it continues one of `previous`.
 // Member IDs repeat in clones and after a second bootstrap, so the request IDs must not differ.
 StatusOr<bool> MayBeOwn(backup::ObjectStore& store, const std::string& timeline, const Tail& tail,
-                        const std::string& previous, const recovery::BackupQuery& query) {
+                        const std::set<std::string>& previous, const recovery::BackupQuery& query) {
   const auto is_known = [&](const auto& upload) { return query.members.contains(upload.second); };
   if (std::ranges::none_of(tail.uploads, is_known)) {
     ASSIGN_OR_RETURN(const auto notices, backup::ListNotices(store, timeline));
     const auto has_left = [&](const backup::NoticeName& notice) {
-      return notice.kind != backup::NoticeName::Kind::kShared && notice.other == previous;
+      return notice.kind != backup::NoticeName::Kind::kShared && previous.contains(notice.other);
     };
     if (std::ranges::none_of(notices, has_left)) return false;
   }
@@ -85,23 +91,6 @@ StatusOr<bool> MayBeOwn(backup::ObjectStore& store, const std::string& timeline,
     const auto own = query.requests.find(segment.last);
     return own != query.requests.end() && segment.request != 0 && segment.request != own->second;
   });
-}
-
-// If the recorded timeline has vanished, the cluster may have returned to an older one.
-StatusOr<std::string> FindOwnTimeline(backup::ObjectStore& store,
-                                      const std::vector<std::string>& timelines,
-                                      const std::string& recorded,
-                                      const recovery::BackupQuery& query) {
-  if (std::ranges::count(timelines, recorded) > 0) return recorded;
-  StatusOr<std::string> found = absl::NotFoundError("the target has no timeline of this cluster");
-  for (auto name = timelines.rbegin(); name != timelines.rend(); ++name) {
-    ASSIGN_OR_RETURN(const Tail tail, ListTail(store, *name, Index(0)));
-    ASSIGN_OR_RETURN(const bool own, MayBeOwn(store, *name, tail, recorded, query));
-    if (!own) continue;
-    found = *name;
-    if (!tail.bases.empty()) break;  // A timeline without one must not hide a restorable timeline.
-  }
-  return found;
 }
 
 // Entries without a request, which elections append, change no data.
@@ -127,53 +116,102 @@ std::optional<server::BackupListing::End> RestorableEnd(backup::ObjectStore& sto
   std::erase_if(newest, [](const auto& segment) { return segment.request == 0; });
   if (is_successor ? newest.empty() || newest.back().last < base.index
                    : overtakes && base.revision > query.revision) {
-    return {{.index = base.index, .revision = base.revision}};
+    return {{.timeline = timeline, .index = base.index, .revision = base.revision}};
   }
   if (newest.empty()) return std::nullopt;
   const backup::SegmentName& last = newest.back();
-  return {{.index = last.last, .request = last.request, .revision = last.revision}};
+  return {{.timeline = timeline,
+           .index = last.last,
+           .request = last.request,
+           .revision = last.revision}};
+}
+
+// A timeline that may belong to the survivor's cluster.
+struct Related {
+  std::string name;
+  bool is_inferred = false;
+  std::optional<server::BackupListing::End> end;
+  bool is_newer = false;  // It ends after the survivor's state.
+
+  // Orders the timelines by how much a restore would keep.
+  auto Rank() const {
+    const auto reach =
+        is_newer ? std::pair(end->revision, end->index) : std::pair<Revision, Index>();
+    return std::tuple(reach, !is_inferred, end.has_value(), name);
+  }
+  std::string Describe() const {
+    const std::string text = StrCat("timeline ", name, is_inferred ? " (inferred)" : "");
+    if (!end) return text + ": nothing newer is restorable";
+    return StrCat(text, ": restorable up to index ", end->index.value(), ", revision ",
+                  end->revision.value());
+  }
+};
+
+// Fills in what `listing` says about `related`, which must not be empty.
+void Summarize(std::vector<Related> related, server::BackupListing* listing) {
+  std::ranges::sort(related, std::greater(), &Related::Rank);
+  listing->timeline = related.front().name;
+  listing->is_inferred = related.front().is_inferred;
+  listing->description = related.front().Describe();
+  for (const Related& one : related) {
+    if (one.end) listing->ends.push_back(*one.end);
+    if (one.is_newer && &one != &related.front()) listing->description += "; " + one.Describe();
+  }
 }
 
 }  // namespace
 
-StatusOr<server::BackupListing> ListOwnTimeline(backup::ObjectStore& store,
-                                                const std::string& recorded,
-                                                const recovery::BackupQuery& query) {
+// The cluster may have left the recorded timeline while the survivor was down, after a fork or a
+// recovery. If that timeline has vanished, the cluster may even have returned to an older one. No
+// timeline replaces another, because a copy of a member can create one beside the cluster's.
+StatusOr<server::BackupListing> ListOwnTimelines(backup::ObjectStore& store,
+                                                 const std::string& recorded,
+                                                 const recovery::BackupQuery& query) {
   ASSIGN_OR_RETURN(const auto timelines, backup::ListTimelines(store, recorded));
-  std::string timeline = query.timeline;
-  if (timeline.empty()) {
-    ASSIGN_OR_RETURN(timeline, FindOwnTimeline(store, timelines, recorded, query));
-  }
-  const Index from = query.applied - std::min(query.applied.value(), kObservedBacklog);
-  ASSIGN_OR_RETURN(Tail own, ListTail(store, timeline, from));
-  server::BackupListing listing{.uploads = own.uploads};
-  // The cluster may have left the timeline while the survivor was down, after a fork or a recovery.
-  for (const std::string& later : timelines) {
-    if (later <= timeline) continue;
-    ASSIGN_OR_RETURN(const Tail tail, ListTail(store, later, from));
-    if (tail.last <= query.applied) continue;
-    ASSIGN_OR_RETURN(const bool continues, MayBeOwn(store, later, tail, timeline, query));
-    if (!continues) continue;
+  const bool has_recorded = std::ranges::count(timelines, recorded) > 0;
+  const Index from =
+      has_recorded ? query.applied - std::min(query.applied.value(), kObservedBacklog) : Index(0);
+  server::BackupListing listing;
+  std::vector<Related> related;
+  std::set<std::string> previous = {recorded};
+  const auto add_if_related = [&](const std::string& name) -> Status {
+    ASSIGN_OR_RETURN(const Tail tail, ListTail(store, name, from));
+    Related one{.name = name, .is_inferred = name != recorded};
+    const bool is_successor = has_recorded && one.is_inferred;
+    if (is_successor && tail.last <= query.applied) return absl::OkStatus();
+    if (one.is_inferred) {
+      ASSIGN_OR_RETURN(const bool own, MayBeOwn(store, name, tail, previous, query));
+      if (!own) return absl::OkStatus();
+    }
+    if (!tail.bases.empty()) {
+      one.end = RestorableEnd(store, name, tail.bases.back(), tail.segments, query, is_successor);
+    }
+    one.is_newer = one.end && one.end->index > query.applied;
     listing.uploads.insert(tail.uploads.begin(), tail.uploads.end());
-    if (tail.bases.empty() || !query.timeline.empty()) continue;
-    timeline = later;
-    own = tail;
+    previous.insert(name);
+    related.push_back(std::move(one));
+    return absl::OkStatus();
+  };
+  Status failure;
+  for (const std::string& name : timelines) {
+    if ((has_recorded && name < recorded) || (query.skipped && query.skipped->contains(name)))
+      continue;
+    const Status added = add_if_related(name);
+    if (query.skipped) RETURN_IF_ERROR(added);
+    if (!added.ok()) listing.unread.insert(name);
+    failure.Update(added);
   }
-  listing.timeline = timeline;
-  listing.is_inferred = timeline != recorded;
-  listing.description = StrCat("timeline ", timeline, listing.is_inferred ? " (inferred)" : "");
-  if (!own.bases.empty()) {
-    const bool is_successor = listing.is_inferred && std::ranges::count(timelines, recorded) > 0;
-    listing.end =
-        RestorableEnd(store, timeline, own.bases.back(), own.segments, query, is_successor);
+  if (related.empty()) {
+    return failure.ok() ? absl::NotFoundError("the target has no timeline of this cluster")
+                        : failure;
   }
-  if (listing.end) {
-    StrAppend(&listing.description, ": restorable up to index ", listing.end->index.value(),
-              ", revision ", listing.end->revision.value());
-  } else {
-    listing.description += ": nothing newer is restorable";
+  const bool has_later = timelines.back() > related.back().name;
+  Summarize(std::move(related), &listing);
+  if (!failure.ok()) {
+    StrAppend(&listing.description, ". NOT COMPARED: ", absl::StrJoin(listing.unread, ", "), " (",
+              failure.message(), ")");
   }
-  if (!timelines.empty() && timelines.back() > timeline) {
+  if (has_later && !listing.unread.contains(timelines.back())) {
     StrAppend(&listing.description, ". Later timelines, up to ", timelines.back(),
               ", are NOT COMPARED");
   }
@@ -196,7 +234,7 @@ recovery::BackupWitness NewBackupWitness(const flags::Outcome& flags) {
     std::string recorded = file.Read().value_or(std::nullopt).value_or("");
     if (!backup::TimelineStart(recorded)) recorded.clear();
     return WithinTimeout(*store, kTimelineListingTimeout, query,
-                         [&] { return ListOwnTimeline(*store, recorded, query); });
+                         [&] { return ListOwnTimelines(*store, recorded, query); });
   };
   return {.url = flags.backup.url,
           .key_file = flags.backup.key_file,

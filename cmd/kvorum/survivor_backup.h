@@ -1,6 +1,6 @@
 #pragma once
-// Lists a survivor's timeline in the backup for `kvorumutl recover-quorum`. It reads only the names
-// of objects, and so needs no key.
+// Lists a survivor's timelines in the backup for `kvorumutl recover-quorum`. It reads only the
+// names of objects, and so needs no key.
 
 #include <string>
 
@@ -14,8 +14,8 @@ namespace kvorum {
 recovery::BackupWitness NewBackupWitness(const flags::Outcome& flags);
 
 // `recorded` is the timeline in member/BACKUP, or "". Returns NotFound if the cluster has none.
-StatusOr<server::BackupListing> ListOwnTimeline(backup::ObjectStore& store,
-                                                const std::string& recorded,
-                                                const recovery::BackupQuery& query);
+StatusOr<server::BackupListing> ListOwnTimelines(backup::ObjectStore& store,
+                                                 const std::string& recorded,
+                                                 const recovery::BackupQuery& query);
 
 }  // namespace kvorum

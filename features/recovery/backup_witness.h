@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -15,8 +16,10 @@
 namespace kvorum::recovery {
 
 struct BackupQuery {
-  std::string timeline;        // Empty in the first query, which determines it.
-  std::set<MemberId> members;  // They identify the timeline if it is not the recorded one.
+  // Unset in the first query, which skips the timelines that it cannot read. Later queries skip the
+  // same ones and fail on any other, so that their listings are comparable.
+  std::optional<std::set<std::string>> skipped;
+  std::set<MemberId> members;  // They identify the timelines other than the recorded one.
   // The survivor's state at the beginning of the recovery.
   Index applied;
   Revision revision;

@@ -85,7 +85,7 @@ void AwaitListing(std::future<StatusOr<server::BackupListing>> pending, Confirme
   if (!pending.valid()) return;
   const StatusOr<server::BackupListing> listing = pending.get();
   if (IsCancelled(*run->request)) return;
-  const bool is_first = run->query->timeline.empty();
+  const bool is_first = !run->query->skipped;
   if (!listing.ok()) {
     run->request->Say(StrCat("Backup:       NOT COMPARED",
                              is_first ? ": " : " again: ", listing.status().message()));
@@ -95,7 +95,7 @@ void AwaitListing(std::future<StatusOr<server::BackupListing>> pending, Confirme
   run->evidence.latest = *listing;
   if (!is_first) return;
   run->evidence.first = *listing;
-  run->query->timeline = listing->timeline;
+  run->query->skipped = listing->unread;
   run->request->Say("Backup:       " + listing->description);
 }
 

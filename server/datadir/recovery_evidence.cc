@@ -51,18 +51,24 @@ std::vector<Objection> ObjectionsOf(const RecoveryEvidence& evidence) {
          "Repair the network, which loses none of their writes. To recover in spite of "
          "them, stop them, and repeat the command."});
   }
-  const std::optional<BackupListing::End>& end = evidence.latest.end;
-  if (end && evidence.survivor && !LogHasEntry(*evidence.survivor, *end)) {
-    const std::string point =
-        StrCat("entry ", end->index.value(), " (revision ", end->revision.value(), ") of timeline ",
-               evidence.latest.timeline);
+  const size_t others = objections.size();
+  for (const BackupListing::End& end : evidence.latest.ends) {
+    if (!evidence.survivor || LogHasEntry(*evidence.survivor, end)) continue;
+    const std::string point = StrCat("entry ", end.index.value(), " (revision ",
+                                     end.revision.value(), ") of timeline ", end.timeline);
     const char* const doubt =
-        end->revision > evidence.survivor->revision
+        end.revision > evidence.survivor->revision
             ? ""
             : ". This member has that revision, so the missing entries may change no key";
     objections.push_back({"the backup is newer than this member, which lacks " + point + doubt,
                           "the acknowledged writes that only the backup has, up to " + point,
                           evidence.how_to_restore});
+  }
+  if (objections.size() > others + 1) {
+    objections[others].remedy.insert(
+        0,
+        "A restore keeps only one of these timelines. The steps below use the one with the highest "
+        "revision, so compare their times with `kvorumutl backup list` first.\n");
   }
   return objections;
 }

@@ -19,21 +19,23 @@ namespace kvorum::server {
 // The flag of both commands that overrides the refusals of WeighEvidence, and no others.
 inline constexpr char kDiscardFlag[] = "discard-newer-data";
 
-// One listing of the cluster's timeline in the backup.
+// One listing of the timelines in the backup that may belong to the cluster.
 struct BackupListing {
-  // The last restorable entry that can have changed data.
+  // The last restorable entry of a timeline that can have changed data.
   struct End {
+    std::string timeline;
     Index index;
     uint64_t request = 0;  // The entry's request ID, or 0 if it is unknown.
     Revision revision;     // A lower bound.
   };
 
-  std::string timeline;
+  std::string timeline;      // The timeline that a restore should use.
   bool is_inferred = false;  // The survivor has recorded another timeline, or none.
   // The newest objects with entries or data, and the ID of each one's uploader or 0.
   std::map<std::string, MemberId> uploads;
-  std::optional<End> end;
-  std::string description;  // For the operator.
+  std::vector<End> ends;         // At most one for each timeline, beginning with `timeline`.
+  std::set<std::string> unread;  // The timelines whose listing has failed.
+  std::string description;       // For the operator.
 };
 
 // The entries that a survivor keeps in a recovery.

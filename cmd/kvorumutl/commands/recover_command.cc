@@ -83,8 +83,7 @@ cli::Command RecoveryCommand(const std::string& name, const std::string& summary
                    .help = "How much to increase the latest revision, as Kubernetes requires"});
   toggle("mark-compacted", "Compact at the bumped revision (required with --bump-revision)");
   toggle(server::kDiscardFlag,
-         "Recover although the backup is newer or still being written, or a peer fails the TLS "
-         "handshake");
+         "Recover although the backup shows newer writes, or a peer fails the TLS handshake");
   toggle("yes", "Confirm that the unreachable members are gone; required without a terminal");
   return {.name = name,
           .use = name + " --data-dir DIR",

@@ -4,7 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "features/backup/format/names.h"
 #include "tests/testing/memory_object_store.h"
@@ -34,16 +37,30 @@ class SurvivorBackupTest : public testing::Test {
             .Path(timeline));
   }
   StatusOr<server::BackupListing> List(const std::string& recorded = kFirst) {
-    return ListOwnTimeline(store_, recorded,
-                           {.members = {MemberId(1), MemberId(2)},
-                            .applied = Index(10),
-                            .revision = Revision(10),
-                            .requests = {{Index(9), 90}}});
+    return ListOwnTimelines(store_, recorded,
+                            {.skipped = skipped_,
+                             .members = {MemberId(1), MemberId(2)},
+                             .applied = Index(10),
+                             .revision = Revision(10),
+                             .requests = {{Index(9), 90}}});
   }
-  uint64_t End() { return List().value().end.value_or(server::BackupListing::End()).index.value(); }
+  std::vector<uint64_t> Ends(const std::string& recorded = kFirst) {
+    const server::BackupListing listing = List(recorded).value();
+    std::vector<uint64_t> indexes;
+    indexes.reserve(listing.ends.size());
+    for (const auto& end : listing.ends) indexes.push_back(end.index.value());
+    return indexes;
+  }
+  uint64_t End() { return Ends().empty() ? 0 : Ends().front(); }
 
+  std::optional<std::set<std::string>> skipped_;
+  std::string unreadable_ = "no timeline";
   const std::shared_ptr<backup::MemoryBucket> bucket_ = std::make_shared<backup::MemoryBucket>();
-  backup::MemoryObjectStore store_{bucket_, [](auto, const std::string&) { return Status(); }};
+  backup::MemoryObjectStore store_{bucket_, [this](auto, const std::string& name) {
+                                     return name.find(unreadable_) == std::string::npos
+                                                ? Status()
+                                                : absl::PermissionDeniedError("denied");
+                                   }};
 };
 
 TEST_F(SurvivorBackupTest, TheEndIsTheLastRestorableRequest) {
@@ -93,7 +110,7 @@ TEST_F(SurvivorBackupTest, AnOlderTimelineReplacesOneThatHasVanished) {
   AddBase(4, 4);
   AddSegment(5, 50);
   const server::BackupListing listing = List(kSecond).value();
-  EXPECT_EQ(listing.end.value().index, Index(50));
+  EXPECT_EQ(listing.ends.at(0).index, Index(50));
   EXPECT_TRUE(listing.is_inferred);
 }
 
@@ -116,6 +133,46 @@ TEST_F(SurvivorBackupTest, FollowsAnotherSurvivorThatHasRecovered) {
   EXPECT_EQ(End(), 12);
   AddBase(1000, 10, kSecond);
   EXPECT_EQ(End(), 1000);
+}
+
+TEST_F(SurvivorBackupTest, ARecoveredCopyDoesNotHideTheRecordedTimeline) {
+  AddBase(30, 30);
+  AddBase(1000, 2, kSecond);
+  AddSegment(1001, 1001, /*request=*/0, kSecond);
+  EXPECT_THAT(Ends(), testing::ElementsAre(30, 1000));
+  const server::BackupListing first = List().value();
+  EXPECT_EQ(first.timeline, kFirst);
+  EXPECT_THAT(first.description, testing::HasSubstr(kSecond));
+  skipped_ = first.unread;
+  AddSegment(31, 32);
+  EXPECT_EQ(List().value().uploads.size(), first.uploads.size() + 1);
+}
+
+TEST_F(SurvivorBackupTest, AnEmptyClusterDoesNotHideATimelineThatWasNotRecorded) {
+  AddBase(4, 4);
+  AddSegment(5, 50);
+  AddBase(3, 1, kSecond);
+  AddSegment(4, 6, 7, kSecond);
+  EXPECT_EQ(Ends("").at(0), 50);
+  EXPECT_EQ(List("").value().timeline, kFirst);
+}
+
+TEST_F(SurvivorBackupTest, AnUnreadableTimelineDoesNotHideTheOthers) {
+  AddBase(30, 30);
+  AddBase(40, 40, kSecond);
+  AddSegment(41, 50, 7, kSecond);
+  unreadable_ = std::string(kSecond) + "/";
+  const server::BackupListing first = List().value();
+  EXPECT_THAT(Ends(), testing::ElementsAre(30));
+  EXPECT_THAT(first.description, testing::HasSubstr(std::string("NOT COMPARED: ") + kSecond));
+
+  // A later listing must neither reveal old uploads, nor lose an end that the first has seen.
+  skipped_ = first.unread;
+  unreadable_ = "no timeline";
+  EXPECT_EQ(List().value().uploads, first.uploads);
+  skipped_.emplace();
+  unreadable_ = std::string(kSecond) + "/";
+  EXPECT_FALSE(List().ok());
 }
 
 TEST_F(SurvivorBackupTest, OnlyEntriesAndBaseSnapshotsAreUploads) {

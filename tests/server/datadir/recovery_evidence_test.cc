@@ -16,7 +16,7 @@ using testing::HasSubstr;
 RecoveryEvidence HarmlessEvidence() {
   const BackupListing listing{.timeline = "T",
                               .uploads = {{"old", MemberId(3)}},
-                              .end = {{.index = Index(10), .request = 100}}};
+                              .ends = {{.index = Index(10), .request = 100}}};
   return {.unreached = {{"m3", absl::DeadlineExceededError("i/o timeout")}},
           .compared = {MemberId(1), MemberId(2)},
           .first = listing,
@@ -29,7 +29,7 @@ void RejectCertificate(RecoveryEvidence& evidence) {
   evidence.unreached["m3"] = tls::AsCertificateFailure(absl::UnavailableError("unexpected EOF"));
 }
 void EndBackupAt(RecoveryEvidence& evidence, uint64_t index, uint64_t request) {
-  evidence.latest.end = {.index = Index(index), .request = request};
+  evidence.latest.ends = {{.index = Index(index), .request = request}};
 }
 
 TEST(RecoveryEvidenceTest, RefusesOnlyOnProofAndOnlyItsFlagOverrides) {
@@ -95,8 +95,20 @@ TEST(RecoveryEvidenceTest, SaysWhatTheFlagGivesUpAndWhetherTheRevisionIsNewer) {
   const auto refusal = [&] { return WeighEvidence(evidence, {}).status().ToString(); };
   EXPECT_THAT(refusal(), HasSubstr("give up the acknowledged writes that only the backup has"));
   EXPECT_THAT(refusal(), HasSubstr("may change no key"));
-  evidence.latest.end->revision = Revision(1);
+  evidence.latest.ends[0].revision = Revision(1);
   EXPECT_THAT(refusal(), testing::Not(HasSubstr("may change no key")));
+}
+
+TEST(RecoveryEvidenceTest, NamesEachTimelineThatIsNewer) {
+  RecoveryEvidence evidence = HarmlessEvidence();
+  evidence.latest.ends.push_back({.timeline = "A", .index = Index(20)});
+  const auto refusal = [&] { return WeighEvidence(evidence, {}).status().ToString(); };
+  EXPECT_THAT(refusal(), HasSubstr("of timeline A"));
+  EXPECT_THAT(refusal(), testing::Not(HasSubstr("only one of these timelines")));
+  evidence.latest.ends.push_back({.timeline = "B", .index = Index(1000)});
+  EXPECT_THAT(refusal(), HasSubstr("only one of these timelines"));
+  EXPECT_THAT(WeighEvidence(evidence, {.flags = {{kDiscardFlag, "true"}}}).value(),
+              testing::ElementsAre(HasSubstr("of timeline A"), HasSubstr("of timeline B")));
 }
 
 TEST(RecoveryEvidenceTest, AnOlderToolLearnsThatItLacksTheFlag) {
