@@ -10,7 +10,7 @@ namespace kvorum::tls {
 
 class Session;
 
-// Returns true if a client's session has ended because its own certificate is unusable, or because
+// Returns true if a client's session has ended because either certificate is unusable, or because
 // either side has rejected the other's, or the server has rejected the TLS versions or cipher
 // suites. That includes a close between the handshake and the first byte of a response, which is
 // all that shows of the checks that follow the handshake: the client's address (SAN), and in etcd

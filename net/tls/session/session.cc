@@ -223,6 +223,7 @@ bool SessionImpl::FailedOnCertificate() const {
     case SSL_AD_HANDSHAKE_FAILURE:  // No shared cipher suite, or in TLS 1.2 no client certificate.
     case SSL_AD_PROTOCOL_VERSION:
     case SSL_AD_INSUFFICIENT_SECURITY:
+    case SSL_AD_INTERNAL_ERROR:  // etcd cannot load its certificate or key.
       return true;
     default:
       return false;

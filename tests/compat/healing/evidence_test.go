@@ -333,6 +333,27 @@ func TestRecoverQuorumRefusesAPeerWithOtherTLSSettings(t *testing.T) {
 	}
 }
 
+// etcd reads its key at each handshake, and keeps its quorum over the existing connections.
+func TestRecoverQuorumRefusesAnEtcdPeerWithAnUnusableKey(t *testing.T) {
+	t.Parallel()
+	ca := mainCA(t)
+	c := newClusterAt(t, ca.Site, append(kvorums(1), peers.EtcdProgram, peers.EtcdProgram))
+	var keys []string
+	for i, m := range c.members[1:] {
+		key := peers.MustValue(os.ReadFile(ca.Path(fmt.Sprintf("members/m%d/peer-key.pem", i+2))))(t)
+		keys = append(keys, filepath.Join(t.TempDir(), "peer-key.pem"))
+		peers.Must(t, os.WriteFile(keys[i], key, 0o600))
+		m.AddFlags("--peer-key-file=" + keys[i])
+	}
+	m := c.start().members[0]
+	m.Kill()
+	for _, key := range keys {
+		peers.Must(t, os.Truncate(key, 0))
+	}
+	m.Launch()
+	m.runRecovery("recover-quorum --yes", false, c.members[1].PeerURL+")"+certificateFails, "internal error")
+}
+
 func TestRecoverFromBackupRefusesAPeerThatFailsOnACertificate(t *testing.T) {
 	t.Parallel()
 	c := newClusterAt(t, mainCA(t).Site, kvorums(3), "--auto-join", "--client-cert-auth",
