@@ -26,7 +26,7 @@ class BadSectorEnv::Reader final : public ReadOnlyFile {
           out.subspan(done, std::min<uint64_t>(out.size() - done, block + kBlockBytes - at));
       if (IsBad(block) || !file_->ReadAt(at, chunk).ok()) {
         env_.bad_blocks_[path_].insert(block);
-        std::ranges::fill(chunk, '\xff');
+        std::ranges::fill(chunk, kFiller);
       }
       done += chunk.size();
     }

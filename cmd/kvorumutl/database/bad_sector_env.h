@@ -19,6 +19,8 @@ namespace kvorum::utl {
 // Not thread-safe.
 class BadSectorEnv final : public Env {
  public:
+  static constexpr char kFiller = '\xff';
+
   // `on_read` is called before each read. `env` must outlive this, and this must outlive its files.
   BadSectorEnv(Env& env, std::function<void()> on_read) : env_(env), on_read_(std::move(on_read)) {}
 

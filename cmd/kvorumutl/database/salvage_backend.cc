@@ -141,12 +141,15 @@ class BackendSalvage final : private mvcc::LeaseAttacher {
     const std::string first = range.first > Start(Bucket::kKey) ? range.first.substr(1) : "";
     const std::string end = range.end < Start(Bucket::kLease) ? range.end.substr(1) : "";
     int64_t next = first.empty() ? mvcc::kFirstRevision.value() + 1 : main_of(first);
+    // The dead set does not show whether a transaction has further changes, which may be live.
+    const bool lost_only_dead = result_.count_matches && result_.lost_position.ok();
     const auto row = to_->NewIterator(Bucket::kKey, first, end, mvcc::Reading::kScan);
     for (; row->Valid(); row->Next()) {
-      // Another file has records here, and a compaction explains most gaps between them.
+      // Another file has records here, and a compaction may explain the gaps between them.
       const Revision last(main_of(row->key()) - 1);
       if (next <= last.value() &&
-          dead_.CountFirstsBetween(Revision(next), last) <= last.value() - next) {
+          (!lost_only_dead ||
+           dead_.CountFirstsBetween(Revision(next), last) <= last.value() - next)) {
         AddLost(next, last.value());
       }
       next = main_of(row->key()) + 1;

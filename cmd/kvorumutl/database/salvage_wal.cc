@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "cmd/kvorumutl/database/bad_sector_env.h"
 #include "server/lenient_protobuf.h"
 #include "wal/replay.h"
 #include "wal/segment.h"
@@ -56,7 +57,7 @@ class WalSalvage {
     RETURN_IF_ERROR(failure_);
     if (result_.committed > last_read_) result_.auth_unknown = result_.committed;
     if (result_.auth_unknown < auth_confirmed_) result_.auth_unknown = Index(0);
-    result_.end_lost |= result_.last < replica_.index();
+    result_.end_lost |= result_.last < replica_.index() || lacks_successor_;
     if (result_.end_lost) result_.auth_unknown = Index(UINT64_MAX);
     return std::move(result_);
   }
@@ -68,6 +69,7 @@ class WalSalvage {
     ASSIGN_OR_RETURN(const auto inputs, wal::DecoderInputs(files));
     const wal::DecoderInput& segment = inputs.front();
     const size_t damaged_before = result_.damage.size();
+    lacks_successor_ = false;
     std::map<uint64_t, uint64_t> marks;
     uint64_t offset = 0;
     do {
@@ -82,6 +84,8 @@ class WalSalvage {
       }
       if (damage.ok()) {
         crc_ = decoder.crc();
+        result_.unpadded = offset == segment.size;
+        lacks_successor_ = result_.unpadded && offset >= wal::kSegmentBytes;
         break;
       }
       if (result_.damage.size() == damaged_before) {
@@ -104,6 +108,12 @@ class WalSalvage {
     ASSIGN_OR_RETURN(const wal::SegmentTail tail, wal::ReadSegmentTail(segment, offset));
     result_.torn = false;
     if (!tail.has_remains()) return absl::OkStatus();
+    // A crash leaves a frame's length either valid or zero.
+    std::string length(wal::kFrameWordBytes, '\0');
+    RETURN_IF_ERROR(segment.file->ReadAt(offset, length).status());
+    if (length == std::string(wal::kFrameWordBytes, BadSectorEnv::kFiller)) {
+      return absl::DataLossError("wal: unreadable block");
+    }
     // Without marks, nothing shows that the records after the gap were not synced.
     ASSIGN_OR_RETURN(const bool unmarked, wal::EndsWithoutSyncMarks(segment, tail, vote_));
     ASSIGN_OR_RETURN(const bool continues, wal::HasLaterHardState(segment, tail));
@@ -234,6 +244,7 @@ class WalSalvage {
   const Index start_ = replica_.index();
   Term start_term_ = replica_.term();  // The term at `start_` according to the WAL, if it has one.
   bool apply_;
+  bool lacks_successor_ = false;  // The last segment is full, so another one should follow.
   uint32_t crc_ = 0;
   MemberId vote_;
   Index last_read_;            // The last entry, or 0 if damage follows it.

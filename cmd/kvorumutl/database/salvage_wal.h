@@ -24,6 +24,7 @@ struct SalvagedWal {
   Index committed;             // The last recorded commit index.
   bool end_lost = false;       // True if damage may hide later entries.
   bool torn = false;           // True if the last segment ends with an incomplete write.
+  bool unpadded = false;       // True if the last segment has no preallocated space.
   Index last_snapshot;         // The backend had been flushed up to this entry.
   // The last unapplied entry that changes users, roles or the enabled flag, or that shows an
   // earlier change which the replica lacks.

@@ -3,14 +3,17 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <random>
 #include <set>
 
 #include "base/files/read_only_file.h"
 #include "base/strings.h"
+#include "mvcc/store/compaction.h"
 #include "proto/raft_internal.pb.h"
 #include "tests/cmd/kvorumutl/member_fixture.h"
+#include "wal/decoder.h"
 #include "wal/sync_mark.h"
 
 namespace kvorum::utl {
@@ -122,6 +125,14 @@ class SalvageTest : public MemberTest {
   }
   static size_t Find(const std::string& path, std::string_view text) {
     return PosixEnv().ReadFile(path)->find(text);
+  }
+  // Returns the offset of each frame, and the end of the last one.
+  static std::vector<uint64_t> FrameOffsets(const std::string& path) {
+    const auto file = *PosixEnv().Open(path, OpenMode::kRead);
+    wal::Decoder decoder({{.name = path, .file = file.get(), .size = *file->Size()}});
+    std::vector<uint64_t> offsets = {0};
+    for (wal::Record record; *decoder.Next(&record);) offsets.push_back(decoder.valid_bytes());
+    return offsets;
   }
   static void Zero(const std::string& path, size_t offset, size_t count) {
     const auto file = *PosixEnv().Open(path, OpenMode::kReadWrite);
@@ -255,6 +266,64 @@ TEST_F(SalvageTest, WarnsOfATornTail) {
     EXPECT_THAT(SavedKeys(), SizeIs(7));
     EXPECT_THAT(err(), HasSubstr("the WAL ends with an incomplete record after entry 8"));
   }
+}
+
+TEST_F(SalvageTest, WarnsOfATruncationBetweenRecords) {
+  const std::string segment = LogEight();
+  const uint64_t end = FrameOffsets(segment).back();
+  const auto file = *PosixEnv().Open(segment, OpenMode::kReadWrite);
+  ASSERT_OK(file->Truncate(end + 4096));
+  ASSERT_EQ(RunSalvage(), 0) << err();
+  EXPECT_THAT(err(), IsEmpty());
+  ASSERT_OK(file->Truncate(end));
+  ASSERT_EQ(RunSalvage(), 0) << err();
+  EXPECT_THAT(err(), HasSubstr("the WAL ends without preallocated space"));
+}
+
+TEST_F(SalvageTest, RefusesIfTheLastSegmentIsMissing) {
+  {
+    const server::Recovered member = Start();
+    Log(*member.wal, PutEntry(2, 2, "fills the segment", 0, wal::kSegmentBytes), 2);
+    Log(*member.wal, PutEntry(3, 2, "stands for an auth change"), 3);
+  }
+  ASSERT_THAT(Segments(), SizeIs(2));
+  ASSERT_OK(PosixEnv().RemoveFile(Segments().back()));
+  ExpectRefusalForAuth();
+}
+
+TEST_F(SalvageTest, AnUnreadableLastBlockIsNotATornWrite) {
+  const std::string segment = LogEight();
+  // BadSectorEnv returns this for a block that begins with the last entry.
+  const std::vector<uint64_t> frames = FrameOffsets(segment);
+  const uint64_t last = *(std::ranges::upper_bound(frames, Find(segment, "key9")) - 1);
+  const auto file = *PosixEnv().Open(segment, OpenMode::kReadWrite);
+  ASSERT_OK(file->WriteAt(last, std::string(4096, '\xff')));
+  ExpectRefusalForAuth();
+}
+
+TEST_F(SalvageTest, ReportsLostTransactionsWhoseFirstChangeWasCompacted) {
+  const auto write = [](mvcc::Store& store, int item) {
+    mvcc::WriteTxn txn = store.Begin();
+    txn.Put("counter", "v", LeaseId(0));
+    txn.Put(StrCat("item", item), "v", LeaseId(0));
+    txn.End();
+  };
+  const std::string file = Flush([&write](mvcc::Store& store) {
+    for (int item = 0; item < 3; ++item) write(store, item);
+  });
+  Flush([&write](mvcc::Store& store) {
+    write(store, 3);
+    ASSERT_EQ(store.Compact(store.current_revision()), mvcc::Error::kNone);
+    using Progress = mvcc::Compactor::Progress;
+    mvcc::Compactor compactor(store, SystemClock());
+    for (Progress at = Progress::kMore; at == Progress::kMore || at == Progress::kWaitCommit;) {
+      ASSERT_OK(store.Commit(store.opened_at()));
+      at = *compactor.Step();
+    }
+  });
+  ASSERT_OK(PosixEnv().RemoveFile(file));
+  ASSERT_EQ(RunSalvage(/*discard_auth=*/true), 0) << err();
+  EXPECT_THAT(err(), HasSubstr("lost revisions: 5 to 7"));
 }
 
 TEST_F(SalvageTest, IgnoresAMemberIdThatADamagedFileMayReplace) {
