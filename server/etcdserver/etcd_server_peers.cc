@@ -49,7 +49,11 @@ std::optional<MemberId> EtcdServer::FindSuccessor() {
     });
   });
   if (!result->done.WaitFor(config_.request_timeout())) return std::nullopt;
-  return result->successor == raft::kNone ? std::nullopt : std::optional(result->successor);
+  // A voter that has just exited still counts as active, and a transfer to it would only time out.
+  const PeerMap peers = peer_view_.Current();
+  const auto found = peers.find(result->successor);
+  if (found == peers.end() || !found->second.connected()) return std::nullopt;
+  return result->successor;
 }
 
 }  // namespace kvorum::server

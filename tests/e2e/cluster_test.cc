@@ -55,6 +55,17 @@ TEST_F(ClusterTest, LeaderWithAStalledDiskTransfersLeadership) {
   EXPECT_EQ(Get(first), "3\n") << "it has caught up";
 }
 
+TEST_F(ClusterTest, TheLastMemberStopsWithoutATransfer) {
+  const size_t leader = cluster_.WaitForLeader();
+  Put(leader, "1");
+  for (size_t i = 1; i <= cluster_.size(); ++i) {
+    Process& next = member((leader + i) % cluster_.size());
+    next.Signal(SIGTERM);
+    next.Wait();
+  }
+  EXPECT_EQ(member(leader).output().find("leadership transfer starting"), std::string::npos);
+}
+
 TEST_F(ClusterTest, AWipedMemberIsRefused) {
   const size_t wiped = (cluster_.WaitForLeader() + 1) % cluster_.size();
   Put(wiped, "1");
