@@ -17,6 +17,11 @@ namespace kvorum::server {
 
 inline constexpr int64_t kDefaultQuotaBytes = 2147483648;  // 2 GiB
 
+// Returns the quota that a value of --quota-backend-bytes selects. A negative quota is unlimited.
+constexpr int64_t EffectiveQuotaBytes(int64_t configured) {
+  return configured == 0 ? kDefaultQuotaBytes : configured;
+}
+
 // Size limits of the Raft log. They have no flags; tests lower them.
 struct LogBounds {
   // Applied entries kept in memory for lagging followers. Older entries are read from the WAL.
@@ -96,7 +101,7 @@ struct Config {
   // If set, main runs the member on an Env from NewUnsyncedEnv.
   bool unsafe_no_fsync = false;
 
-  int64_t quota_backend_bytes = 0;  // 0: kDefaultQuotaBytes; negative: no quota
+  int64_t quota_backend_bytes = 0;  // See EffectiveQuotaBytes.
   // The store keeps a running total of the live bytes under each. In strictly ascending order.
   std::vector<std::string> counted_prefixes;
   uint64_t snapshot_count = 10000;

@@ -22,7 +22,7 @@ struct OwnFacts {
   bool backend_stalled : 1 = false;  // Another disk has stalled, and the WAL's disk works.
   bool data_stalled : 1 = false;     // The backend's disk has stalled, with or without the WAL.
   bool disk_full : 1 = false;        // The WAL or the backend waits for disk space.
-  bool space_low : 1 = false;        // Only the reserve of stages/disk_space_guard.h is left.
+  bool space_low : 1 = false;        // Only the reserve of space/disk_space_guard.h is left.
 
   // These two come from stages/apply_stall.h.
   bool blocked : 1 = false;       // The member lastingly fails to apply committed entries.

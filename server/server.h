@@ -160,7 +160,7 @@ struct ServerStatus {
   bool is_learner = false;
   std::string storage_version;
   std::string downgrade_target;  // "3.6.0"; empty if no downgrade is announced
-  // The last measurement of free disk space, by the part names of stages/disk_usage.h.
+  // The last measurement of free disk space, by the part names of space/disk_usage.h.
   std::map<std::string, uint64_t> disk_free_bytes;
   std::map<std::string, uint64_t> disk_free_inodes;  // Omits file systems without a limit.
 };

@@ -135,14 +135,13 @@ Task<bool> Sleep(EventLoop& loop, Duration duration) {
   co_return co_await TimerAwaiter(&timer, &loop, SystemClock().Now() + duration);
 }
 
-Task<bool> RefreshDiskConditions(server::Server& server, EventLoop& loop) {
+Task<void> RefreshDiskConditions(server::Server& server, EventLoop& loop) {
   // The kubelet probes as often as every second, and needs no login.
   constexpr Duration kMaxAge = std::chrono::seconds(10);
   while (!server.ProbeDisks(kMaxAge).empty()) {
     const bool slept = co_await Sleep(loop, kDiskPollInterval);
-    if (!slept) co_return false;
+    if (!slept) break;
   }
-  co_return true;
 }
 
 Task<Error> EnterReadPool(server::Server& server) {

@@ -38,8 +38,8 @@ Task<bool> Sleep(EventLoop& loop, Duration duration);
 inline constexpr Duration kDiskPollInterval = std::chrono::milliseconds(10);
 
 // Waits until the member's disk conditions are recent enough for a readiness probe. A blocked test
-// write delays it until the stall is confirmed. Returns false if the wait was cut short.
-Task<bool> RefreshDiskConditions(server::Server& server, EventLoop& loop);
+// write delays it until the stall is confirmed.
+Task<void> RefreshDiskConditions(server::Server& server, EventLoop& loop);
 
 // Resumes on a read pool thread. If the pool is full, returns kTooManyRequests on the same thread.
 Task<server::Error> EnterReadPool(server::Server& server);

@@ -83,8 +83,7 @@ void LogStart(const server::Config& config, const server::CompactionRetention& r
   const bool by_revision = retention.mode == server::CompactionMode::kRevision;
   // As in etcd, a retention in revisions is logged as a duration too.
   const Duration kept = by_revision ? Duration(retention.revisions) : retention.period;
-  const int64_t quota =
-      config.quota_backend_bytes == 0 ? server::kDefaultQuotaBytes : config.quota_backend_bytes;
+  const int64_t quota = server::EffectiveQuotaBytes(config.quota_backend_bytes);
   LOG_INFO(
       "starting an etcd server", {"etcd-version", server::kServerVersion},
       {"kvorum-version", kKvorumVersion}, {"git-sha", kKvorumCommit}, {"name", config.name},

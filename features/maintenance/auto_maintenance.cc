@@ -123,7 +123,7 @@ TimePoint AutoMaintenance::Step(TimePoint now) {
   const int64_t quota = deps_.config->quota_backend_bytes;
   const SpaceState space{.size_bytes = store->size_bytes(),
                          .in_use_bytes = store->size_in_use_bytes(),
-                         .quota_bytes = quota == 0 ? server::kDefaultQuotaBytes : quota,
+                         .quota_bytes = server::EffectiveQuotaBytes(quota),
                          .alarm = deps_.alarms->Any(etcdserverpb::NOSPACE),
                          .disk_full = deps_.lacks_space()};
   StepCompaction(space, store->compacted_revision(), now);

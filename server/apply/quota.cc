@@ -68,7 +68,7 @@ void LogQuota(int64_t quota_bytes) {
 }
 
 Quota::Quota(int64_t quota_bytes, const StoreSlot& store)
-    : quota_bytes_(quota_bytes == 0 ? kDefaultQuotaBytes : quota_bytes), store_(store) {}
+    : quota_bytes_(EffectiveQuotaBytes(quota_bytes)), store_(store) {}
 
 bool Quota::Fits(const etcdserverpb::InternalRaftRequest& request, RequestKind kind) const {
   if (quota_bytes_ < 0) return true;

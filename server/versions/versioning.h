@@ -23,7 +23,8 @@ namespace kvorum::server {
 
 class Versioning {
  public:
-  // The constructor uses only the first four objects. The others must exist while the stages run.
+  // The constructor uses only the first four objects and `members.membership`. The others must
+  // exist while the stages run.
   struct Deps {
     const Config* config = nullptr;
     Env* env = nullptr;
