@@ -6,15 +6,15 @@ kvorum_test(auto_maintenance_test PROGRAM features_tests
   DEPS kvorum_features kvorum_testing)
 kvorum_test(join_test PROGRAM features_tests
   SOURCES
-    join/admission_test.cc
-    join/drain_test.cc
-    join/joiner_test.cc
-    join/messages_test.cc
-    join/newcomer_test.cc
-    join/recovery_test.cc
-    join/replacement_status_test.cc
-    join/replacement_test.cc
-    join/settings_test.cc
+    join/newcomer/joiner_test.cc
+    join/newcomer/newcomer_test.cc
+    join/newcomer/recovery_test.cc
+    join/protocol/messages_test.cc
+    join/service/admission_test.cc
+    join/service/drain_test.cc
+    join/service/replacement_status_test.cc
+    join/service/replacement_test.cc
+    join/service/settings_test.cc
   DEPS kvorum_features kvorum_testing
   SLOW_CASES
     JoinerTest.*AfterACrashAtAnyPoint
@@ -43,7 +43,7 @@ kvorum_test(quorum_recovery_test PROGRAM features_tests
   DEPS kvorum_features
   LABELS unit asan)
 kvorum_test(join_port_test PROGRAM network_tests
-  SOURCES join/join_port_test.cc
+  SOURCES join/protocol/join_port_test.cc
   DEPS kvorum_features
   LABELS unit asan)
 

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <functional>
 
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/space/disk_space_guard.h"
 #include "server/stages/disk_health.h"
@@ -170,6 +171,7 @@ TEST_F(DiskFullTest, OneLogLineAndTheStatusReportTheSpaceThatWritesNeed) {
                       .status = absl::ResourceExhaustedError("no space left on device")});
   member_.OpenAndWaitReady();
   EXPECT_THAT(member_.server->status().errors, IsEmpty());
+  ASSERT_OK(log::Configure({}));  // The fixtures of other tests raise the level.
   testing::internal::CaptureStderr();
   member_.env.SetFreeBytes(kFree);
   ASSERT_TRUE(member_.StepUntil([&] { return member_.Put("b", "1") == Error::kNoSpace; }));

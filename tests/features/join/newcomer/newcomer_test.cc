@@ -2,7 +2,7 @@
 
 #include "base/files/durable_dirs.h"
 #include "features/join/replaced_members.h"
-#include "tests/features/join/joiner_fixture.h"
+#include "tests/features/join/newcomer/joiner_fixture.h"
 
 namespace kvorum::join {
 namespace {

@@ -1,8 +1,8 @@
 // Tests `kvorumutl recover-from-backup` on waiting joiners.
 
 #include "features/join/newcomer/restored_member.h"
-#include "tests/features/join/fake_backup.h"
-#include "tests/features/join/joiner_fixture.h"
+#include "tests/features/join/newcomer/fake_backup.h"
+#include "tests/features/join/newcomer/joiner_fixture.h"
 
 namespace kvorum::join {
 namespace {
