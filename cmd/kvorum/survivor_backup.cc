@@ -167,7 +167,8 @@ void Summarize(std::vector<Related> related, server::BackupListing* listing) {
 StatusOr<server::BackupListing> ListOwnTimelines(backup::ObjectStore& store,
                                                  const std::string& recorded,
                                                  const recovery::BackupQuery& query) {
-  ASSIGN_OR_RETURN(const auto timelines, backup::ListTimelines(store, recorded));
+  // "~" sorts after every name, so no timeline is opened yet, and none can fail this listing.
+  ASSIGN_OR_RETURN(const auto timelines, backup::ListTimelines(store, /*unchecked=*/"~"));
   const bool has_recorded = std::ranges::count(timelines, recorded) > 0;
   const Index from =
       has_recorded ? query.applied - std::min(query.applied.value(), kObservedBacklog) : Index(0);

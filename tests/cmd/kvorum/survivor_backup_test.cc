@@ -59,7 +59,7 @@ class SurvivorBackupTest : public testing::Test {
   backup::MemoryObjectStore store_{bucket_, [this](auto, const std::string& name) {
                                      return name.find(unreadable_) == std::string::npos
                                                 ? Status()
-                                                : absl::PermissionDeniedError("denied");
+                                                : absl::InternalError("Permission denied");
                                    }};
 };
 
@@ -161,7 +161,7 @@ TEST_F(SurvivorBackupTest, AnUnreadableTimelineDoesNotHideTheOthers) {
   AddBase(30, 30);
   AddBase(40, 40, kSecond);
   AddSegment(41, 50, 7, kSecond);
-  unreadable_ = std::string(kSecond) + "/";
+  unreadable_ = kSecond;
   const server::BackupListing first = List().value();
   EXPECT_THAT(Ends(), testing::ElementsAre(30));
   EXPECT_THAT(first.description, testing::HasSubstr(std::string("NOT COMPARED: ") + kSecond));
@@ -171,7 +171,7 @@ TEST_F(SurvivorBackupTest, AnUnreadableTimelineDoesNotHideTheOthers) {
   unreadable_ = "no timeline";
   EXPECT_EQ(List().value().uploads, first.uploads);
   skipped_.emplace();
-  unreadable_ = std::string(kSecond) + "/";
+  unreadable_ = kSecond;
   EXPECT_FALSE(List().ok());
 }
 
