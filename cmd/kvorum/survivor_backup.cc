@@ -57,6 +57,7 @@ struct Tail {
   std::vector<backup::SegmentName> segments;
   std::map<std::string, MemberId> uploads;
   Index last;
+  backup::Timestamp time;  // The latest time in these objects.
 };
 
 StatusOr<Tail> ListTail(backup::ObjectStore& store, const std::string& timeline, Index from) {
@@ -66,8 +67,14 @@ StatusOr<Tail> ListTail(backup::ObjectStore& store, const std::string& timeline,
                    backup::ListNewestSegments(store, timeline, from, kObservedSegments));
   for (const auto& base : tail.bases) tail.uploads[base.Path(timeline)] = base.upload.member;
   for (const auto& one : tail.segments) tail.uploads[one.Path(timeline)] = one.upload.member;
-  if (!tail.bases.empty()) tail.last = tail.bases.back().index;
-  if (!tail.segments.empty()) tail.last = std::max(tail.last, tail.segments.back().last);
+  if (!tail.bases.empty()) {
+    tail.last = tail.bases.back().index;
+    tail.time = tail.bases.back().time;
+  }
+  if (!tail.segments.empty()) {
+    tail.last = std::max(tail.last, tail.segments.back().last);
+    tail.time = std::max(tail.time, tail.segments.back().time);
+  }
   return tail;
 }
 
@@ -130,13 +137,15 @@ std::optional<server::BackupListing::End> RestorableEnd(backup::ObjectStore& sto
 struct Related {
   std::string name;
   bool is_inferred = false;
+  backup::Timestamp time;
   std::optional<server::BackupListing::End> end;
   bool is_newer = false;  // It ends after the survivor's state.
 
-  // Orders the timelines by how much a restore would keep.
+  // Orders the timelines for the advice to restore one. A bump makes revisions incomparable, so the
+  // time comes first. No refusal depends on it.
   auto Rank() const {
-    const auto reach =
-        is_newer ? std::pair(end->revision, end->index) : std::pair<Revision, Index>();
+    using Reach = std::tuple<backup::Timestamp, Revision, Index>;
+    const Reach reach = is_newer ? Reach(time, end->revision, end->index) : Reach();
     return std::tuple(reach, !is_inferred, end.has_value(), name);
   }
   std::string Describe() const {
@@ -175,9 +184,11 @@ StatusOr<server::BackupListing> ListOwnTimelines(backup::ObjectStore& store,
   server::BackupListing listing;
   std::vector<Related> related;
   std::set<std::string> previous = {recorded};
+  std::string latest;  // The last timeline that was read and is not empty.
   const auto add_if_related = [&](const std::string& name) -> Status {
     ASSIGN_OR_RETURN(const Tail tail, ListTail(store, name, from));
-    Related one{.name = name, .is_inferred = name != recorded};
+    if (!tail.uploads.empty()) latest = name;
+    Related one{.name = name, .is_inferred = name != recorded, .time = tail.time};
     const bool is_successor = has_recorded && one.is_inferred;
     if (is_successor && tail.last <= query.applied) return absl::OkStatus();
     if (one.is_inferred) {
@@ -206,15 +217,14 @@ StatusOr<server::BackupListing> ListOwnTimelines(backup::ObjectStore& store,
     return failure.ok() ? absl::NotFoundError("the target has no timeline of this cluster")
                         : failure;
   }
-  const bool has_later = timelines.back() > related.back().name;
+  const bool has_later = latest > related.back().name;
   Summarize(std::move(related), &listing);
   if (!failure.ok()) {
     StrAppend(&listing.description, ". NOT COMPARED: ", absl::StrJoin(listing.unread, ", "), " (",
               failure.message(), ")");
   }
-  if (has_later && !listing.unread.contains(timelines.back())) {
-    StrAppend(&listing.description, ". Later timelines, up to ", timelines.back(),
-              ", are NOT COMPARED");
+  if (has_later) {
+    StrAppend(&listing.description, ". Later timelines, up to ", latest, ", are NOT COMPARED");
   }
   return listing;
 }

@@ -67,8 +67,8 @@ std::vector<Objection> ObjectionsOf(const RecoveryEvidence& evidence) {
   if (objections.size() > others + 1) {
     objections[others].remedy.insert(
         0,
-        "A restore keeps only one of these timelines. The steps below use the one with the highest "
-        "revision, so compare their times with `kvorumutl backup list` first.\n");
+        "A restore keeps only one of these timelines. The steps below use the one that was written "
+        "last, so compare them with `kvorumutl backup list` first.\n");
   }
   return objections;
 }

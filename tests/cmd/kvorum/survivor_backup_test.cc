@@ -3,12 +3,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "features/backup/format/layout.h"
 #include "features/backup/format/names.h"
 #include "tests/testing/memory_object_store.h"
 
@@ -146,6 +148,27 @@ TEST_F(SurvivorBackupTest, ARecoveredCopyDoesNotHideTheRecordedTimeline) {
   skipped_ = first.unread;
   AddSegment(31, 32);
   EXPECT_EQ(List().value().uploads.size(), first.uploads.size() + 1);
+}
+
+TEST_F(SurvivorBackupTest, AdvisesTheTimelineThatWasWrittenLast) {
+  const auto add = [this](uint64_t index, int64_t revision, int hour, const char* timeline) {
+    Add(backup::BaseName{.index = Index(index),
+                         .revision = Revision(revision),
+                         .time = backup::Timestamp(std::chrono::hours(hour)),
+                         .upload = {.member = MemberId(2)}}
+            .Path(timeline));
+  };
+  add(1000, 1'000'000, 1, kSecond);
+  add(30, 30, 2, kFirst);
+  EXPECT_EQ(List().value().timeline, kFirst);
+  add(1001, 1'000'001, 3, kSecond);
+  EXPECT_EQ(List().value().timeline, kSecond);
+}
+
+TEST_F(SurvivorBackupTest, AFolderMarkerIsNoTimeline) {
+  AddBase(4, 4);
+  Add(std::string(backup::kLayoutDirectory) + "/" + kSecond + "/.keep");
+  EXPECT_THAT(List().value().description, testing::Not(testing::HasSubstr("NOT COMPARED")));
 }
 
 TEST_F(SurvivorBackupTest, AnEmptyClusterDoesNotHideATimelineThatWasNotRecorded) {
