@@ -57,6 +57,13 @@ class WalSalvage {
     RETURN_IF_ERROR(failure_);
     if (result_.committed > last_read_) result_.auth_unknown = result_.committed;
     if (result_.auth_unknown < auth_confirmed_) result_.auth_unknown = Index(0);
+    if (lacks_successor_) {
+      result_.damage.push_back(absl::DataLossError(
+          StrCat("the last segment in ", dir_,
+                 " is full, so the next one is missing. If the server was killed just before it "
+                 "created that one, start and stop it on a copy of the directory, and salvage the "
+                 "copy")));
+    }
     result_.end_lost |= result_.last < replica_.index() || lacks_successor_;
     if (result_.end_lost) result_.auth_unknown = Index(UINT64_MAX);
     return std::move(result_);

@@ -289,6 +289,7 @@ TEST_F(SalvageTest, RefusesIfTheLastSegmentIsMissing) {
   ASSERT_THAT(Segments(), SizeIs(2));
   ASSERT_OK(PosixEnv().RemoveFile(Segments().back()));
   ExpectRefusalForAuth();
+  EXPECT_THAT(err(), HasSubstr("start and stop it on a copy"));
 }
 
 TEST_F(SalvageTest, AnUnreadableLastBlockIsNotATornWrite) {
