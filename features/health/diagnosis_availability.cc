@@ -209,7 +209,8 @@ std::string InitialClusterOf(const ClusterView& view, const Member& joiner) {
   std::vector<std::string> entries;
   for (const Member& member : view.members) {
     const std::string name = member.id == joiner.id ? "NAME" : NameOf(member);
-    for (const std::string& url : member.peer_urls) entries.push_back(QuotedText(name + "=" + url));
+    for (const std::string& url : member.peer_urls)
+      entries.push_back(QuotedText(StrCat(name, "=", url)));
   }
   return absl::StrJoin(entries, ",");
 }

@@ -178,7 +178,7 @@ TEST_F(TotalLossTest, RefusesATimelineThatBeginsButOnlyWarnsOfAnotherThatGrows) 
 
 TEST_F(TotalLossTest, TheOverrideCoversAGrowingBackupButNoMemberWithData) {
   const auto recover = [this] {
-    const auto tool = Recover(1);
+    auto tool = Recover(1);
     tool->given.flags["discard-newer-data"] = "true";
     tool->agreements = 2;
     return tool;
