@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/files/durable_dirs.h"
+#include "base/go/shell_word.h"
 #include "base/sha256.h"
 #include "base/strings.h"
 #include "cmd/cli/progress.h"
@@ -162,7 +163,7 @@ cli::Ending RunSave(const cli::Invocation& invocation, const cli::CommandContext
   if (salvage && ending.code == 0) {
     *context.out << "Keep the damaged directory. Restore the snapshot with a revision bump, and "
                     "with the member's --name and --initial-* flags (see docs/restore.md):\n"
-                 << "  kvorumutl snapshot restore " << invocation.args[0]
+                 << "  kvorumutl snapshot restore " << ShellWord(invocation.args[0])
                  << " --data-dir NEW_DIR --bump-revision 1000000000 --mark-compacted\n";
   }
   return ending;

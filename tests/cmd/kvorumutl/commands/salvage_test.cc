@@ -251,6 +251,13 @@ TEST_F(SalvageTest, ALaterRequestShowsThatAuthIsUnchanged) {
   EXPECT_THAT(Saved().at("authUsers"), IsEmpty());
 }
 
+TEST_F(SalvageTest, QuotesTheFileInThePrintedRestore) {
+  LogEight();
+  const std::string file = dir_ / "last copy.db";
+  ASSERT_EQ(RunOurs({"snapshot", "save", "--salvage", file, "--data-dir", data_}), 0) << err();
+  EXPECT_THAT(out(), HasSubstr("snapshot restore '" + file + "' --data-dir"));
+}
+
 TEST_F(SalvageTest, DiscardAuthRequiresSalvage) {
   EXPECT_EQ(RunOurs({"snapshot", "save", "--discard-auth", saved_, "--data-dir", data_}), 1);
   EXPECT_THAT(err(), HasSubstr("--discard-auth requires --salvage"));
