@@ -41,7 +41,7 @@ var deployedGoals = []Goal{
 	{Workload: "deployed-create", Metric: P99, Bound: 0.6},
 	{Workload: "deployed-update", Metric: CPUPerOp, Bound: 0.6},
 	{Workload: "deployed-update", Metric: P99, Bound: 0.5},
-	{Workload: "deployed-update", Metric: Anonymous, Bound: 0.8},
+	{Workload: "deployed-update", Metric: Anonymous, Bound: 0.65},
 	{Workload: "deployed-catch-up", Metric: Took, Bound: 0.5},
 	{Workload: "deployed-catch-up", Metric: Sent, Bound: 0.35},
 	{Workload: "deployed-plaintext", Metric: CPUPerOp, Bound: 0.55},

@@ -94,6 +94,23 @@ var oneMemberGoals = []Goal{
 	{Workload: "big-restart-killed", Metric: BesideIndex, Own: true, Bound: 2048},
 }
 
+var listGoals = []Goal{
+	{Workload: "lists-pods-10000", Metric: CPUPerOp, Bound: 0.8},
+	{Workload: "lists-pods-500", Metric: CPUPerOp, Bound: 0.7},
+	{Workload: "lists-pods-catch-up", Metric: CPUPerOp, Bound: 0.7},
+	{Workload: "lists-events-10000", Metric: CPUPerOp, Bound: 0.7},
+	{Workload: "lists-events-stream", Metric: CPUPerOp, Bound: 0.9},
+	{Workload: "lists-events-namespace-10000", Metric: CPUPerOp, Bound: 1.2},
+	{Workload: "lists-events-namespace-500", Metric: CPUPerOp, Bound: 0.7},
+
+	{Workload: "lists-cached-pods-10000", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "lists-cached-pods-500", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "lists-cached-events-10000", Metric: CPUPerOp, Bound: 0.3},
+	{Workload: "lists-cached-events-stream", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "lists-cached-events-namespace-10000", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "lists-cached-events-namespace-500", Metric: CPUPerOp, Bound: 0.3},
+}
+
 // coresGoals limit the busiest thread's share, and the CPU time that more threads add to a read.
 func coresGoals() []Goal {
 	var all []Goal
@@ -115,7 +132,7 @@ func withRegressionGoals(all []Goal) []Goal {
 	all = append(slices.DeleteFunc(slices.Clone(all), func(g Goal) bool { return !g.Own && !g.OfFloor }),
 		Goal{Workload: "put-1000", Metric: CPUPerOp, Bound: tolerance},
 		Goal{Workload: "get-1000", Metric: CPUPerOp, Bound: tolerance})
-	for _, goal := range deployedGoals {
+	for _, goal := range slices.Concat(deployedGoals, listGoals) {
 		goal.Bound = tolerance
 		all = append(all, goal)
 	}

@@ -137,12 +137,14 @@ func TestLongSessionsRunOnlyByTheirName(t *testing.T) {
 
 func TestPhasesAreSelectedByName(t *testing.T) {
 	for args, want := range map[string]string{
-		"--run deployed":                   "deployed-create, deployed-update, deployed-unbatched, deployed-catch-up",
-		"--run deployed --phases catch-up": "deployed-create, deployed-catch-up",
-		"--run deployed --phases create":   "deployed-create",
-		"--run deployed --phases restart":  "invalid --phases",
-		"--run put-1 --phases update":      "invalid --phases",
-		"--run deployed --servers other":   "invalid --servers",
+		"--run deployed":                     "deployed-create, deployed-update, deployed-unbatched, deployed-catch-up",
+		"--run deployed --phases catch-up":   "deployed-create, deployed-catch-up",
+		"--run deployed --phases create":     "deployed-create",
+		"--run deployed --phases restart":    "invalid --phases",
+		"--run lists --phases events-stream": "lists-events-load, lists-events-stream",
+		"--run lists-cached-pods-500":        "lists-cached-pods-load, lists-cached-pods-500",
+		"--run put-1 --phases update":        "invalid --phases",
+		"--run deployed --servers other":     "invalid --servers",
 	} {
 		var got string
 		if plan, _, err := parseFlags(strings.Fields(args)); err != nil {

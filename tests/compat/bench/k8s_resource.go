@@ -52,6 +52,7 @@ const (
 	randomPods    resourceKind = "random-pods"
 	encodedLeases resourceKind = "leases"
 	encodedPods   resourceKind = "pods"
+	encodedEvents resourceKind = "events"
 )
 
 // objects returns the key prefix and the source of a number of objects, or nil for an unknown kind.
@@ -64,10 +65,13 @@ func (k resourceKind) objects(count int) (string, objectSource) {
 		source := randomObjects{"/registry/pods/default/", podBytes}
 		return source.prefix, source
 	case encodedLeases:
-		source := k8sobjects.Leases(count)
+		source := k8sobjects.Leases()
 		return source.Prefix, source
 	case encodedPods:
 		source := k8sobjects.Pods(count)
+		return source.Prefix, source
+	case encodedEvents:
+		source := k8sobjects.Events(count)
 		return source.Prefix, source
 	}
 	return "", nil
@@ -154,25 +158,17 @@ func (r *resource) loadRevisions(ctx context.Context, server *Server) error {
 // exactly the resource's keys, in order.
 func (r *resource) list(ctx context.Context, client *clientv3.Client, visit func(int, *mvccpb.KeyValue),
 	options ...clientv3.OpOption) (revision int64, err error) {
-	options = append(options, clientv3.WithRange(clientv3.GetPrefixRangeEnd(r.prefix)),
-		clientv3.WithLimit(watchCachePageKeys))
 	listed := 0
-	for next, more := r.prefix, true; more; {
-		page, err := client.Get(ctx, next, append(options, clientv3.WithRev(revision))...)
-		if err != nil {
-			return 0, err
+	revision, err = visitPages(ctx, client, r.prefix, func(kv *mvccpb.KeyValue) error {
+		if listed == len(r.objects) || string(kv.Key) != r.Key(listed) {
+			return fmt.Errorf("unexpected key %s at position %d of the list", kv.Key, listed)
 		}
-		revision = cmp.Or(revision, page.Header.Revision)
-		for _, kv := range page.Kvs {
-			if listed == len(r.objects) || string(kv.Key) != r.Key(listed) {
-				return 0, fmt.Errorf("unexpected key %s at position %d of the list", kv.Key, listed)
-			}
-			visit(listed, kv)
-			listed++
-		}
-		if more = page.More && len(page.Kvs) > 0; more {
-			next = r.Key(listed-1) + "\x00"
-		}
+		visit(listed, kv)
+		listed++
+		return nil
+	}, append(options, clientv3.WithLimit(watchCachePageKeys))...)
+	if err != nil {
+		return 0, err
 	}
 	if listed != len(r.objects) {
 		return 0, fmt.Errorf("the list of %s has %d keys, expected %d", r.prefix, listed, len(r.objects))

@@ -82,9 +82,9 @@ func parseFlags(args []string) (Plan, string, error) {
 		"would take the total time beyond "+quickBudget.String())
 	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
 	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
-		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"slow-disk\", \"flood\", \"k8s\" and \"growth\" (a plot, and the sweep \"growth-shape\")\n"+
-		"run only if it contains that word")
-	phases := flags.String("phases", "", "comma-separated phases of \"deployed\", \"large\" or \"growth-shape\" to run, such as \"update\" (default all);\n"+
+		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"lists\", \"lists-cached\", \"slow-disk\", \"flood\",\n"+
+		"\"k8s\" and \"growth\" (a plot, and the sweep \"growth-shape\") run only if it contains that word")
+	phases := flags.String("phases", "", "comma-separated phases of \"deployed\", \"large\", \"lists\" or \"growth-shape\" to run, such as \"update\" (default all);\n"+
 		"the first phase, which stores the objects, always runs")
 	servers := flags.String("servers", "", "comma-separated servers to measure: \"kvorum\", \"etcd\" or both\n"+
 		"(default both, but only kvorum for \"large\")")
@@ -92,9 +92,11 @@ func parseFlags(args []string) (Plan, string, error) {
 		fullSizes.DeployedPods, quickSizes.DeployedPods))
 	rate := flags.Int("rate", fullSizes.DeployedRate, "updates per second in \"deployed\" and \"slow-disk\"")
 	window := flags.Duration("window", 0, fmt.Sprintf("duration of the updates in \"deployed\", \"large\", \"slow-disk\" and \"flood\"\n"+
-		"(default %v, %v, %v and %v, or %v, %v, %v and %v with --quick)",
+		"(default %v, %v, %v and %v, or %v, %v, %v and %v with --quick),\n"+
+		"and the minimum duration of each measurement in \"lists\" (default %v, or %v with --quick)",
 		fullSizes.DeployedWindow, fullSizes.LargeWindow, fullSizes.SlowDiskWindow, fullSizes.FloodWindow,
-		quickSizes.DeployedWindow, quickSizes.LargeWindow, quickSizes.SlowDiskWindow, quickSizes.FloodWindow))
+		quickSizes.DeployedWindow, quickSizes.LargeWindow, quickSizes.SlowDiskWindow, quickSizes.FloodWindow,
+		fullSizes.ListWindow, quickSizes.ListWindow))
 	largeGB := flags.Float64("large-gb", float64(fullSizes.LargeBytes)/1e9, "logical size of the \"large\" cluster, in GB")
 	nodes := flags.Int("nodes", fullSizes.LargeNodes, "number of Kubernetes nodes whose traffic the \"large\" cluster receives")
 	memberMiB := flags.Int64("member-mib", fullSizes.MemberBytes>>20, "memory limit of each member in \"large\", in MiB;\n"+
@@ -158,6 +160,7 @@ func parseFlags(args []string) (Plan, string, error) {
 	plan.Sizes.DeployedWindow = cmp.Or(*window, plan.Sizes.DeployedWindow)
 	plan.Sizes.LargeWindow = cmp.Or(*window, plan.Sizes.LargeWindow)
 	plan.Sizes.SlowDiskWindow = cmp.Or(*window, plan.Sizes.SlowDiskWindow)
+	plan.Sizes.ListWindow = cmp.Or(*window, plan.Sizes.ListWindow)
 	plan.Sizes.FloodWindow = cmp.Or(*window, plan.Sizes.FloodWindow)
 	if !(*largeGB >= 0.001 && *largeGB <= 1000) || *nodes < 1 || *nodes > 1_000_000 || *memberMiB < 0 {
 		return Plan{}, "", fmt.Errorf("expected --large-gb from 0.001 to 1000, --nodes from 1 to 1000000 and "+

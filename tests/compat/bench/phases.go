@@ -1,12 +1,13 @@
 package main
 
-// The workloads of the "deployed" and "large" sessions are phases. They can be selected with --phases,
-// and they announce their measured part with the members' PIDs, so that a profiler can attach.
+// The workloads of the "deployed", "large" and "lists" sessions are phases. They can be selected with
+// --phases, and they announce their measured part with the members' PIDs, so that a profiler can attach.
 // The phases of the sweep can be selected in the same way.
 
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -23,6 +24,19 @@ func (s Session) withPhases(names []string) Session {
 	return slices.DeleteFunc(slices.Clone(s), func(w Workload) bool {
 		return w.Name != s[0].Name && !slices.Contains(names, w.phase)
 	})
+}
+
+// withMatchingPhases returns the session without the independent phases whose workloads do not match.
+// The first phase always remains.
+func (s Session) withMatchingPhases(only *regexp.Regexp) Session {
+	return slices.DeleteFunc(slices.Clone(s), func(w Workload) bool {
+		return w.independentPhases && w.Name != s[0].Name && !only.MatchString(w.Name)
+	})
+}
+
+// loadsInVain reports whether the session would only store objects for phases that --phases omits.
+func (s Session) loadsInVain(names []string) bool {
+	return s[0].independentPhases && len(s) == 1 && len(names) > 0 && !slices.Contains(names, s[0].phase)
 }
 
 // checkPhases returns an error if --phases names a phase that no selected session has.

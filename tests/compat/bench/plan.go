@@ -100,9 +100,9 @@ func (p Plan) selected() []Session {
 		return !named || !slices.ContainsFunc(s, func(w Workload) bool { return only.MatchString(w.Name) })
 	})
 	for i, session := range sessions {
-		sessions[i] = session.withPhases(p.Phases)
+		sessions[i] = session.withPhases(p.Phases).withMatchingPhases(only)
 	}
-	return sessions
+	return slices.DeleteFunc(sessions, func(s Session) bool { return s.loadsInVain(p.Phases) })
 }
 
 // runSession runs each workload of the session on a new cluster. If the first one fails, the others fail

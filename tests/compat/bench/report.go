@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -53,7 +54,7 @@ func newReport(p Plan) *Report {
 		Kernel: strings.TrimSpace(string(kernel))}
 	selected := p.selected()
 	if len(selected) > 0 && !slices.ContainsFunc(selected, func(s Session) bool { return s[0].phase == "" }) {
-		report.Members, report.TLS = deployedMembers, p.usesTLS(selected[0])
+		report.Members, report.TLS = cmp.Or(selected[0][0].members, deployedMembers), p.usesTLS(selected[0])
 	}
 	if len(selected) > 0 && slices.Contains([]string{slowDiskKeyword, floodKeyword}, selected[0].keyword()) { // These sessions come last.
 		report.Members, report.TLS = selected[0][0].members, p.usesTLS(selected[0])

@@ -42,6 +42,7 @@ const (
 
 	Logical        Metric = "logical_mib" // keys and values of all revisions
 	Disk           Metric = "disk_mib"    // the largest data directory after the workload
+	Database       Metric = "db_mib"      // the data directory without the WAL
 	DiskShare      Metric = "disk_pct"    // of the logical size
 	Backup         Metric = "backup_mib"
 	ThroughputLoss Metric = "throughput_loss_pct" // of the throughput before the workload
@@ -71,7 +72,7 @@ var metrics = []Metric{
 	Resident, PeakMemory, PeakGrowth, BesideIndex, Took, Pause,
 	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, Fastest, OthersP50, Failed,
 	ReadP50, ReadP99, ReadsFailed, WatchP50, WatchP99, WatchSlowest, LivezP99, LivezTLSP99, KeepaliveP99,
-	Anonymous, Sent, Logical, Disk, DiskShare, Backup, ThroughputLoss, ExtraCPU, LeaderChanges,
+	Anonymous, Sent, Logical, Disk, Database, DiskShare, Backup, ThroughputLoss, ExtraCPU, LeaderChanges,
 	PeakDisk, CPUTime, OOMKills,
 }
 

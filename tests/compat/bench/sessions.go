@@ -16,13 +16,14 @@ type Workload struct {
 	phase string // the name for --phases, in a session that has phases
 
 	// These fields apply to the whole session, and are read from its first workload.
-	keyword         string           // The session runs only if the --run pattern contains this word.
-	members         int              // If it is not 0, it replaces --members.
-	tls             bool             // The session uses mTLS even without --tls.
-	configure       func(*Server)    // It is called for each member before the member starts.
-	kvorumByDefault bool             // The session runs on etcd only if --servers names it.
-	prepare         func(*Bed) error // It is called before the members start.
-	resumable       bool             // The session can resume in the directory of --keep.
+	keyword           string           // The session runs only if the --run pattern contains this word.
+	members           int              // If it is not 0, it replaces --members.
+	tls               bool             // The session uses mTLS even without --tls.
+	configure         func(*Server)    // It is called for each member before the member starts.
+	kvorumByDefault   bool             // The session runs on etcd only if --servers names it.
+	prepare           func(*Bed) error // It is called before the members start.
+	independentPhases bool             // Each phase needs only the first, so --run also selects single phases.
+	resumable         bool             // The session can resume in the directory of --keep.
 }
 
 // Session is a sequence of workloads on one server that starts empty. The later ones count on what the
@@ -41,6 +42,7 @@ type Bed struct {
 	announce func(event string) // It prints an event of the current phase.
 	objects  *k8sObjects        // The first phase sets it for the later phases.
 	dir      string             // It holds the directories of the members.
+	listed   *dataSet
 	large    *largeState
 	sweep    *sweep
 }

@@ -39,6 +39,10 @@ type Sizes struct {
 	DeployedRate   int           // updates per second, of which a quarter are of pods
 	DeployedWindow time.Duration // how long "deployed-update" sends writes
 
+	ListedPods   int // in the "lists" workloads
+	ListedEvents int
+	ListWindow   time.Duration // the minimum duration of each of their measurements
+
 	SlowDiskWindow time.Duration // how long a "slow-disk" workload sends requests, at DeployedRate
 	DiskHang       time.Duration // the same for "slow-disk-hang"
 	FloodWindow    time.Duration // how long a "flood" workload starts puts
@@ -67,6 +71,7 @@ var fullSizes = Sizes{
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
 	Kills: 10, K8sWindow: 2 * time.Minute,
 	DeployedPods: 30_000, DeployedRate: 600, DeployedWindow: time.Minute,
+	ListedPods: 20_000, ListedEvents: 300_000, ListWindow: 3 * time.Second,
 	SlowDiskWindow: 10 * time.Second, DiskHang: 30 * time.Second, FloodWindow: 15 * time.Second,
 	LargeBytes: 30e9, LargeNodes: 5000, LargeWindow: 2 * time.Minute, MemberBytes: 4 << 30,
 	SweepMemoryBytes: 1 << 30, SweepVolumeBytes: 1 << 30,
@@ -82,6 +87,7 @@ var quickSizes = Sizes{
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
 	Kills: 5, K8sWindow: 30 * time.Second,
 	DeployedPods: writesForSnapshot, DeployedRate: 600, DeployedWindow: 5 * time.Second,
+	ListedPods: 10_000, ListedEvents: 120_000, ListWindow: time.Second,
 	SlowDiskWindow: 4 * time.Second, DiskHang: 30 * time.Second, FloodWindow: 5 * time.Second,
 	LargeBytes: 30e9, LargeNodes: 5000, LargeWindow: 30 * time.Second, MemberBytes: 4 << 30,
 	SweepMemoryBytes: 1 << 30, SweepVolumeBytes: 1 << 30,

@@ -25,6 +25,7 @@ var tinySizes = Sizes{
 	FewKeys: 1000, ManyKeys: 2000, Rest: time.Millisecond,
 	Kills: 1, Fraction: 100, K8sWindow: 400 * time.Millisecond,
 	DeployedPods: 120, DeployedRate: 40, DeployedWindow: 400 * time.Millisecond,
+	ListedPods: 600, ListedEvents: 1200, ListWindow: time.Millisecond,
 	LargeBytes: 5e6, LargeNodes: 300, LargeWindow: 400 * time.Millisecond,
 }
 
@@ -96,6 +97,8 @@ var expected = map[string][]Metric{
 }
 
 var expectedOfPages = []Metric{OpsPerSecond, P50, Slowest, CPUPerOp, PeakMemory, BesideIndex, Took}
+
+var expectedOfLists = []Metric{CPUPerOp, Took, Anonymous, Database}
 
 var expectedDuringTraffic = []Metric{P99, WatchP99, Took, LeaderChanges}
 
@@ -172,6 +175,14 @@ func TestDeployedRunsOnBothServers(t *testing.T) {
 	}
 }
 
+func TestListsRunOnBothServers(t *testing.T) {
+	plan := smokePlan(t, 1)
+	plan.Only = regexp.MustCompile("lists|lists-cached")
+	if report := runEveryWorkload(t, plan); len(report.Goals) != len(listGoals) || report.Members != 1 || !report.TLS {
+		t.Errorf("got %d members, TLS %v and the goals %v", report.Members, report.TLS, report.Goals)
+	}
+}
+
 func TestLargeResumesOnAKeptDirectory(t *testing.T) {
 	peers.FullOnly(t)
 	plan := smokePlan(t, 1)
@@ -239,6 +250,8 @@ func runEveryWorkload(t *testing.T, plan Plan) *Report {
 		line, metrics := report.line(workload.Name), expectedOfCalls
 		if special, ok := expected[line.Name]; ok {
 			metrics = special
+		} else if strings.HasPrefix(line.Name, listsKeyword) {
+			metrics = expectedOfLists
 		}
 		if !workload.own && (!workload.kvorumByDefault || slices.Contains(plan.Servers, "etcd")) {
 			checkRuns(t, line.Name+" on etcd", line.Etcd, metrics)
@@ -263,7 +276,7 @@ func checkRuns(t *testing.T, what string, runs Runs, metrics []Metric) {
 	}
 	for _, metric := range []Metric{
 		P50, Slowest, PeakMemory, PeakAnonymous, Took, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99, Anonymous, Sent,
-		Logical, Disk, DiskShare, Backup,
+		Logical, Disk, Database, DiskShare, Backup,
 	} {
 		if value, ok := runs.Median[metric]; ok && value <= 0 {
 			t.Errorf("%s: %s is %v", what, metric, value)

@@ -7,8 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Leases returns the Lease objects of a number of nodes, of about 480 bytes each.
-func Leases(count int) *Set {
+// Leases returns the Lease objects of any number of nodes, of about 480 bytes each.
+func Leases() *Set {
 	const prefix = "/registry/leases/kube-node-lease/"
 	const apiVersion = "coordination.k8s.io/v1"
 	t := newTemplate(0)
@@ -30,6 +30,6 @@ func Leases(count int) *Set {
 		"metadata": map[string]any{"ownerReferences": lease.OwnerReferences}, "spec": lease.Spec,
 	})}
 	t.encode(apiVersion, "Lease", lease)
-	return &Set{Prefix: prefix, count: count, templates: []*template{t},
+	return &Set{Prefix: prefix, templateOf: func(int) *template { return t },
 		key: func(object int) string { return prefix + string(nodeName(object)) }}
 }

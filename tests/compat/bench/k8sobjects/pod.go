@@ -6,7 +6,6 @@ package k8sobjects
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -22,9 +21,6 @@ const (
 	podNodes       = 5000
 	// variableBytes is the average size of an environment variable, including its managed fields.
 	variableBytes = 135
-
-	suffixLength = 5
-	suffixes     = 27 * 27 * 27 * 27 * 27 // of that length, in nameAlphabet
 )
 
 // Pods returns running pods of up to 300 Deployments, which differ in their containers, volumes and
@@ -36,31 +32,16 @@ func Pods(count int) *Set {
 	for i := range deployments {
 		deployments[i] = newDeployment(i)
 	}
-	keyPrefix := func(d deployment) string { return prefix + d.namespace + "/" + d.replicaSet() + "-" }
-	slices.SortFunc(deployments, func(a, b deployment) int { return strings.Compare(keyPrefix(a), keyPrefix(b)) })
-
-	// firstOf returns the first object of a Deployment.
-	firstOf := func(i int) int { return (i*count + len(deployments) - 1) / len(deployments) }
-	// suffix returns a random suffix from the object's own interval, so that the names ascend.
-	suffix := func(object int) []byte {
-		replica, interval := object-firstOf(object*len(deployments)/count), suffixes/firstOf(1)
-		number := replica*interval + int(rand.NewPCG(uint64(object), 1<<62).Uint64()%uint64(interval))
-		name := make([]byte, suffixLength)
-		for i := suffixLength - 1; i >= 0; i-- {
-			name[i], number = nameAlphabet[number%len(nameAlphabet)], number/len(nameAlphabet)
-		}
-		return name
-	}
-	set := &Set{Prefix: prefix, count: count, key: func(object int) string {
-		return keyPrefix(deployments[object*len(deployments)/count]) + string(suffix(object))
-	}}
-	for i, d := range deployments {
-		t := newTemplate(firstOf(i))
-		name := t.text(func(from *draw) []byte { return append([]byte(d.replicaSet()+"-"), suffix(from.object)...) })
+	pods := newReplicas(count, deployments)
+	var templates []*template
+	for i, d := range pods.deployments {
+		t := newTemplate(pods.firstOf(i))
+		name := t.text(func(from *draw) []byte { return pods.name(from.object) })
 		t.encode("v1", "Pod", newPod(t, d, name))
-		set.templates = append(set.templates, t)
+		templates = append(templates, t)
 	}
-	return set
+	return &Set{Prefix: prefix, key: func(pod int) string { return prefix + pods.path(pod) },
+		templateOf: func(pod int) *template { return templates[pods.deploymentOf(pod)] }}
 }
 
 func newPod(t *template, d deployment, name string) *corev1.Pod {

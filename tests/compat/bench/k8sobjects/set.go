@@ -1,5 +1,5 @@
-// Package k8sobjects generates the keys and values that a Kubernetes API server stores for pods and
-// Leases. A template is encoded once by Kubernetes' own types. A value is a copy of its template, in
+// Package k8sobjects generates the keys and values that a Kubernetes API server stores for pods, events
+// and Leases. A template is encoded once by Kubernetes' own types. A value is a copy of its template, in
 // which the fields that differ between objects are overwritten, so it costs a few microseconds.
 // Keys and values depend only on the arguments, and are therefore equal in every run.
 package k8sobjects
@@ -27,14 +27,13 @@ const (
 	monthSeconds  = 30 * 24 * 3600
 )
 
-// Set is a number of objects of one resource. It is safe for concurrent use.
+// Set holds objects of one resource. It is safe for concurrent use.
 type Set struct {
 	// Prefix is the common prefix of all keys.
 	Prefix string
 
-	count     int
-	templates []*template // Each has an equal share of the objects, in the order of their keys.
-	key       func(object int) string
+	key        func(object int) string
+	templateOf func(object int) *template
 }
 
 // Key returns the key of an object. Keys ascend with the object's number.
@@ -52,8 +51,6 @@ func (s *Set) Value(object int, version int64) []byte {
 	}
 	return value
 }
-
-func (s *Set) templateOf(object int) *template { return s.templates[object*len(s.templates)/s.count] }
 
 // draw is the source from which the fields of one version of one object are generated.
 type draw struct {

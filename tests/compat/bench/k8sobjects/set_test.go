@@ -63,7 +63,7 @@ func TestPodsDecodeAndDifferAsRealPodsDo(t *testing.T) {
 }
 
 func TestLeasesDecodeAndAreRenewed(t *testing.T) {
-	leases := Leases(100)
+	leases := Leases()
 	for i := range 100 {
 		var lease, renewed coordinationv1.Lease
 		value := leases.Value(i, 0)
@@ -72,6 +72,27 @@ func TestLeasesDecodeAndAreRenewed(t *testing.T) {
 		if leases.Key(i) != leases.Prefix+*lease.Spec.HolderIdentity || renewed.UID != lease.UID ||
 			renewed.Spec.RenewTime.Equal(lease.Spec.RenewTime) || len(value) < 460 || len(value) > 500 {
 			t.Fatalf("%s has %d bytes: %v, then %v", leases.Key(i), len(value), &lease, &renewed)
+		}
+	}
+}
+
+func TestEventsDecodeAndAscend(t *testing.T) {
+	for _, count := range []int{203, 6000} {
+		events := Events(count)
+		namespaces, uids, total := map[string]bool{}, map[string]bool{}, 0
+		for i := range count {
+			var event corev1.Event
+			key, value := events.Key(i), events.Value(i, 0)
+			decode(t, value, "Event", &event)
+			if key != events.Prefix+event.Namespace+"/"+event.Name || i > 0 && key <= events.Key(i-1) ||
+				!strings.HasPrefix(event.Name, event.InvolvedObject.Name+".") {
+				t.Fatalf("event %d has the key %s: %v", i, key, &event)
+			}
+			namespaces[event.Namespace], uids[string(event.UID)] = true, true
+			total += len(value)
+		}
+		if average := total / count; len(namespaces) != EventNamespaces || len(uids) != count || average < 450 || average > 550 {
+			t.Errorf("%d events have %d namespaces, %d UIDs and %d bytes on average", count, len(namespaces), len(uids), average)
 		}
 	}
 }
