@@ -111,6 +111,13 @@ var listGoals = []Goal{
 	{Workload: "lists-cached-events-namespace-500", Metric: CPUPerOp, Bound: 0.3},
 }
 
+var apiServerGoals = []Goal{
+	{Workload: "apiserver-start-running", Metric: Took, Bound: 1},
+	{Workload: "apiserver-start-running", Metric: CPUTime, Bound: 1},
+	{Workload: "apiserver-start-restarted", Metric: Took, Bound: 1},
+	{Workload: "apiserver-start-restarted", Metric: CPUTime, Bound: 1},
+}
+
 // coresGoals limit the busiest thread's share, and the CPU time that more threads add to a read.
 func coresGoals() []Goal {
 	var all []Goal
@@ -132,7 +139,7 @@ func withRegressionGoals(all []Goal) []Goal {
 	all = append(slices.DeleteFunc(slices.Clone(all), func(g Goal) bool { return !g.Own && !g.OfFloor }),
 		Goal{Workload: "put-1000", Metric: CPUPerOp, Bound: tolerance},
 		Goal{Workload: "get-1000", Metric: CPUPerOp, Bound: tolerance})
-	for _, goal := range slices.Concat(deployedGoals, listGoals) {
+	for _, goal := range slices.Concat(deployedGoals, listGoals, apiServerGoals) {
 		goal.Bound = tolerance
 		all = append(all, goal)
 	}

@@ -82,10 +82,10 @@ func parseFlags(args []string) (Plan, string, error) {
 		"would take the total time beyond "+quickBudget.String())
 	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
 	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
-		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"lists\", \"lists-cached\", \"slow-disk\", \"flood\",\n"+
-		"\"k8s\" and \"growth\" (a plot, and the sweep \"growth-shape\") run only if it contains that word")
-	phases := flags.String("phases", "", "comma-separated phases of \"deployed\", \"large\", \"lists\" or \"growth-shape\" to run, such as \"update\" (default all);\n"+
-		"the first phase, which stores the objects, always runs")
+		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"lists\", \"lists-cached\", \"apiserver-start\",\n"+
+		"\"slow-disk\", \"flood\", \"k8s\" and \"growth\" (a plot, and the sweep \"growth-shape\") run only if it contains that word")
+	phases := flags.String("phases", "", "comma-separated phases of \"deployed\", \"large\", \"lists\", \"apiserver-start\" or \"growth-shape\" to run,\n"+
+		"such as \"update\" (default all); the first phase, which stores the objects, always runs")
 	servers := flags.String("servers", "", "comma-separated servers to measure: \"kvorum\", \"etcd\" or both\n"+
 		"(default both, but only kvorum for \"large\")")
 	pods := flags.Int("pods", 0, fmt.Sprintf("number of pods in \"deployed\" (default %d, or %d with --quick)",

@@ -1,7 +1,8 @@
 package main
 
-// The workloads of the "deployed", "large" and "lists" sessions are phases. They can be selected with
-// --phases, and they announce their measured part with the members' PIDs, so that a profiler can attach.
+// The workloads of the "deployed", "large", "lists" and "apiserver-start" sessions are phases. They can be
+// selected with --phases, and they announce their measured part with the members' PIDs, so that a
+// profiler can attach.
 // The phases of the sweep can be selected in the same way.
 
 import (

@@ -36,6 +36,8 @@ const (
 	Anonymous Metric = "anon_mib" // anonymous memory after the workload, averaged over the members; in the sweep, the highest
 	Sent      Metric = "sent_mib" // from its peers to a member that catches up
 
+	Ready Metric = "ready_ms" // from the start of an API server until /readyz succeeds
+
 	WakeupsPerOp  Metric = "wakeups_per_op" // voluntary context switches of all members
 	SyscallsPerOp Metric = "syscalls_per_op"
 	StreamSpread  Metric = "stream_spread"
@@ -69,7 +71,7 @@ func (m Metric) toFloor() Metric { return m + "_to_floor" }
 // The order of the report's columns.
 var metrics = []Metric{
 	OpsPerSecond, P50, P99, P999, Slowest, CPUPerOp, WakeupsPerOp, SyscallsPerOp, StreamSpread,
-	Resident, PeakMemory, PeakGrowth, BesideIndex, Took, Pause,
+	Resident, PeakMemory, PeakGrowth, BesideIndex, Ready, Took, Pause,
 	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, Fastest, OthersP50, Failed,
 	ReadP50, ReadP99, ReadsFailed, WatchP50, WatchP99, WatchSlowest, LivezP99, LivezTLSP99, KeepaliveP99,
 	Anonymous, Sent, Logical, Disk, Database, DiskShare, Backup, ThroughputLoss, ExtraCPU, LeaderChanges,

@@ -39,12 +39,13 @@ type Bed struct {
 	BareStore string  // path of tests/bench/bare_store.cc, built
 	Sizes     Sizes
 
-	announce func(event string) // It prints an event of the current phase.
-	objects  *k8sObjects        // The first phase sets it for the later phases.
-	dir      string             // It holds the directories of the members.
-	listed   *dataSet
-	large    *largeState
-	sweep    *sweep
+	announce  func(event string) // It prints an event of the current phase.
+	objects   *k8sObjects        // The first phase sets it for the later phases.
+	dir       string             // It holds the directories of the members.
+	listed    *dataSet
+	apiServer *apiServerBed
+	large     *largeState
+	sweep     *sweep
 }
 
 // sessions are those for clusters of so many members.

@@ -39,9 +39,9 @@ type Sizes struct {
 	DeployedRate   int           // updates per second, of which a quarter are of pods
 	DeployedWindow time.Duration // how long "deployed-update" sends writes
 
-	ListedPods   int // in the "lists" workloads
+	ListedPods   int // in the "lists" and "apiserver-start" workloads
 	ListedEvents int
-	ListWindow   time.Duration // the minimum duration of each of their measurements
+	ListWindow   time.Duration // the minimum duration of each measurement in "lists"
 
 	SlowDiskWindow time.Duration // how long a "slow-disk" workload sends requests, at DeployedRate
 	DiskHang       time.Duration // the same for "slow-disk-hang"

@@ -46,6 +46,10 @@ var expected = map[string][]Metric{
 	"deployed-unbatched": {WakeupsPerOp},
 	"deployed-catch-up":  {P99, WatchP99, Took, Sent},
 
+	"apiserver-start-load":      {Took, Logical},
+	"apiserver-start-running":   {Ready, Took, CPUTime, Anonymous},
+	"apiserver-start-restarted": {Ready, Took, CPUTime, Anonymous},
+
 	"large-fill":         {OpsPerSecond, P99, CPUPerOp, Took, Logical, Disk, DiskShare, LeaderChanges},
 	"large-traffic":      {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous, LeaderChanges},
 	"large-list":         expectedDuringTraffic,
@@ -180,6 +184,17 @@ func TestListsRunOnBothServers(t *testing.T) {
 	plan.Only = regexp.MustCompile("lists|lists-cached")
 	if report := runEveryWorkload(t, plan); len(report.Goals) != len(listGoals) || report.Members != 1 || !report.TLS {
 		t.Errorf("got %d members, TLS %v and the goals %v", report.Members, report.TLS, report.Goals)
+	}
+}
+
+func TestARealAPIServerListsTheObjectsOnBothServers(t *testing.T) {
+	peers.FullOnly(t)
+	peers.KubernetesTool(t, "kube-apiserver")
+	plan := smokePlan(t, 1)
+	plan.Only = regexp.MustCompile(apiServerKeyword)
+	plan.Sizes.ListedEvents = watchCachePageKeys + 1 // The list needs a second page.
+	if report := runEveryWorkload(t, plan); len(report.Goals) != len(apiServerGoals) {
+		t.Errorf("got the goals %v", report.Goals)
 	}
 }
 

@@ -186,7 +186,7 @@ func (p Plan) sessions() []Session {
 	if len(p.Phases) == 0 {
 		phased = append(phased, plaintextSession())
 	}
-	phased = append(phased, listSessions(p.Sizes)...)
+	phased = slices.Concat(phased, listSessions(p.Sizes), []Session{apiServerSession()})
 	if p.TLS {
 		return slices.Concat(callSessions(p.Members), phased, slowDiskSessions(), floodSessions())
 	}
@@ -219,7 +219,7 @@ func (r *Report) goals() []Goal {
 	if r.TLS || r.Auth {
 		all = callGoals
 	}
-	all = slices.Concat(all, deployedGoals, listGoals, largeGoals(), slowDiskGoals())
+	all = slices.Concat(all, deployedGoals, listGoals, apiServerGoals, largeGoals(), slowDiskGoals())
 	if r.AgainstKvorum {
 		all = withRegressionGoals(all)
 	}
