@@ -24,8 +24,7 @@ bool HasFilter(const RangeRequest& request) {
          request.min_create_revision() != 0 || request.max_create_revision() != 0;
 }
 
-// NONE with a target other than KEY sorts in ascending order, but after the store applied the
-// limit.
+// NONE with a target other than KEY sorts in ascending order.
 RangeRequest::SortOrder EffectiveOrder(const RangeRequest& request) {
   if (request.sort_order() == RangeRequest::NONE && request.sort_target() != RangeRequest::KEY) {
     return RangeRequest::ASCEND;
@@ -39,11 +38,8 @@ bool NeedsSort(const RangeRequest& request) {
   return order != RangeRequest::NONE && !natural;
 }
 
-bool NeedsAllRows(const RangeRequest& request) {
-  const bool ascending_keys =
-      request.sort_order() == RangeRequest::ASCEND && request.sort_target() == RangeRequest::KEY;
-  return HasFilter(request) || (request.sort_order() != RangeRequest::NONE && !ascending_keys);
-}
+// Without an explicit order, etcd sorts only the first limit + 1 keys, and so returns wrong ones.
+bool NeedsAllRows(const RangeRequest& request) { return HasFilter(request) || NeedsSort(request); }
 
 bool PassesFilters(const RangeRequest& request, const mvcc::KeyValueView& kv) {
   const auto within = [](int64_t value, int64_t min, int64_t max) {
@@ -138,7 +134,7 @@ void FinishRange(const RangeRequest& request, mvcc::RangeResult found, RangeResu
     result->kvs.clear();
     return;
   }
-  if (HasFilter(request) || NeedsSort(request)) {
+  if (NeedsAllRows(request)) {
     result->kvs = FilterAndSort(request, std::move(result->kvs));
   }
   const auto limit = static_cast<size_t>(std::max<int64_t>(request.limit(), 0));

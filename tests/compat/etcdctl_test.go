@@ -87,6 +87,12 @@ func TestEtcdctlGetSorted(t *testing.T) {
 			s := "get --from-key s --sort-by=" + by + " --order=" + order + " -w json"
 			sameOnBoth(t, servers, calls(s, s+" --limit=2", s+" --keys-only", s+" --count-only"))
 		}
+		// Without an order, etcd sorts only the first keys. kvorum returns etcd's result for ASCEND.
+		want := ctl(t, servers[0], "", "get", "--from-key", "s", "--sort-by="+by, "--limit=1", "--order=ASCEND")
+		got := ctl(t, servers[1], "", "get", "--from-key", "s", "--sort-by="+by, "--limit=1")
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("--sort-by=%s without an order differs from ASCEND:\n%s", by, diff)
+		}
 	}
 	sameOnBoth(t, servers, calls("get --prefix s --sort-by=NONSENSE", "get --prefix s --order=NONSENSE"))
 }

@@ -107,6 +107,9 @@ func (g *generator) rangeRequest() *pb.RangeRequest {
 		r.SortOrder = pb.RangeRequest_SortOrder(g.numberOf(3))
 		r.SortTarget = pb.RangeRequest_SortTarget(g.numberOf(5))
 	}
+	if r.SortOrder == pb.RangeRequest_NONE && r.SortTarget != pb.RangeRequest_KEY {
+		r.Limit = 0 // etcd would sort only the first keys. TestEtcdctlGetSorted covers this case.
+	}
 	if g.chance(5) {
 		r.MinModRevision, r.MaxModRevision = g.filter(), g.filter()
 		r.MinCreateRevision, r.MaxCreateRevision = g.filter(), g.filter()
@@ -141,6 +144,7 @@ func (g *generator) readStream() step {
 	if g.chance(30) {
 		// A target without an order, which its check overlooks.
 		r.SortOrder, r.SortTarget = pb.RangeRequest_NONE, pb.RangeRequest_SortTarget(1+g.IntN(4))
+		r.Limit = 0
 	}
 	if !g.chance(20) {
 		r.MinModRevision, r.MaxModRevision, r.MinCreateRevision, r.MaxCreateRevision = 0, 0, 0, 0

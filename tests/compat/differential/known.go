@@ -69,21 +69,6 @@ func merged(a answer) (whole answer) {
 	return whole
 }
 
-// equalButCount says whether two answers of one message, cut off at a limit, differ in nothing but
-// the number of pairs there are.
-func equalButCount(want, got answer) bool {
-	if len(want.Messages) != 1 || len(got.Messages) != 1 {
-		return false
-	}
-	w, ok := want.Messages[0].(*pb.RangeStreamResponse)
-	if !ok || !w.RangeResponse.GetMore() {
-		return false
-	}
-	w = proto.Clone(w).(*pb.RangeStreamResponse)
-	w.RangeResponse.Count = got.Messages[0].(*pb.RangeStreamResponse).RangeResponse.GetCount()
-	return proto.Equal(w, got.Messages[0])
-}
-
 // isAboutTheUser says whether an answer refuses the one who asks, not what was asked.
 func isAboutTheUser(a answer) bool {
 	return slices.Contains([]string{

@@ -27,8 +27,7 @@ var knownDifferences = []difference{
 		name: "RangeStream by a target without an order",
 		reason: "With a sort target and no order, which passes its check, the reference sorts each chunk by " +
 			"itself and takes the last key for where to go on: if there are several, pairs are sent twice, or " +
-			"not at all, and the count is wrong; at a limit also that of a single chunk. kvorum sorts the whole " +
-			"list and sends it at once.",
+			"not at all, and the count is wrong. kvorum sorts the whole list and sends it at once.",
 		applies: func(g *generator, s step, want, got answer) bool {
 			c, ok := s.(call)
 			if !ok || c.method != "etcdserverpb.KV/RangeStream" || c.request == nil {
@@ -37,7 +36,7 @@ var knownDifferences = []difference{
 			r := c.request.(*pb.RangeRequest)
 			return r.SortOrder == pb.RangeRequest_NONE && r.SortTarget != pb.RangeRequest_KEY &&
 				want.Error == "" && got.Error == "" && len(got.Messages) == 1 && distinct(got) &&
-				(len(want.Messages) > 1 || equalButCount(want, got))
+				len(want.Messages) > 1
 		},
 	},
 	{

@@ -47,9 +47,8 @@ TEST_F(RangeTest, SortTable) {
       {"sort_order: DESCEND sort_target: VALUE", "abc"},
       {"sort_order: DESCEND limit: 2", "cb"},
       {"sort_order: ASCEND sort_target: VALUE limit: 1", "c"},
-      // Without a sort order, only the first limit + 1 rows in key order are sorted.
       {"sort_target: VALUE", "cba"},
-      {"sort_target: VALUE limit: 1", "b"},
+      {"sort_target: VALUE limit: 1", "c"},  // etcd sorts only a and b.
   };
   for (const auto& c : cases) {
     if (c.keys == nullptr) continue;

@@ -73,12 +73,6 @@ void FillRange(const RangeRequest& request, std::vector<KeyValue> kvs, RangeResp
   response->set_count(std::ssize(kvs));
   if (request.count_only()) return;
   const auto limit = static_cast<size_t>(std::max<int64_t>(request.limit(), 0));
-  const bool filtered = request.min_mod_revision() != 0 || request.max_mod_revision() != 0 ||
-                        request.min_create_revision() != 0 || request.max_create_revision() != 0;
-  // Without an explicit order, etcd reads only one key beyond the limit and sorts those.
-  if (limit > 0 && !filtered && request.sort_order() == RangeRequest::NONE) {
-    kvs.resize(std::min(kvs.size(), limit + 1));
-  }
   const auto outside = [](int64_t value, int64_t min, int64_t max) {
     return (min != 0 && value < min) || (max != 0 && value > max);
   };
