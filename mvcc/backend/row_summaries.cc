@@ -69,7 +69,7 @@ void RowSummariesBuilder::Add(const RowSummary& summary) {
 
 void RowSummariesBuilder::Corrupt() {
   invalid_ = true;
-  rows_ = std::string();
+  std::string().swap(rows_);  // An assignment would keep the capacity.
 }
 
 std::optional<std::string> RowSummariesBuilder::Finish() {

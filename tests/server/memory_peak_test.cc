@@ -14,6 +14,7 @@
 #include "features/audit/writer.h"
 #include "mvcc/backend/checkpoint_dir.h"
 #include "server/apply/backend_applier.h"
+#include "server/peer/codec/stream_codec.h"
 #include "server/snapshot/check_received_database.h"
 #include "tests/mvcc/store_fixture.h"
 #include "tests/server/member_harness.h"
@@ -48,6 +49,22 @@ int64_t PeakOf(const std::function<void()>& phase) {
   const int64_t before = peak_bytes = heap_bytes.load();
   phase();
   return peak_bytes - before;
+}
+
+TEST(StreamDecoderMemoryTest, FreesTheBufferOfALargeMessage) {
+  constexpr int64_t kBytes = 16 << 20;
+  raft::Message large;
+  large.entries.push_back({.data = SharedBytes(std::string(kBytes, 'v'))});
+  std::string bytes;
+  peer::NewStreamEncoder(peer::StreamKind::kMessage)->Append(&bytes, large);
+  const auto decoder = peer::NewStreamDecoder(peer::StreamKind::kMessage, MemberId(1), MemberId(2));
+  const int64_t before = heap_bytes;
+  std::vector<raft::Message> messages;
+  ASSERT_OK(decoder->Feed(std::string_view(bytes).substr(0, kBytes / 2), &messages));
+  ASSERT_OK(decoder->Feed(std::string_view(bytes).substr(kBytes / 2), &messages));
+  ASSERT_EQ(messages.size(), 1u);
+  messages.clear();
+  EXPECT_LT(heap_bytes - before, kBytes / 16);
 }
 
 class StorePeakTest : public mvcc::StoreTest {

@@ -122,7 +122,7 @@ void SessionImpl::FinishHandshake() {
   phase_ = Phase::kOpen;
   awaits_data_ = true;
   socket_.short_read = false;
-  ciphers_offered_ = {};
+  ciphers_offered_ = std::vector<uint16_t>();
   const unsigned char* name = nullptr;
   unsigned length = 0;
   SSL_get0_alpn_selected(ssl_.get(), &name, &length);
@@ -252,7 +252,7 @@ Progress SessionImpl::Fail(std::string error) {
   if (phase_ == Phase::kHandshake && ssl_) NoteServerName();
   phase_ = Phase::kFailed;
   error_ = std::move(error);
-  ciphers_offered_ = {};
+  ciphers_offered_ = std::vector<uint16_t>();
   ERR_clear_error();
   return Progress::kFailed;
 }

@@ -15,8 +15,9 @@ using raft::Message;
 using raft::MessageType;
 
 constexpr size_t kIntegerBytes = 8;
-// A buffer that has grown beyond this size is freed after use.
-constexpr size_t kKeptBufferBytes = 1 << 20;
+// A buffer that has grown beyond this size is freed after use. A full append message has 1 MiB,
+// and a growing string can reserve twice its size.
+constexpr size_t kKeptBufferBytes = 2 << 20;
 
 enum FrameType : char { kHeartbeatFrame = 0, kEntriesFrame = 1, kAppendFrame = 2 };
 
@@ -195,7 +196,7 @@ Status StreamDecoder::Feed(std::string_view bytes, std::vector<Message>* out) {
     }
     ASSIGN_OR_RETURN(need_bytes_, Take(chunk, out));
     buffer_.clear();
-    if (buffer_.capacity() > kKeptBufferBytes) buffer_ = {};
+    if (buffer_.capacity() > kKeptBufferBytes) buffer_.shrink_to_fit();
   }
 }
 
