@@ -179,11 +179,19 @@ Status RemoveStoreDir(Env& env, const std::string& member_dir, uint64_t n) {
 }
 
 Status RemoveStoreTree(Env& env, const std::string& path) {
-  if (const auto info = env.Stat(path); info.ok() && info->is_symlink) {
+  const StatusOr<FileInfo> info = env.Stat(path);
+  if (info.ok() && info->is_symlink) {
     LOG_WARN(
         "removing the symbolic link to an obsolete backend directory; the files that it points to "
         "are kept",
         {"path", path});
+  } else if (info.ok() && info->is_directory) {
+    // The newest SST file of an import has its applied index. If a crash left it without the
+    // others, the next start could not prove that the directory is a copy, and would keep it.
+    ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(path));
+    for (auto name = names.rbegin(); name != names.rend(); ++name) {
+      if (name->ends_with(".sst")) RETURN_IF_ERROR(env.RemoveAll(JoinPath(path, *name)));
+    }
   }
   return env.RemoveAll(path);
 }

@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "mvcc/backend/store_version.h"
 #include "tests/testing/expect_ok.h"
+#include "tests/testing/fault_env.h"
 #include "tests/testing/temp_dir.h"
 
 namespace kvorum::mvcc {
@@ -57,6 +59,20 @@ TEST_F(StoreDirTest, NameFileWithAFlippedBitIsReportedAndNothingIsRemoved) {
                                               ::testing::HasSubstr("found: store-0. Write")));
     ASSERT_EQ(List(), (Names{"STORE", "store-0"}));
   }
+}
+
+TEST(RemoveStoreTreeTest, InterruptedRemovalOfAnImportLeavesNoAppliedIndex) {
+  FaultEnv env;
+  ASSERT_OK(env.CreateDirs("/member"));
+  {
+    ASSERT_OK_AND_ASSIGN(const auto backend,
+                         CreateStoreDir({.env = &env, .member_dir = "/member"}, 1));
+    ASSERT_OK(backend->Commit({.index = Index(1), .term = Term(1)}, {}));
+    ASSERT_OK(backend->Flush());
+  }
+  env.FailNthCall(FaultEnv::Op::kRemove, 2, absl::InternalError("killed"));
+  EXPECT_FALSE(RemoveStoreTree(env, "/member/store-1").ok());
+  EXPECT_EQ(HighestIndexInSstFiles(env, "/member/store-1").value(), Index(0));
 }
 
 TEST_F(StoreDirTest, OnlyExactNamesAreStale) {
