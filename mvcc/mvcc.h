@@ -87,6 +87,9 @@ struct Row {
   SharedBytes bytes;  // A canonical KeyValue.
 };
 
+// A response refers to a row of at least this size, and holds a copy of a smaller one.
+inline constexpr size_t kSharedRowBytes = 4 << 10;
+
 struct RangeOptions {
   int64_t limit = 0;     // Maximum number of rows; unlimited if <= 0.
   Revision revision{0};  // The current revision if <= 0.

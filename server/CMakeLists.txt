@@ -116,6 +116,7 @@ kvorum_library(kvorum_server
     etcdserver/etcd_server_peers.cc
     etcdserver/store_exchange.cc
     extension/extensions.cc
+    jobs/cache_sizer.cc
     jobs/lease_scheduler.cc
     jobs/publisher.cc
     jobs/set_aside.cc

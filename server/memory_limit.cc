@@ -19,6 +19,9 @@ constexpr double kReached = 0.9;
 constexpr double kLeft = 0.87;
 // Reserved memory is needed only briefly, so it may use the limit's tolerance.
 constexpr double kPeak = 1.1;
+// The gap between these exceeds the budget of range reads, so that those do not empty the cache.
+constexpr double kLentUpTo = 0.65;
+constexpr double kReclaimedAt = 0.8;
 // Rate-limits the warning, because the threshold can be crossed many times per second.
 constexpr Duration kMemoryLogInterval = std::chrono::minutes(1);
 
@@ -62,20 +65,31 @@ bool MemoryLimit::Refuses() {
 
 bool MemoryLimit::HasCapacityFor(int64_t bytes) {
   if (bytes_ == 0) return true;
-  return !Reached() &&
-         static_cast<double>(resident_() + bytes) < static_cast<double>(bytes_) * kReached;
+  const bool fits = !Reached() && static_cast<double>(resident_() + bytes) <
+                                      static_cast<double>(bytes_) * kReached;
+  if (!fits) Reclaim();
+  return fits;
+}
+
+std::optional<int64_t> MemoryLimit::SpareBytes() {
+  const auto used = static_cast<double>(resident_() + reserved());
+  const auto limit = static_cast<double>(bytes_);
+  if (reclaim_.exchange(false) || used >= limit * kReclaimedAt) return std::nullopt;
+  return static_cast<int64_t>(std::max(0.0, limit * kLentUpTo - used));
 }
 
 void MemoryLimit::CountRefusal() { refused.Add(); }
 
 void MemoryLimit::Measure() {
+  // Borrowed memory is returned before borrowed() drops, so this order never counts it.
+  const int64_t lent = borrowed();
   const int64_t resident = resident_();
   const bool before = reached_.load(std::memory_order_relaxed);
   const int64_t reserved = reserved_.load(std::memory_order_relaxed);
   const auto limit = static_cast<double>(bytes_);
   const double counted = std::max(0.0, static_cast<double>(reserved) - limit * (kPeak - kReached));
   const bool reached =
-      static_cast<double>(resident) + counted >= limit * (before ? kLeft : kReached);
+      static_cast<double>(resident - lent) + counted >= limit * (before ? kLeft : kReached);
   reached_.store(reached, std::memory_order_relaxed);
   const int64_t now = clock_.Now().time_since_epoch().count();
   if (before || !reached || now < next_log_.load(std::memory_order_relaxed)) return;

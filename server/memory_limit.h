@@ -5,12 +5,16 @@
 // reached at once. Code that is about to allocate much memory therefore checks the limit first, and
 // rejects or delays the request. Requests that free memory are always admitted.
 //
+// The value cache borrows memory that is spare (server/jobs/cache_sizer.h). Borrowed memory does
+// not count towards Reached(), because it is about to be returned by then.
+//
 // The class is thread-safe. Reached() samples the RSS on the calling thread, at most once per
 // kInterval.
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include "base/clock.h"
 
@@ -31,6 +35,7 @@ class MemoryLimit {
   MemoryLimit(const MemoryLimit&) = delete;
 
   bool exists() const { return bytes_ > 0; }
+  int64_t bytes() const { return bytes_; }
   // Sets the memory that work which cannot be refused, such as a lease expiry, may need at any
   // time. It may take the process to 110% of the limit, and any part beyond that counts as RSS.
   void Reserve(int64_t bytes) { reserved_.store(bytes, std::memory_order_relaxed); }
@@ -39,10 +44,19 @@ class MemoryLimit {
   bool Reached();
   // Like Reached(), but also counts a rejection. The caller rejects its request if this is true.
   bool Refuses();
-  // Returns false if Reached(), or if it would be true with `bytes` more.
+  // Returns false if Reached(), or if `bytes` more would take the RSS to 90%. It then calls
+  // Reclaim, so a caller that saw borrowed memory beforehand should try again.
   bool HasCapacityFor(int64_t bytes);
   // Counts a request that the caller rejects because of the limit.
   void CountRefusal();
+
+  // Returns the memory that remains below 65% of the limit, which may be 0. Returns nullopt from
+  // 80%, or once after Reclaim: all borrowed memory must then be returned. Reserved memory counts.
+  std::optional<int64_t> SpareBytes();
+  // Requests the return of the borrowed memory. Does not wait.
+  void Reclaim() { reclaim_.store(true); }
+  void SetBorrowed(int64_t bytes) { borrowed_.store(bytes); }
+  int64_t borrowed() const { return borrowed_.load(); }
 
  private:
   void Measure();
@@ -53,6 +67,8 @@ class MemoryLimit {
   std::atomic<int64_t> next_check_ = 0;  // The earliest time of the next sample.
   std::atomic<bool> reached_ = false;
   std::atomic<int64_t> reserved_ = 0;
+  std::atomic<int64_t> borrowed_ = 0;
+  std::atomic<bool> reclaim_ = false;
   std::atomic<int64_t> next_log_ = 0;  // The earliest time of the next warning.
 };
 

@@ -35,6 +35,8 @@ constexpr int64_t kLargestChunkBytes = 16 << 20;
 constexpr Duration kCancelCheckInterval = std::chrono::milliseconds(250);
 // The allocator returns the memory of earlier reads to the kernel with a delay of about 100 ms.
 constexpr Duration kMemoryGracePeriod = std::chrono::seconds(1);
+// The value cache returns a few GiB of borrowed memory per second.
+constexpr Duration kMaxReclaimWait = std::chrono::seconds(10);
 constexpr Duration kMemoryCheckInterval = std::chrono::milliseconds(20);
 
 metrics::Counter& writes_delayed_total = metrics::Default().AddCounter(
@@ -198,14 +200,17 @@ Task<Error> Admission::WaitForGrant(TimePoint reject_at) {
 
 Task<Error> Admission::WaitForMemoryLimit(int64_t bytes) {
   server::MemoryLimit& memory = budgets_.memory;
-  if (memory.HasCapacityFor(bytes)) co_return Error::kOk;
   const TimePoint begin = SystemClock().Now();
-  if (begin >= budgets_.overloaded_until.load()) {
+  const bool overloaded = begin < budgets_.overloaded_until.load();
+  for (;;) {
+    Duration wait = overloaded ? Duration(0) : kMemoryGracePeriod;
+    if (memory.borrowed() > 0) wait = kMaxReclaimWait;
+    if (memory.HasCapacityFor(bytes)) co_return Error::kOk;
+    if (SystemClock().Now() >= begin + wait) break;
     on_read_pool_ = false;
-    while (SystemClock().Now() < begin + kMemoryGracePeriod) {
-      co_await Sleep(loop_, kMemoryCheckInterval);
-      if (memory.HasCapacityFor(bytes)) co_return Error::kOk;
-    }
+    co_await Sleep(loop_, kMemoryCheckInterval);
+  }
+  if (!overloaded) {
     const TimePoint now = SystemClock().Now();
     if (budgets_.overloaded_until.exchange(now + kMemoryGracePeriod) <= now) LogOversized(bytes);
   }

@@ -37,7 +37,7 @@ grpc::Status Unimplemented(const char* text) {
 
 // Returns true if nearly all records have consecutive revisions, and so are adjacent on disk.
 bool LieTogether(const std::vector<mvcc::Row>& rows) {
-  constexpr size_t kRunRows = 32;  // About one SST block.
+  constexpr size_t kRunRows = 32;  // A few SST blocks.
   size_t jumps = 0;
   for (size_t i = 1; i < rows.size(); ++i) {
     const int64_t step = rows[i].revision.main - rows[i - 1].revision.main;

@@ -45,7 +45,8 @@ uint8_t* WriteHead(uint32_t tag, size_t length, uint8_t* out) {
 
 uint8_t* WriteField(uint32_t tag, std::string_view bytes, uint8_t* out) {
   out = WriteHead(tag, bytes.size(), out);
-  return std::copy(bytes.begin(), bytes.end(), out);
+  // With different element types, g++ compiles std::copy to a loop over single bytes.
+  return std::copy_n(reinterpret_cast<const uint8_t*>(bytes.data()), bytes.size(), out);
 }
 
 // Prefetches into the L2 cache only, which allows more outstanding misses than L1. Beyond one page,

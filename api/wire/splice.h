@@ -25,7 +25,8 @@ ByteBuffer EncodeRangeResponse(const etcdserverpb::RangeResponse& rest,
 class RangeEnds;
 
 // RangeEncoder and EncodeWatchResponse refer to rows of at least this size instead of copying them.
-inline constexpr size_t kSharedRowBytes = 16 << 10;
+using mvcc::kSharedRowBytes;
+static_assert(kSharedRowBytes >= Slice::kLargeBytes, "the transport copies smaller slices");
 
 // Encodes a RangeResponse of any size incrementally, into bounded slices that are freed as they are
 // sent. Records are never held twice: each is released once it is copied, and large ones are shared

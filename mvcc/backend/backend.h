@@ -17,6 +17,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +32,9 @@
 namespace kvorum::mvcc {
 
 class RevisionSet;
+
+// The usual size of an SST block before compression. Blocks of large rows exceed it.
+inline constexpr size_t kBlockBytes = 4 << 10;
 
 // Returns true if a call that failed with `status` lost nothing and may be retried.
 inline bool MayRepeat(const Status& status) {
@@ -138,9 +142,12 @@ class Backend {
   virtual int64_t TakeSizeDelta() = 0;
 
   virtual StatusOr<std::optional<std::string>> Get(Bucket bucket, std::string_view key) = 0;
-  // Returns the row if that needs no disk wait. Otherwise it starts a readahead and returns
-  // nullopt, and the caller must call Get later. Only Get reports errors and missing rows.
-  virtual std::optional<std::string> TryGet(Bucket, std::string_view /*key*/) { return {}; }
+  // Returns one value for each of the ascending `keys`. If a row needs a disk wait, it starts a
+  // readahead and leaves the value empty, and the caller must call Get later. Only Get reports
+  // errors and missing rows. It needs memory for the blocks of all these rows at once.
+  virtual std::vector<std::string> TryGet(Bucket, std::span<const std::string> keys) {
+    return std::vector<std::string>(keys.size());
+  }
   // Returns an iterator at the first of the rows with first <= key < last. An empty `last` means
   // the end of the bucket.
   virtual std::unique_ptr<Iterator> NewIterator(Bucket bucket, std::string_view first = {},

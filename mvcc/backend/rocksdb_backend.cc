@@ -43,6 +43,14 @@ ReadTxOptions AllRows() {
           .reading = Reading::kScan};
 }
 
+// The value cache holds the rows of bucket `key` that are in use, and their blocks' other rows are
+// unrelated, so these blocks are not cached.
+rocksdb::ReadOptions LookupIn(Bucket bucket) {
+  rocksdb::ReadOptions options;
+  options.fill_cache = bucket != Bucket::kKey;
+  return options;
+}
+
 class RocksDbBackend : public Backend {
  public:
   RocksDbBackend(const BackendOptions& options, std::unique_ptr<ClosableEnv> env,
@@ -72,13 +80,9 @@ class RocksDbBackend : public Backend {
   int64_t TakeSizeDelta() override { return batch_.TakeSizeDelta(); }
 
   StatusOr<std::optional<std::string>> Get(Bucket bucket, std::string_view key) override {
-    return ReadRocksDb(*db_, rocksdb::ReadOptions(), BackendKey(bucket, key));
+    return ReadRocksDb(*db_, LookupIn(bucket), BackendKey(bucket, key));
   }
-  std::optional<std::string> TryGet(Bucket bucket, std::string_view key) override {
-    rocksdb::ReadOptions options;
-    options.io_timeout = kNoWaitForDisk;
-    return ReadRocksDb(*db_, options, BackendKey(bucket, key)).value_or(std::nullopt);
-  }
+  std::vector<std::string> TryGet(Bucket bucket, std::span<const std::string> keys) override;
   std::unique_ptr<Iterator> NewIterator(Bucket bucket, std::string_view first,
                                         std::string_view last, Reading reading) override {
     return NewReadTx(*db_, {.lower = BackendKey(bucket, first),
@@ -159,6 +163,24 @@ Status RocksDbBackend::Commit(const CommitPosition& position, const Counters& co
   // The commit has succeeded, even if an earlier flush request fails for lack of space.
   const Status flush = RetryFlush();
   return absl::IsResourceExhausted(flush) ? absl::OkStatus() : flush;
+}
+
+std::vector<std::string> RocksDbBackend::TryGet(Bucket bucket, std::span<const std::string> keys) {
+  std::vector<std::string> backend_keys;
+  backend_keys.reserve(keys.size());
+  for (const std::string& key : keys) backend_keys.push_back(BackendKey(bucket, key));
+  const std::vector<rocksdb::Slice> slices(backend_keys.begin(), backend_keys.end());
+  std::vector<rocksdb::PinnableSlice> found(keys.size());
+  std::vector<rocksdb::Status> statuses(keys.size());
+  rocksdb::ReadOptions options = LookupIn(bucket);
+  options.io_timeout = kNoWaitForDisk;
+  db_->MultiGet(options, db_->DefaultColumnFamily(), keys.size(), slices.data(), found.data(),
+                statuses.data(), /*sorted_input=*/true);
+  std::vector<std::string> values(keys.size());
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (statuses[i].ok()) values[i] = found[i].ToString();
+  }
+  return values;
 }
 
 Status RocksDbBackend::RequestFlush() {

@@ -4,6 +4,7 @@
 #include <absl/synchronization/mutex.h>
 #include <rocksdb/cache.h>
 #include <rocksdb/env.h>
+#include <rocksdb/flush_block_policy.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/sst_partitioner.h>
 #include <rocksdb/table.h>
@@ -90,6 +91,37 @@ class RevisionPartitionerFactory : public rocksdb::SstPartitionerFactory {
   }
 };
 
+// Ends a data block at kBlockBytes, because a range read decompresses about one block for each key.
+// A row below kLoneRowBytes always gets a neighbor, though: a Kubernetes pod compresses a quarter
+// worse without one, which costs disk space, CPU time for writes, and time for a catch-up.
+class BlockPolicy : public rocksdb::FlushBlockPolicy {
+ public:
+  // Returns true if this row starts a new block.
+  bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+    const size_t bytes = key.size() + value.size();
+    const bool full = bytes_ >= kLoneRowBytes || (rows_ > 1 && bytes_ + bytes > kBlockBytes);
+    if (full) bytes_ = rows_ = 0;
+    bytes_ += bytes;
+    ++rows_;
+    return full;
+  }
+
+ private:
+  static constexpr size_t kLoneRowBytes = 16 << 10;
+
+  size_t bytes_ = 0;
+  size_t rows_ = 0;
+};
+
+class BlockPolicyFactory : public rocksdb::FlushBlockPolicyFactory {
+ public:
+  const char* Name() const override { return "kvorum.BlockPolicyFactory"; }
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(const rocksdb::BlockBasedTableOptions&,
+                                                 const rocksdb::BlockBuilder&) const override {
+    return new BlockPolicy();
+  }
+};
+
 // Sets the options whose defaults differ between RocksDB 7.8 and 11.8 to those of 7.8, so that all
 // builds behave alike and open each other's data directories.
 void PinDefaults(rocksdb::Options* o, rocksdb::BlockBasedTableOptions* table) {
@@ -160,10 +192,12 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   // effect.
   o.compression = rocksdb::kLZ4Compression;
   rocksdb::BlockBasedTableOptions table;
-  table.block_size = 16 << 10;
+  table.flush_block_policy_factory = std::make_shared<BlockPolicyFactory>();
   // Store each block's first key in the index. A seek also positions the iterator in every newer
   // file, and would otherwise read a block from each, however large its first value is.
   table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
+  // Indexes stay in memory. Delta encoding saves a third of that, and a longer run slows lookups.
+  table.index_block_restart_interval = 4;
   table.max_auto_readahead_size = 0;
   table.checksum = rocksdb::kXXH3;  // The packaged build has only a slow software CRC-32C.
   table.block_cache = rocksdb::NewLRUCache(static_cast<size_t>(options.block_cache_bytes));

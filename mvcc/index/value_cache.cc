@@ -1,5 +1,7 @@
 #include "mvcc/index/value_cache.h"
 
+#include <algorithm>
+
 namespace kvorum::mvcc {
 
 const SharedBytes& ValueCache::Get(const KeyIndex& key) {
@@ -13,16 +15,22 @@ const SharedBytes& ValueCache::Get(const KeyIndex& key) {
 void ValueCache::Put(KeyIndex& key, SharedBytes row) {
   Remove(key);
   const int64_t cost = Cost(row);
-  if (row.empty() || cost > capacity_bytes_ / 64) return;
+  if (row.empty() || cost > capacity() / 64) return;
   EvictFor(cost);
   PutIfSpaceIsFree(key, std::move(row));
+}
+
+void ValueCache::PutWritten(KeyIndex& key, const SharedBytes& row) {
+  if (row.size() <= kWrittenRowBytes) return Put(key, row);
+  Remove(key);
+  if (may_borrow()) PutIfSpaceIsFree(key, row);
 }
 
 void ValueCache::PutIfSpaceIsFree(KeyIndex& key, SharedBytes row) {
   KeyIndex::CacheSlot& slot = key.cache();
   if (slot.position >= 0 || row.empty()) return;
   const int64_t cost = Cost(row);
-  if (bytes_ + cost > capacity_bytes_) return;
+  if (bytes_ + cost > capacity()) return;
   bytes_ += cost;
   slot.position = static_cast<int32_t>(clock_.size());
   slot.row = std::move(row);
@@ -43,7 +51,17 @@ void ValueCache::Remove(KeyIndex& key) {
   slot.position = -1;
 }
 
+std::vector<SharedBytes> ValueCache::Drop(size_t limit) {
+  std::vector<SharedBytes> rows;
+  while (rows.size() < limit && !clock_.empty()) {
+    rows.push_back(clock_.back()->cache().row);
+    Remove(*clock_.back());
+  }
+  return rows;
+}
+
 bool ValueCache::ForgetUnread(size_t limit) {
+  if (may_borrow()) return false;
   for (; limit > 0 && forgetting_ < clock_.size(); --limit) {
     KeyIndex& key = *clock_[forgetting_];
     if (key.cache().used.exchange(false, std::memory_order_relaxed)) {
@@ -54,16 +72,18 @@ bool ValueCache::ForgetUnread(size_t limit) {
   }
   if (forgetting_ < clock_.size()) return true;
   forgetting_ = 0;
-  if (clock_.capacity() > 4 * clock_.size()) clock_.shrink_to_fit();
   return false;
 }
 
 void ValueCache::EvictFor(int64_t bytes) {
-  while (bytes_ + bytes > capacity_bytes_ && !clock_.empty()) {
+  // A cache that may no longer borrow can be far above its capacity until it is dropped.
+  const int64_t target = std::max(capacity(), bytes_) - bytes;
+  for (int spared = 0; bytes_ > target && spared < kMaxSparedRows && !clock_.empty();) {
     if (hand_ >= clock_.size()) hand_ = 0;
     KeyIndex& candidate = *clock_[hand_];
     if (candidate.cache().used.exchange(false, std::memory_order_relaxed)) {
       ++hand_;
+      ++spared;
     } else {
       Remove(candidate);
     }

@@ -3,6 +3,7 @@
 
 #include <absl/base/thread_annotations.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -172,6 +173,16 @@ class Store {
   int64_t open_reads() const { return epochs_.open(); }
   // Evicts cached rows that have not been read since the last call. Call it periodically.
   void ForgetUnread();
+  // Lets the value cache hold `bytes`, if that exceeds StoreOptions::value_cache_bytes, by
+  // borrowing the difference. It evicts nothing.
+  void SetCacheCapacity(int64_t bytes);
+  // Evicts about a thousand cached rows, even if they are in use. Returns true if more remain.
+  bool DropCachedRows();
+  // Return the size of the value cache, and the part of it that is borrowed.
+  int64_t cache_bytes() const;
+  int64_t cache_borrowed_bytes() const {
+    return std::max<int64_t>(cache_bytes() - options_.value_cache_bytes, 0);
+  }
   // Returns true if no part of Digest() is unknown.
   bool digest_complete() const;
   // Returns the number of live keys at the current revision.
@@ -218,7 +229,8 @@ class Store {
   const SharedBytes* RowInMemory(const KeyIndex& key, const RowRevision& revision) const
       ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   Status FetchMissing(Scan* scan) const;
-  Status FetchSome(std::span<const MissingRow> missing, bool in_runs, std::vector<Row>* rows) const;
+  Status FetchSome(std::span<const MissingRow> missing, std::vector<Row>* rows) const;
+  void TryFetch(std::span<const MissingRow> missing, std::vector<Row>* rows) const;
   Status FetchRuns(std::span<const MissingRow> missing, std::vector<Row>* rows) const;
   StatusOr<SharedBytes> FetchFrom(Iterator& it, const RowRevision& revision, bool step) const;
   void FillCache(const Scan& scan, std::vector<MissingRow> fetched) const;
@@ -226,7 +238,7 @@ class Store {
 
   // store_events.cc: returns all rows with first <= main <= last, including dead rows. The caller
   // must hold a read epoch.
-  std::unique_ptr<RowReader> ReadRows(Revision first, Revision last, Reading reading) const;
+  std::unique_ptr<RowReader> ReadRows(Revision first, Revision last) const;
   std::optional<std::vector<Event>> FindEvents(std::span<const KeyRange> ranges, Revision first,
                                                Revision* last) const;
   StatusOr<SharedBytes> RowOf(const Event& event) const;

@@ -33,7 +33,7 @@ bool IsRejected(std::string_view row, const KeyFilter& wanted) {
 
 }  // namespace
 
-std::unique_ptr<RowReader> Store::ReadRows(Revision first, Revision last, Reading reading) const {
+std::unique_ptr<RowReader> Store::ReadRows(Revision first, Revision last) const {
   std::vector<PendingRow> pending;
   {
     ShardedReaderLock lock(&mutex_);
@@ -44,7 +44,7 @@ std::unique_ptr<RowReader> Store::ReadRows(Revision first, Revision last, Readin
   }
   return std::make_unique<RowReader>(
       backend_->NewIterator(Bucket::kKey, EncodeRowKey({.main = first}),
-                            EncodeRowKey({.main = last + 1}), reading),
+                            EncodeRowKey({.main = last + 1}), Reading::kScan),
       std::move(pending));
 }
 
@@ -66,7 +66,7 @@ StatusOr<ReadEventsResult> Store::ReadEvents(Revision first, Revision last, int6
   // empty store, has no row.
   Revision expected = std::max({first, compacted + 1, kFirstRevision + 1});
   int64_t bytes = 0;
-  const std::unique_ptr<RowReader> rows = ReadRows(first, last, Reading::kLookups);
+  const std::unique_ptr<RowReader> rows = ReadRows(first, last);
   for (; rows->Valid(); rows->Next()) {
     const RowRevision revision = rows->key().revision;
     if (result.batches.empty() || result.batches.back().revision != revision.main) {

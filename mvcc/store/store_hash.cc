@@ -31,7 +31,7 @@ Store::HistoryHash::HistoryHash(const Store& store, Revision revision, Revision 
       revision_(revision),
       compacted_(compacted),
       compaction_runs_(compaction_runs),
-      rows_(store.ReadRows(Revision(0), revision, Reading::kScan)),
+      rows_(store.ReadRows(Revision(0), revision)),
       options_{.revision = revision, .compacted = compacted} {}
 
 Store::HistoryHash::~HistoryHash() = default;
@@ -88,9 +88,7 @@ void Store::HistoryHash::BeginHashing() {
   expected_rows_ -= present_.size() - options_.keep.size();  // Omitted rows are not counted.
   incremental_ = std::make_unique<IncrementalHash>(
       std::move(options_),
-      [this](Revision first, Revision last) {
-        return store_.ReadRows(first, last, Reading::kScan);
-      },
+      [this](Revision first, Revision last) { return store_.ReadRows(first, last); },
       *compaction_runs_);
 }
 

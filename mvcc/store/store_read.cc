@@ -18,12 +18,12 @@ constexpr unsigned kReadsPerEviction = 16;
 // A get copies a row of up to this size instead of sharing it. The reference count of a frequently
 // read row would be a contended cache line.
 constexpr size_t kCopiedRowBytes = 16 << 10;
-// Up to this many rows are fetched by point lookups, without an iterator.
-constexpr size_t kSingleFetches = 32;
+// Fewer adjacent rows do not repay the seek of an iterator.
+constexpr ptrdiff_t kMinRunRows = 16;
+// The size of the blocks that one batch of lookups reads. They should stay in the CPU cache.
+constexpr size_t kLookupBytes = 128 << 10;
 // Maximum number of rows requested from the disk at once. Their blocks wait in the page cache.
 constexpr size_t kFetchesAtOnce = 1024;
-// Rows less than this far apart count as adjacent: one or two blocks, if rows are small.
-constexpr int64_t kNearRows = 32;
 constexpr int kStepsBeforeSeek = 8;
 // Prefetch distance of a scan. Keys are scattered in memory, so each would be a CPU cache miss.
 constexpr int kKeysAhead = 6;
@@ -42,10 +42,12 @@ bool BeyondEnd(const KeyRange& range, std::string_view key) {
   return !range.unbounded() && key >= range.end;
 }
 
-// Decides by the minimum number of rows that can lie between the two revisions.
-bool AreNear(const RowRevision& before, const RowRevision& behind) {
-  const int64_t revisions = behind.main - before.main;
-  return (revisions == 0 ? behind.sub - before.sub : revisions + behind.sub) < kNearRows;
+// Returns true if at most one block lies between the two revisions. It assumes as few rows there as
+// possible, each of `row_bytes`.
+bool AreNear(const RowRevision& before, const RowRevision& after, uint32_t row_bytes) {
+  const int64_t revisions = after.main - before.main;
+  const int64_t between = (revisions == 0 ? after.sub - before.sub : revisions + after.sub) - 1;
+  return between <= int64_t{kBlockBytes} / LogicalRowBytes(kRowKeyBytes, row_bytes);
 }
 
 // Returns nullopt at the end of the iterator, or if its key is not a row key.
@@ -117,7 +119,7 @@ void Store::Visit(const KeyIndex& key, Scan* scan) const {
   std::vector<Row>& rows = scan->result.rows;
   const SharedBytes* const bytes = RowInMemory(key, modified);
   if (bytes == nullptr) {
-    scan->missing.push_back({modified, rows.size(), modified == key.modified()});
+    scan->missing.push_back({modified, rows.size(), put->row_bytes, modified == key.modified()});
     rows.push_back({modified, SharedBytes()});
   } else if (scan->copies_small_rows && bytes->size() <= kCopiedRowBytes) {
     rows.push_back({modified, SharedBytes(std::string(bytes->view()))});
@@ -262,32 +264,26 @@ Status Store::FetchMissing(Scan* scan) const {
   std::sort(missing.begin(), missing.end());
   for (std::span<const MissingRow> left = missing; !left.empty();) {
     const size_t count = std::min(left.size(), kFetchesAtOnce);
-    RETURN_IF_ERROR(FetchSome(left.first(count), missing.size() > kSingleFetches, &rows));
+    RETURN_IF_ERROR(FetchSome(left.first(count), &rows));
     left = left.subspan(count);
   }
   FillCache(*scan, std::move(missing));
   return absl::OkStatus();
 }
 
-// `missing` is ordered by revision. With `in_runs`, adjacent rows are read through one iterator,
-// which is cheap per row but searches every level and newer file at each seek. The other rows use
-// point lookups, and readahead is started for all of them before the first blocking read.
-Status Store::FetchSome(std::span<const MissingRow> missing, bool in_runs,
-                        std::vector<Row>* rows) const {
-  const auto near = [&](size_t n) {  // True if rows n - 1 and n are adjacent.
-    return in_runs && n > 0 && n < missing.size() &&
-           AreNear(missing[n - 1].revision, missing[n].revision);
-  };
+// `missing` is ordered by revision. Long runs of adjacent rows are read through one iterator, which
+// is cheap per row but searches every level and newer file at each seek. The other rows use batched
+// lookups, and readahead is started for all of them before the first blocking read.
+Status Store::FetchSome(std::span<const MissingRow> missing, std::vector<Row>* rows) const {
   std::vector<MissingRow> together;
-  for (size_t n = 0; n < missing.size(); ++n) {
-    Row& row = (*rows)[missing[n].index];
-    if (near(n) || near(n + 1)) {
-      together.push_back(missing[n]);
-    } else if (missing.size() > 1) {
-      row.bytes =
-          SharedBytes(backend_->TryGet(Bucket::kKey, EncodeRowKey(row.revision)).value_or(""));
-    }
+  std::vector<MissingRow> isolated;
+  for (auto run = missing.begin(); run != missing.end();) {
+    auto end = run + 1;
+    while (end != missing.end() && AreNear(end[-1].revision, end->revision, end->bytes)) ++end;
+    std::vector<MissingRow>& kind = end - run >= kMinRunRows ? together : isolated;
+    kind.insert(kind.end(), std::exchange(run, end), end);
   }
+  if (missing.size() > 1) TryFetch(isolated, rows);
   if (!together.empty()) RETURN_IF_ERROR(FetchRuns(together, rows));
   // Look up the remaining rows. This also covers a scan that ended early without an error.
   for (const MissingRow& wanted : missing) {
@@ -298,13 +294,31 @@ Status Store::FetchSome(std::span<const MissingRow> missing, bool in_runs,
   return absl::OkStatus();
 }
 
+// Fetches the rows that need no disk wait.
+void Store::TryFetch(std::span<const MissingRow> missing, std::vector<Row>* rows) const {
+  std::vector<std::string> keys;
+  for (; !missing.empty(); missing = missing.subspan(keys.size())) {
+    keys.clear();
+    for (size_t bytes = 0; keys.size() < missing.size() && bytes < kLookupBytes;) {
+      const MissingRow& next = missing[keys.size()];
+      bytes += std::max<size_t>(next.bytes, kBlockBytes);
+      keys.push_back(EncodeRowKey(next.revision));
+    }
+    std::vector<std::string> values = backend_->TryGet(Bucket::kKey, keys);
+    for (size_t n = 0; n < keys.size(); ++n) {
+      (*rows)[missing[n].index].bytes = SharedBytes(std::move(values[n]));
+    }
+  }
+}
+
 Status Store::FetchRuns(std::span<const MissingRow> missing, std::vector<Row>* rows) const {
   const std::unique_ptr<Iterator> it = backend_->NewIterator(
       Bucket::kKey, EncodeRowKey(missing.front().revision),
       EncodeRowKey({.main = missing.back().revision.main + 1}), Reading::kScan);
   RowRevision before = missing.front().revision;
   for (const MissingRow& wanted : missing) {
-    const bool step = AreNear(std::exchange(before, wanted.revision), wanted.revision);
+    const bool step =
+        AreNear(std::exchange(before, wanted.revision), wanted.revision, wanted.bytes);
     ASSIGN_OR_RETURN((*rows)[wanted.index].bytes, FetchFrom(*it, wanted.revision, step));
   }
   return absl::OkStatus();
@@ -366,6 +380,23 @@ void Store::ForgetUnread() {
     ShardedWriterLock lock(&mutex_);
     more = cache_.ForgetUnread(kSliceKeys);
   }
+}
+
+void Store::SetCacheCapacity(int64_t bytes) {
+  ShardedReaderLock lock(&mutex_);
+  cache_.SetCapacity(bytes);
+}
+
+bool Store::DropCachedRows() {
+  std::vector<SharedBytes> rows;  // They are freed after the lock is released.
+  ShardedWriterLock lock(&mutex_);
+  rows = cache_.Drop(kSliceKeys);
+  return cache_.entries() > 0;
+}
+
+int64_t Store::cache_bytes() const {
+  ShardedReaderLock lock(&mutex_);
+  return cache_.bytes();
 }
 
 StatusOr<std::optional<Row>> Store::ReadRow(const RowRevision& revision) const {

@@ -12,7 +12,8 @@ namespace kvorum::mvcc {
 // A row that must be fetched from the backend. Sorts in the backend's order.
 struct Store::MissingRow {
   RowRevision revision;
-  size_t index = 0;     // Position in result.rows.
+  size_t index = 0;  // Position in result.rows.
+  uint32_t bytes = 0;
   bool newest = false;  // True if it was the key's newest row, which the value cache can hold.
 
   friend auto operator<=>(const MissingRow&, const MissingRow&) = default;

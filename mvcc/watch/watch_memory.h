@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/types.h"
+#include "mvcc/mvcc.h"
 
 namespace kvorum::mvcc {
 
@@ -58,9 +59,9 @@ class DeliveryBudget {
   int64_t used_ = 0;
 };
 
-// Returns the size of the copy that encoding a response makes of a row. api/ shares large rows.
+// Returns the size of the copy that encoding a response makes of a row.
 inline int64_t CopiedBytes(size_t row_bytes) {
-  return row_bytes < (16 << 10) ? static_cast<int64_t>(row_bytes) : 0;
+  return row_bytes < kSharedRowBytes ? static_cast<int64_t>(row_bytes) : 0;
 }
 
 }  // namespace kvorum::mvcc

@@ -6,7 +6,6 @@
 #include "base/release.h"
 #include "mvcc/store/placeholder_store.h"
 #include "mvcc/watch/watch_stage.h"
-#include "server/memory_limit.h"
 
 namespace kvorum::server {
 namespace {
@@ -26,16 +25,19 @@ bool SupportsRemainingTtl(const std::string& cluster_version) {
 }
 
 // A response may use half of the limit's tolerance.
-mvcc::WatchMemory WatchMemoryOf(int64_t limit) {
-  const auto on_cancel = [limit](Revision revision, int64_t bytes) {
-    NoMemoryLimit().CountRefusal();  // All instances share the counter.
+mvcc::WatchMemory WatchMemoryOf(int64_t limit, MemoryLimit* memory) {
+  const auto on_cancel = [limit, memory](Revision revision, int64_t bytes) {
+    memory->CountRefusal();
     LOG_WARN("cancelled a watch as compacted, because one revision's events do not fit in memory",
              {"revision", revision.value()}, {"needed-bytes", bytes},
              {"resident-bytes", ResidentBytes()}, {"memory-limit-bytes", limit});
   };
-  return {.limit_bytes = limit,
-          .free_bytes = [limit] { return limit - ResidentBytes() + limit / 20; },
-          .on_cancel = on_cancel};
+  // Only a large revision measures the free memory, and its watches wait for more.
+  const auto free_bytes = [limit, memory] {
+    memory->Reclaim();
+    return limit - ResidentBytes() + limit / 20;
+  };
+  return {.limit_bytes = limit, .free_bytes = free_bytes, .on_cancel = on_cancel};
 }
 
 }  // namespace
@@ -64,7 +66,8 @@ ReplicatedState::~ReplicatedState() { SetFlushListener({}); }
 StatusOr<std::unique_ptr<ReplicatedState>> ReplicatedState::Open(Recovered& recovered,
                                                                  const Config& config,
                                                                  const Clock& clock,
-                                                                 std::unique_ptr<Random> random) {
+                                                                 std::unique_ptr<Random> random,
+                                                                 MemoryLimit* memory) {
   ASSIGN_OR_RETURN(auto tokens,
                    TokenProvider::New(config.auth_token, config.auth_token_ttl, &clock));
   std::unique_ptr<ReplicatedState> state(
@@ -74,8 +77,8 @@ StatusOr<std::unique_ptr<ReplicatedState>> ReplicatedState::Open(Recovered& reco
       .event_queue_bytes = config.store_bounds.watch_queue_bytes.value_or(
           config.MemoryFor(mvcc::WatchOptions().event_queue_bytes, 16)),
       .progress_interval = config.watch_progress_notify_interval};
-  state->watches_ = std::make_unique<mvcc::WatchStage>(state->random_.get(), watch_options,
-                                                       WatchMemoryOf(config.memory_limit_bytes));
+  state->watches_ = std::make_unique<mvcc::WatchStage>(
+      state->random_.get(), watch_options, WatchMemoryOf(config.memory_limit_bytes, memory));
   RETURN_IF_ERROR(state->OpenStore(std::move(recovered.backend)));
   return state;
 }

@@ -23,6 +23,7 @@
 #include "server/auth/auth_store.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/lease/lessor.h"
+#include "server/memory_limit.h"
 #include "server/store_slot.h"
 #include "server/wal_progress.h"
 
@@ -30,10 +31,12 @@ namespace kvorum::server {
 
 class ReplicatedState {
  public:
-  // Moves the backend and the membership out of `recovered`. `clock` must outlive the result.
+  // Moves the backend and the membership out of `recovered`. `clock` and `memory` must outlive
+  // the result.
   static StatusOr<std::unique_ptr<ReplicatedState>> Open(Recovered& recovered, const Config& config,
                                                          const Clock& clock,
-                                                         std::unique_ptr<Random> random);
+                                                         std::unique_ptr<Random> random,
+                                                         MemoryLimit* memory = &NoMemoryLimit());
   ~ReplicatedState();
 
   Membership& membership() { return *membership_; }

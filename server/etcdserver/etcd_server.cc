@@ -118,7 +118,8 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
   if (deps.peers != nullptr) {
     RETURN_IF_ERROR(deps.peers->Open(recovered.identity.member, recovered.identity.cluster));
   }
-  auto state = ReplicatedState::Open(recovered, config, *deps.clock, deps.new_random());
+  auto state =
+      ReplicatedState::Open(recovered, config, *deps.clock, deps.new_random(), deps.memory);
   RETURN_IF_ERROR(WithNextStep(state.status(), DataPaths::Of(config)));
   ASSIGN_OR_RETURN(RaftLoop::Options raft, MakeRaft(recovered, config, deps));
   return std::unique_ptr<EtcdServer>(

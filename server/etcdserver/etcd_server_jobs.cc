@@ -7,6 +7,7 @@
 #include "base/metrics/metrics.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
+#include "server/jobs/cache_sizer.h"
 #include "server/jobs/tick_advance.h"
 
 namespace kvorum::server {
@@ -30,6 +31,10 @@ void EtcdServer::AddJobs() {
   versions_.AddMonitors(timers_);
   timers_.Add(std::make_unique<TickAdvance>(config_, state_->membership(), deps_.peers, raft_));
   timers_.Add([this](TimePoint now) { return health_.CheckMemory(now); });
+  // Locked pages cannot be returned to the kernel.
+  if (deps_.memory->exists() && !config_.memory_mlock) {
+    timers_.Add(std::make_unique<CacheSizer>(state_->store(), deps_.memory));
+  }
   timers_.Add(delayed_);
   timers_.Add(lease_scheduler_);
   timers_.Add(transfers_);

@@ -42,6 +42,8 @@ void CollectStore(const mvcc::Store& store, metrics::Samples* samples) {
   samples->AddGauge("kvorum_mvcc_index_bytes",
                     "Bytes of memory used by the index of keys and revisions.",
                     Number(store.index_bytes()));
+  samples->AddGauge("kvorum_mvcc_value_cache_bytes", "Bytes of memory used by cached records.",
+                    Number(store.cache_bytes()));
 }
 
 void CollectWatches(const mvcc::WatchableStore& watches, metrics::Samples* samples) {

@@ -64,6 +64,13 @@ StatusOr<bool> StoreExchange::HasMemoryForSecondStore(Index index) const {
                                             ? mvcc::OpenBackend(checkpoint)
                                             : OpenBoltBackend(*deps_.env, received->path));
   ASSIGN_OR_RETURN(const int64_t bytes, mvcc::Store::EstimateMemory(*snapshot));
+  if (deps_.memory->HasCapacityFor(bytes + kBuildBufferBytes)) return true;
+  // The value cache must not decide this, and this thread need not wait for CacheSizer.
+  const std::shared_ptr<mvcc::Store> store = deps_.state->store().Get();
+  store->SetCacheCapacity(0);
+  while (store->DropCachedRows()) {
+  }
+  ReturnFreePages();
   return deps_.memory->HasCapacityFor(bytes + kBuildBufferBytes);
 }
 

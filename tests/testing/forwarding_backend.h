@@ -24,8 +24,8 @@ class ForwardingBackend : public Backend {
   StatusOr<std::optional<std::string>> Get(Bucket bucket, std::string_view key) override {
     return target_->Get(bucket, key);
   }
-  std::optional<std::string> TryGet(Bucket bucket, std::string_view key) override {
-    return target_->TryGet(bucket, key);
+  std::vector<std::string> TryGet(Bucket bucket, std::span<const std::string> keys) override {
+    return target_->TryGet(bucket, keys);
   }
   std::unique_ptr<Iterator> NewIterator(Bucket bucket, std::string_view first,
                                         std::string_view last, Reading reading) override {

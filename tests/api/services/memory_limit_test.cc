@@ -5,7 +5,9 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <thread>
 
+#include "base/threads/notification.h"
 #include "proto/rpc.grpc.pb.h"
 #include "tests/api/front_end_fixture.h"
 
@@ -63,6 +65,20 @@ TEST_F(FrontEndMemoryTest, RejectsOnlyLargeRangeReads) {
   EXPECT_STATUS(Get("k", "l", &rows), StatusCode::UNKNOWN, kTooManyRequests);
   EXPECT_TRUE(Get("k1", "k2", &rows).ok());
   EXPECT_EQ(rows, 111);
+}
+
+TEST_F(FrontEndMemoryTest, LargeReadAwaitsBorrowedMemoryBeyondTheGracePeriod) {
+  resident_ = kLimitBytes * 88 / 100;
+  limit_.SetBorrowed(kLimitBytes / 5);
+  Notification responded;
+  std::jthread sizer([&] {
+    EXPECT_FALSE(responded.WaitFor(std::chrono::milliseconds(1300)));
+    resident_ -= limit_.borrowed();
+    limit_.SetBorrowed(0);
+  });
+  int rows = 0;
+  EXPECT_TRUE(Get("k", "l", &rows).ok());
+  responded.Notify();
 }
 
 TEST_F(FrontEndMemoryTest, RejectsRequestsOverTheLimitBeforeReadingAnyRecord) {

@@ -111,7 +111,7 @@ TEST(RangeEncoderTest, BytesAreChargedUntilTheLastReferenceIsGone) {
   ByteBuffer message;
   {
     RangeEncoder encoder(&reservation);
-    encoder.Add(Rows({300000, 10000, 10000}, &expected));
+    encoder.Add(Rows({300000, 1000, 1000}, &expected));
     EXPECT_EQ(budget.held_bytes(), static_cast<int64_t>(encoder.row_bytes()));
     message = encoder.RangeResponse({});
   }
@@ -119,8 +119,8 @@ TEST(RangeEncoderTest, BytesAreChargedUntilTheLastReferenceIsGone) {
   auto slices = message.TakeSlices();
   // Keeps the records after the shared one, and the tail.
   slices.erase(slices.begin(), slices.end() - 2);
-  EXPECT_LT(budget.held_bytes(), 30000);
-  EXPECT_GT(budget.held_bytes(), 20000);
+  EXPECT_LT(budget.held_bytes(), 3000);
+  EXPECT_GT(budget.held_bytes(), 2000);
   slices.clear();
   EXPECT_EQ(budget.held_bytes(), 0);
 }

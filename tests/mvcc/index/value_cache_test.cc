@@ -95,5 +95,33 @@ TEST_F(ValueCacheTest, PutIfSpaceIsFreeEvictsNothing) {
   for (int i = 0; i < 100; ++i) EXPECT_TRUE(Cached(i));
 }
 
+TEST_F(ValueCacheTest, LargeWrittenRecordsFillOnlyFreeBorrowedMemory) {
+  const SharedBytes large(std::string(10 * kEntryBytes - ValueCache::kEntryOverheadBytes, 'x'));
+  cache_.SetCapacity(200 * kEntryBytes);
+  for (int i = 0; i < 30; ++i) cache_.PutWritten(Key(i), large);
+  for (int i = 0; i < 30; ++i) EXPECT_EQ(Cached(i), i < 20) << i;
+}
+
+// Each of these would otherwise visit millions of records under the store's lock.
+TEST_F(ValueCacheTest, OnePutDoesBoundedWorkInALargeCache) {
+  constexpr int kRecords = 3 * ValueCache::kMaxSparedRows;
+  cache_.SetCapacity(kRecords * kEntryBytes);
+  for (int i = 0; i < kRecords; ++i) cache_.Put(Key(i), Row());
+  for (int i = 0; i < kRecords; ++i) ASSERT_TRUE(Cached(i));
+  cache_.Put(Key(kRecords), Row());
+  EXPECT_FALSE(Cached(kRecords));
+  cache_.SetCapacity(0);
+  for (int i = 0; i < 3; ++i) cache_.Put(Key(kRecords), Row());
+  EXPECT_EQ(cache_.entries(), kRecords - 1);
+}
+
+TEST_F(ValueCacheTest, DropEvictsRecordsThatAreInUse) {
+  for (int i = 0; i < 10; ++i) cache_.Put(Key(i), Row());
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(Cached(i));
+  EXPECT_EQ(cache_.Drop(7).size(), 7u);
+  EXPECT_EQ(cache_.Drop(7).size(), 3u);
+  EXPECT_EQ(cache_.bytes(), 0);
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc

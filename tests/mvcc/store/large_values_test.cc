@@ -124,6 +124,25 @@ TEST_F(LargeValuesTest, PageOfScatteredRecordsHasLowReadAmplification) {
   EXPECT_LT(read, 3 * kPageRows * static_cast<int64_t>(kValueBytes));
 }
 
+// Every tenth row is in the range, so no two of them share a block.
+TEST_F(LargeValuesTest, ScatteredRecordCostsOneSmallBlockWhichIsNotCached) {
+  constexpr int64_t kRows = 100;
+  for (const size_t bytes : {size_t{500}, size_t{12'000}}) {
+    OpenForOneFile();
+    const std::string prefix = std::to_string(bytes);
+    for (int64_t i = 0; i < 10 * kRows; ++i)
+      Put(prefix + Key(i % 10 * kRows + i / 10), Value(bytes));
+    CommitAndReopen();
+    const auto page = [&] {
+      EXPECT_EQ(std::ssize(Range(prefix + Key(kRows), prefix + Key(2 * kRows)).rows), kRows);
+    };
+    const int64_t read = BytesReadBy(page);
+    const auto block_bytes = static_cast<int64_t>(std::max(2 * bytes, kBlockBytes));
+    EXPECT_LT(read, kRows * block_bytes * 9 / 8) << bytes;
+    EXPECT_EQ(BytesReadBy(page), read) << bytes;
+  }
+}
+
 TEST_F(LargeValuesTest, PrefetchesAllIsolatedRecordsBeforeWaiting) {
   constexpr int64_t kRows = 40;
   OpenForOneFile();

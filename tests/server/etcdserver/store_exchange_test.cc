@@ -108,6 +108,19 @@ TEST_F(StoreExchangeTest, SecondIndexThatFitsIsBuiltBesideTheFirst) {
   EXPECT_TRUE(cluster_.StepUntil([&] { return Caught(); }));
 }
 
+TEST_F(StoreExchangeTest, ValueCacheYieldsToTheSecondIndex) {
+  std::shared_ptr<mvcc::Store> reader;
+  // The index fits only while the first store's cache is empty.
+  cluster_.nodes[late_]->memory = std::make_unique<MemoryLimit>(1000 << 20, &cluster_.clock, [&] {
+    return reader != nullptr && reader->cache_bytes() > 0 ? 880 << 20 : 0;
+  });
+  ASSERT_OK(cluster_.Open(late_));
+  reader = late().state().store().GetReadable();
+  ASSERT_OK(reader->Range({.key = "a", .end = "z"}));
+  ASSERT_GT(reader->cache_bytes(), 0);
+  EXPECT_TRUE(cluster_.StepUntil([&] { return Caught(); }));
+}
+
 TEST_F(StoreExchangeTest, SecondIndexThatDoesNotFitAwaitsTheEndOfTheFirst) {
   LimitMemory(LeadersIndexBytes());
   ASSERT_OK(cluster_.Open(late_));
