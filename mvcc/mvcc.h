@@ -90,6 +90,9 @@ struct Row {
 // A response refers to a row of at least this size, and holds a copy of a smaller one.
 inline constexpr size_t kSharedRowBytes = 4 << 10;
 
+// A field of a row that the index holds.
+enum class RowField : uint8_t { kKey, kCreated, kModified, kVersion };
+
 struct RangeOptions {
   int64_t limit = 0;     // Maximum number of rows; unlimited if <= 0.
   Revision revision{0};  // The current revision if <= 0.
@@ -97,6 +100,16 @@ struct RangeOptions {
   bool uncounted = false;  // Leaves RangeResult::count at 0, so the scan can stop at `limit`.
   // Omits the value and the lease from each row, so the read is served from the index alone.
   bool keys_only = false;
+  // The limit selects the rows in which this field is lowest, and of equal ones the first keys. For
+  // another field than the key, the read visits the whole range, and may return a few more rows.
+  RowField lowest = RowField::kKey;
+
+  bool ranks() const { return lowest != RowField::kKey && limit > 0 && !count_only; }
+  RangeOptions WithoutLimit() const {
+    RangeOptions all = *this;
+    all.limit = 0;
+    return all;
+  }
 };
 
 struct RangeResult {
@@ -111,6 +124,7 @@ struct RangeSize {
   int64_t rows = 0;
   int64_t bytes = 0;
   int64_t keys_visited = 0;  // Index keys visited to compute the size.
+  int64_t largest_row_bytes = 0;
 };
 
 // Removes the bound on the keys that Store::MeasureRange visits.

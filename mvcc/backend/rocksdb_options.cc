@@ -9,6 +9,7 @@
 #include <rocksdb/sst_partitioner.h>
 #include <rocksdb/table.h>
 
+#include <algorithm>
 #include <cstdarg>
 #include <cstdio>
 #include <map>
@@ -92,14 +93,15 @@ class RevisionPartitionerFactory : public rocksdb::SstPartitionerFactory {
 };
 
 // Ends a data block at kBlockBytes, because a range read decompresses about one block for each key.
-// A row below kLoneRowBytes always gets a neighbor, though: a Kubernetes pod compresses a quarter
-// worse without one, which costs disk space, CPU time for writes, and time for a catch-up.
+// Two rows below kLoneRowBytes may exceed that size, though: a Kubernetes pod compresses a quarter
+// worse alone, which costs disk space, CPU time for writes, and time for a catch-up.
 class BlockPolicy : public rocksdb::FlushBlockPolicy {
  public:
   // Returns true if this row starts a new block.
   bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
     const size_t bytes = key.size() + value.size();
-    const bool full = bytes_ >= kLoneRowBytes || (rows_ > 1 && bytes_ + bytes > kBlockBytes);
+    const bool lone = rows_ > 0 && std::max(bytes_, bytes) >= kLoneRowBytes;
+    const bool full = lone || (rows_ > 1 && bytes_ + bytes > kBlockBytes);
     if (full) bytes_ = rows_ = 0;
     bytes_ += bytes;
     ++rows_;

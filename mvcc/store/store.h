@@ -117,8 +117,8 @@ class Store {
                                               int64_t max_rows = 64) const;
   // Returns the size of Range's result from the index alone, or nullopt if that takes more than
   // `max_keys` keys. If `max_keys` is at most 1,000, a result also means that Range visits no more
-  // keys. The size is an estimate if the store changes meanwhile, and for
-  // keys_only. It is zero if Range would fail.
+  // keys. The size is an estimate if the store changes meanwhile, and for keys_only, and an upper
+  // bound if options.ranks(). It is zero if Range would fail.
   std::optional<RangeSize> MeasureRange(const KeyRange& range, const RangeOptions& options,
                                         int64_t max_keys) const;
   // Returns the latest revision of `key` in the index, or nullopt if the key does not exist. Like
@@ -226,6 +226,8 @@ class Store {
   void CountSlice(Scan* scan, std::string_view from, int64_t max_keys) const
       ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void Visit(const KeyIndex& key, Scan* scan) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  void Rank(const KeyIndex& key, Scan* scan) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  void VisitCandidates(Scan* scan) const;
   const SharedBytes* RowInMemory(const KeyIndex& key, const RowRevision& revision) const
       ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   Status FetchMissing(Scan* scan) const;
@@ -265,6 +267,7 @@ class Store {
   const StoreOptions options_;
   const std::unique_ptr<Backend> backend_;
   CommitPosition opened_at_;
+  uint32_t largest_loaded_row_bytes_ = 1;
 
   // Written by the apply thread, read by any; in-use bytes are also lowered by the compactor.
   std::atomic<int64_t> current_revision_{kFirstRevision.value()};

@@ -280,6 +280,7 @@ Status Store::Loader::AddKeyRow(const RowSummary& row, std::string_view value) {
   const uint32_t hash = HashOrDefer(row, value);
   store.digester_.AddHistory(revision, hash);
   leased |= row.lease != LeaseId(0);
+  store.largest_loaded_row_bytes_ = std::max(store.largest_loaded_row_bytes_, row.row_bytes);
   // Warm the cache with rows that were read anyway, for the first range reads after a restart.
   const bool cached = !row.row.tombstone && !value.empty() && store.cache_.HasCapacity();
   batch.push_back({.key = std::string(row.key),

@@ -22,6 +22,9 @@ constexpr size_t kCopiedRowBytes = 16 << 10;
 constexpr ptrdiff_t kMinRunRows = 16;
 // The size of the blocks that one batch of lookups reads. They should stay in the CPU cache.
 constexpr size_t kLookupBytes = 128 << 10;
+// In the files of 0.4.0 and earlier, each block can end with a row of any size. One batch reads
+// about this much at most even then.
+constexpr size_t kMaxLookupBytes = 8 << 20;
 // Maximum number of rows requested from the disk at once. Their blocks wait in the page cache.
 constexpr size_t kFetchesAtOnce = 1024;
 constexpr int kStepsBeforeSeek = 8;
@@ -60,8 +63,10 @@ void AddRowSize(const KeyIndex& key, Revision at, bool keys_only, RangeSize* siz
   constexpr int64_t kKeyOnlyFieldBytes = 16;  // typical, for the revisions and the version
   const KeyIndex::Entry* const put = key.PutAt(at);
   if (put == nullptr) return;
+  const int64_t bytes = keys_only ? std::ssize(key.key()) + kKeyOnlyFieldBytes : put->row_bytes;
   ++size->rows;
-  size->bytes += keys_only ? std::ssize(key.key()) + kKeyOnlyFieldBytes : int64_t{put->row_bytes};
+  size->bytes += bytes;
+  size->largest_row_bytes = std::max(size->largest_row_bytes, bytes);
 }
 
 }  // namespace
@@ -106,6 +111,7 @@ void Store::Visit(const KeyIndex& key, Scan* scan) const {
   if (put == nullptr) return;
   if (!scan->counted) ++scan->result.count;
   if (scan->options.count_only || scan->full()) return;
+  if (scan->options.ranks()) return Rank(key, scan);
   const RowRevision modified = put->revision();
   if (scan->options.keys_only) {
     const std::optional<KeyMeta> meta = key.Find(scan->at);
@@ -125,6 +131,32 @@ void Store::Visit(const KeyIndex& key, Scan* scan) const {
     rows.push_back({modified, SharedBytes(std::string(bytes->view()))});
   } else {
     rows.push_back({modified, *bytes});
+  }
+}
+
+// REQUIRES: the key exists at the scan's revision.
+void Store::Rank(const KeyIndex& key, Scan* scan) const {
+  const KeyMeta meta = *key.Find(scan->at);
+  int64_t field = meta.version;
+  if (scan->options.lowest == RowField::kCreated) field = meta.created.value();
+  if (scan->options.lowest == RowField::kModified) field = meta.modified.main.value();
+  std::vector<Scan::Candidate>& heap = scan->candidates;
+  heap.push_back({.field = field, .key = &key});
+  std::push_heap(heap.begin(), heap.end());
+  if (std::ssize(heap) <= scan->options.limit) return;
+  std::pop_heap(heap.begin(), heap.end());
+  heap.pop_back();
+}
+
+// Adds the keys that a finished scan has selected to its result.
+void Store::VisitCandidates(Scan* scan) const {
+  std::ranges::sort(scan->candidates, {},
+                    [](const Scan::Candidate& one) { return std::string_view(one.key->key()); });
+  scan->options.lowest = RowField::kKey;
+  scan->counted = true;
+  for (const Scan::Candidate& candidate : scan->candidates) {
+    ShardedReaderLock lock(&mutex_);
+    Visit(*candidate.key, scan);
   }
 }
 
@@ -193,6 +225,7 @@ StatusOr<RangeResult> Store::Range(const KeyRange& range, const RangeOptions& op
     ShardedReaderLock lock(&mutex_);
     ScanSlice(&scan, kSliceKeys);
   }
+  if (options.ranks()) VisitCandidates(&scan);
   RETURN_IF_ERROR(FetchMissing(&scan));
   return std::move(scan.result);
 }
@@ -200,6 +233,7 @@ StatusOr<RangeResult> Store::Range(const KeyRange& range, const RangeOptions& op
 std::optional<RangeResult> Store::TryRangeInMemory(const KeyRange& range,
                                                    const RangeOptions& options,
                                                    int64_t max_rows) const {
+  if (options.ranks()) return TryRangeInMemory(range, options.WithoutLimit(), max_rows);
   Scan scan{.range = range, .options = options, .copies_small_rows = range.single()};
   // The read needs no epoch, because it holds the lock throughout and does not use the backend.
   ShardedReaderLock lock(&mutex_);
@@ -215,6 +249,13 @@ std::optional<RangeResult> Store::TryRangeInMemory(const KeyRange& range,
 
 std::optional<RangeSize> Store::MeasureRange(const KeyRange& range, const RangeOptions& options,
                                              int64_t max_keys) const {
+  if (options.ranks()) {
+    std::optional<RangeSize> all = MeasureRange(range, options.WithoutLimit(), max_keys);
+    if (!all) return all;
+    all->rows = std::min(all->rows, options.limit);
+    all->bytes = std::min(all->bytes, all->rows * all->largest_row_bytes);
+    return all;
+  }
   RangeSize size;
   const auto full = [&] {
     return options.count_only || (options.limit > 0 && size.rows >= options.limit);
@@ -296,10 +337,12 @@ Status Store::FetchSome(std::span<const MissingRow> missing, std::vector<Row>* r
 
 // Fetches the rows that need no disk wait.
 void Store::TryFetch(std::span<const MissingRow> missing, std::vector<Row>* rows) const {
+  const size_t max_keys = kMaxLookupBytes / largest_loaded_row_bytes_ + 1;
   std::vector<std::string> keys;
   for (; !missing.empty(); missing = missing.subspan(keys.size())) {
     keys.clear();
-    for (size_t bytes = 0; keys.size() < missing.size() && bytes < kLookupBytes;) {
+    for (size_t bytes = 0;
+         keys.size() < std::min(missing.size(), max_keys) && bytes < kLookupBytes;) {
       const MissingRow& next = missing[keys.size()];
       bytes += std::max<size_t>(next.bytes, kBlockBytes);
       keys.push_back(EncodeRowKey(next.revision));

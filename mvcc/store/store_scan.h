@@ -25,6 +25,15 @@ struct Store::MissingRow {
 // state at `at`. Only the count at the current revision, which comes from the tree's counters, must
 // be taken in the first slice.
 struct Store::Scan {
+  struct Candidate {
+    int64_t field = 0;
+    const KeyIndex* key = nullptr;
+
+    bool operator<(const Candidate& other) const {
+      return field != other.field ? field < other.field : key->key() < other.key->key();
+    }
+  };
+
   KeyRange range;
   RangeOptions options;
   Revision at;
@@ -34,6 +43,8 @@ struct Store::Scan {
   bool cache_full = false;  // The state of the value cache when the scan began.
   std::string resume;       // The first key of the next slice.
   std::vector<MissingRow> missing;
+  // If options.ranks(), a max-heap of the lowest keys so far. The read's epoch keeps them valid.
+  std::vector<Candidate> candidates;
   RangeResult result;
 
   bool full() const {

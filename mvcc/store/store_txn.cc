@@ -113,7 +113,7 @@ void WriteTxn::MergeOwnChanges(const KeyRange& range, const RangeOptions& option
   result->rows.clear();
   if (options.count_only) return;
   for (auto& [key, row] : rows) {
-    if (options.limit > 0 && static_cast<int64_t>(result->rows.size()) >= options.limit) break;
+    if (options.limit > 0 && std::ssize(result->rows) >= options.limit && !options.ranks()) break;
     result->rows.push_back(std::move(row));
   }
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
@@ -38,8 +39,24 @@ bool NeedsSort(const RangeRequest& request) {
   return order != RangeRequest::NONE && !natural;
 }
 
-// Without an explicit order, etcd sorts only the first limit + 1 keys, and so returns wrong ones.
-bool NeedsAllRows(const RangeRequest& request) { return HasFilter(request) || NeedsSort(request); }
+// Returns the field by which the store can apply the limit, or nullopt if all rows are needed. With
+// an explicit order they are, so that ties resolve as in etcd. Without one, etcd sorts only the
+// first limit + 1 keys, and so returns wrong ones.
+std::optional<mvcc::RowField> LimitedField(const RangeRequest& request) {
+  if (HasFilter(request)) return std::nullopt;
+  if (!NeedsSort(request)) return mvcc::RowField::kKey;
+  if (request.sort_order() != RangeRequest::NONE) return std::nullopt;
+  switch (request.sort_target()) {
+    case RangeRequest::CREATE:
+      return mvcc::RowField::kCreated;
+    case RangeRequest::MOD:
+      return mvcc::RowField::kModified;
+    case RangeRequest::VERSION:
+      return mvcc::RowField::kVersion;
+    default:
+      return std::nullopt;
+  }
+}
 
 bool PassesFilters(const RangeRequest& request, const mvcc::KeyValueView& kv) {
   const auto within = [](int64_t value, int64_t min, int64_t max) {
@@ -121,7 +138,10 @@ mvcc::RangeOptions StoreOptionsOf(const RangeRequest& request) {
   options.keys_only = request.keys_only() && request.sort_target() != RangeRequest::VALUE;
   // One extra row shows whether `more` must be set.
   const bool bounded = request.limit() > 0 && request.limit() < std::numeric_limits<int64_t>::max();
-  if (bounded && !NeedsAllRows(request)) options.limit = request.limit() + 1;
+  if (const std::optional<mvcc::RowField> field = LimitedField(request); bounded && field) {
+    options.limit = request.limit() + 1;
+    options.lowest = *field;
+  }
   return options;
 }
 
@@ -134,7 +154,7 @@ void FinishRange(const RangeRequest& request, mvcc::RangeResult found, RangeResu
     result->kvs.clear();
     return;
   }
-  if (NeedsAllRows(request)) {
+  if (HasFilter(request) || NeedsSort(request)) {
     result->kvs = FilterAndSort(request, std::move(result->kvs));
   }
   const auto limit = static_cast<size_t>(std::max<int64_t>(request.limit(), 0));

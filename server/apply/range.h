@@ -24,8 +24,8 @@ using RangeSource = absl::FunctionRef<StatusOr<mvcc::RangeResult>(const mvcc::Ke
 StatusOr<Error> ExecuteRange(const etcdserverpb::RangeRequest& request, RangeSource source,
                              RangeResult* result);
 
-// Returns the store options for `request`. The limit is pushed down only if no later step can drop
-// or reorder rows.
+// Returns the store options for `request`. The limit is pushed down only if the store can select
+// the rows that remain after the filters and the sort.
 mvcc::RangeOptions StoreOptionsOf(const etcdserverpb::RangeRequest& request);
 
 // Applies the filters, the sort order and the limit to the store's result, and sets `more`.

@@ -11,7 +11,8 @@ namespace kvorum::server {
 StatusOr<mvcc::RangeResult> PageCounts::Range(RangeSource source, const mvcc::KeyRange& range,
                                               mvcc::RangeOptions options) {
   const int64_t page_rows = options.limit - 1;
-  if (range.single() || options.count_only || page_rows <= 0) return source(range, options);
+  const bool is_page = !range.single() && !options.count_only && !options.ranks() && page_rows > 0;
+  if (!is_page) return source(range, options);
   const bool wants_count = !options.uncounted;
   const bool has_revision = options.revision > Revision(0);
   int64_t known = 0;

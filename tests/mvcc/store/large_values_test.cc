@@ -143,6 +143,17 @@ TEST_F(LargeValuesTest, ScatteredRecordCostsOneSmallBlockWhichIsNotCached) {
   }
 }
 
+TEST_F(LargeValuesTest, SmallRecordSharesNoBlockWithALargeOne) {
+  constexpr int64_t kRows = 20;
+  OpenForOneFile();
+  for (int64_t i = 0; i < kRows; ++i) {
+    Put(Key(i), Value(5000));
+    Put("large", Value(200'000));
+  }
+  CommitAndReopen();
+  EXPECT_LT(BytesReadBy([&] { EXPECT_EQ(Range(Key(0), Key(kRows)).count, kRows); }), kRows * 6000);
+}
+
 TEST_F(LargeValuesTest, PrefetchesAllIsolatedRecordsBeforeWaiting) {
   constexpr int64_t kRows = 40;
   OpenForOneFile();

@@ -232,6 +232,30 @@ TEST_F(StoreTest, MeasureRangePredictsTheResultOfRange) {
       << "Range counts every key at a past revision";
 }
 
+TEST_F(StoreTest, LimitSelectsTheRowsWithTheLowestFieldWithoutReadingOthers) {
+  for (int i = 3000; i > 0; --i) Put("k" + std::to_string(i), "1");
+  const Revision before = store_->current_revision();
+  Put("k3000", "2");
+  Put("k1", "2");
+  CommitAndReopen();
+  const RangeOptions oldest{.limit = 2, .lowest = RowField::kCreated};
+  const RangeOptions stalest{.limit = 2, .lowest = RowField::kModified};
+  EXPECT_EQ(List("k", "l", oldest), "k2999=1 k3000=2");
+  EXPECT_EQ(List("k", "l", stalest), "k2998=1 k2999=1");
+  EXPECT_EQ(List("k", "l", {.limit = 2, .lowest = RowField::kVersion}), "k10=1 k100=1");
+  const RangeOptions past{.limit = 1, .revision = before, .lowest = RowField::kModified};
+  EXPECT_EQ(List("k", "l", past), "k3000=1");
+  EXPECT_EQ(Range("k", "l", past).count, 3000);
+  EXPECT_LT(store_->MeasureRange({"k", "l"}, oldest, kAllKeys)->bytes, 100);
+  EXPECT_FALSE(store_->TryRangeInMemory({"k", "l"}, oldest));
+
+  WriteTxn txn = store_->Begin();
+  txn.Put("k", "3", LeaseId(0));
+  txn.Put("k2999", "3", LeaseId(0));
+  EXPECT_EQ(Text(txn.Range({"k", "l"}, stalest).value()), "k=3 k2996=1 k2997=1 k2998=1 k2999=3");
+  txn.End();
+}
+
 TEST_F(StoreTest, AnotherMembersStoreIsRefused) {
   store_.reset();
   StoreDirOptions options = DirOptions();

@@ -49,11 +49,22 @@ TEST_F(RangeTest, SortTable) {
       {"sort_order: ASCEND sort_target: VALUE limit: 1", "c"},
       {"sort_target: VALUE", "cba"},
       {"sort_target: VALUE limit: 1", "c"},  // etcd sorts only a and b.
+      {"sort_target: CREATE limit: 1", "b"},
+      {"sort_target: MOD limit: 2", "ba"},
+      {"sort_target: VERSION limit: 2", "ab"},
   };
   for (const auto& c : cases) {
     if (c.keys == nullptr) continue;
     EXPECT_EQ(Keys(c.options), c.keys) << c.options;
   }
+}
+
+TEST_F(RangeTest, SortWithoutAnOrderFindsTheOldestKeyBeyondTheFirstOnes) {
+  for (const char* key : {"1", "2", "3"}) Put(key, "v");
+  EXPECT_EQ(Keys("sort_target: CREATE limit: 1"), "b");
+  EXPECT_TRUE(All("sort_target: CREATE limit: 5").more());
+  EXPECT_FALSE(All("sort_target: CREATE limit: 6").more());
+  EXPECT_EQ(All("sort_target: MOD limit: 1").count(), 6);
 }
 
 TEST_F(RangeTest, FilterTable) {

@@ -39,6 +39,15 @@ class PageCountsTest : public mvcc::StoreTest {
   int store_counts_ = 0;  // The number of pages that the store has counted in full.
 };
 
+TEST_F(PageCountsTest, RowsSelectedByAnotherFieldAreNotAPage) {
+  listed_ = Put(KeyAt(0), "newest");
+  const auto source = [this](const mvcc::KeyRange& range, const mvcc::RangeOptions& given) {
+    return store_->Range(range, given);
+  };
+  ASSERT_OK(counts_.Range(source, {"k", "l"}, {.limit = 2, .lowest = mvcc::RowField::kModified}));
+  Page(After(1), listed_);
+}
+
 TEST_F(PageCountsTest, OnlyTheFirstPageIsCountedWhileKeysChange) {
   EXPECT_EQ(Page("k", Revision(0)).count, kKeys);
   for (int64_t read = kPageRows; read <= kKeys - PageCounts::kMinCount; read += kPageRows) {
