@@ -22,6 +22,8 @@ constexpr double kPeak = 1.1;
 // The gap between these exceeds the budget of range reads, so that those do not empty the cache.
 constexpr double kLentUpTo = 0.65;
 constexpr double kReclaimedAt = 0.8;
+// An upper estimate, which covers the allocator's rounding and partly used pages.
+constexpr int64_t kResidentPerBorrowedByte = 2;
 // Rate-limits the warning, because the threshold can be crossed many times per second.
 constexpr Duration kMemoryLogInterval = std::chrono::minutes(1);
 
@@ -65,16 +67,25 @@ bool MemoryLimit::Refuses() {
 
 bool MemoryLimit::HasCapacityFor(int64_t bytes) {
   if (bytes_ == 0) return true;
-  const bool fits = !Reached() && static_cast<double>(resident_() + bytes) <
-                                      static_cast<double>(bytes_) * kReached;
-  if (!fits) Reclaim();
-  return fits;
+  const int64_t left = static_cast<int64_t>(static_cast<double>(bytes_) * kReached) - resident_();
+  if (!Reached() && bytes < left) return true;
+  if (bytes < left + kResidentPerBorrowedByte * borrowed()) Reclaim();
+  return false;
+}
+
+void MemoryLimit::Reclaim() {
+  if (borrowed() > 0) reclaiming_.store(true);
+}
+
+void MemoryLimit::OnReturned() {
+  borrowed_.store(0);
+  reclaiming_.store(false);
 }
 
 std::optional<int64_t> MemoryLimit::SpareBytes() {
   const auto used = static_cast<double>(resident_() + reserved());
   const auto limit = static_cast<double>(bytes_);
-  if (reclaim_.exchange(false) || used >= limit * kReclaimedAt) return std::nullopt;
+  if (reclaiming() || used >= limit * kReclaimedAt) return std::nullopt;
   return static_cast<int64_t>(std::max(0.0, limit * kLentUpTo - used));
 }
 

@@ -44,17 +44,19 @@ class MemoryLimit {
   bool Reached();
   // Like Reached(), but also counts a rejection. The caller rejects its request if this is true.
   bool Refuses();
-  // Returns false if Reached(), or if `bytes` more would take the RSS to 90%. It then calls
-  // Reclaim, so a caller that saw borrowed memory beforehand should try again.
+  // Returns false if Reached(), or if `bytes` more would take the RSS to 90%. If they may fit
+  // without the borrowed memory, it calls Reclaim, and the caller should try again.
   bool HasCapacityFor(int64_t bytes);
   // Counts a request that the caller rejects because of the limit.
   void CountRefusal();
 
   // Returns the memory that remains below 65% of the limit, which may be 0. Returns nullopt from
-  // 80%, or once after Reclaim: all borrowed memory must then be returned. Reserved memory counts.
+  // 80%, or while reclaiming(): all borrowed memory must then be returned. Reserved memory counts.
   std::optional<int64_t> SpareBytes();
-  // Requests the return of the borrowed memory. Does not wait.
-  void Reclaim() { reclaim_.store(true); }
+  // Requests the return of any borrowed memory. reclaiming() is true until OnReturned.
+  void Reclaim();
+  bool reclaiming() const { return reclaiming_.load(); }
+  void OnReturned();
   void SetBorrowed(int64_t bytes) { borrowed_.store(bytes); }
   int64_t borrowed() const { return borrowed_.load(); }
 
@@ -68,7 +70,7 @@ class MemoryLimit {
   std::atomic<bool> reached_ = false;
   std::atomic<int64_t> reserved_ = 0;
   std::atomic<int64_t> borrowed_ = 0;
-  std::atomic<bool> reclaim_ = false;
+  std::atomic<bool> reclaiming_ = false;
   std::atomic<int64_t> next_log_ = 0;  // The earliest time of the next warning.
 };
 

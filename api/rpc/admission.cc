@@ -203,12 +203,15 @@ Task<Error> Admission::WaitForMemoryLimit(int64_t bytes) {
   const TimePoint begin = SystemClock().Now();
   const bool overloaded = begin < budgets_.overloaded_until.load();
   for (;;) {
-    Duration wait = overloaded ? Duration(0) : kMemoryGracePeriod;
-    if (memory.borrowed() > 0) wait = kMaxReclaimWait;
+    const bool was_reclaiming = memory.reclaiming();
     if (memory.HasCapacityFor(bytes)) co_return Error::kOk;
+    Duration wait = overloaded ? Duration(0) : kMemoryGracePeriod;
+    if (was_reclaiming || memory.reclaiming()) wait = kMaxReclaimWait;
     if (SystemClock().Now() >= begin + wait) break;
     on_read_pool_ = false;
     co_await Sleep(loop_, kMemoryCheckInterval);
+    if (cancelled_()) co_return Error::kContextCanceled;
+    if (SystemClock().Now() >= deadline_) co_return Error::kDeadlineExceeded;
   }
   if (!overloaded) {
     const TimePoint now = SystemClock().Now();

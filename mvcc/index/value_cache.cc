@@ -15,8 +15,9 @@ const SharedBytes& ValueCache::Get(const KeyIndex& key) {
 void ValueCache::Put(KeyIndex& key, SharedBytes row) {
   Remove(key);
   const int64_t cost = Cost(row);
-  if (row.empty() || cost > capacity() / 64) return;
-  EvictFor(cost);
+  const bool may_evict = cost <= own_bytes_ / 64;
+  if (row.empty() || (!may_evict && !may_borrow())) return;
+  if (may_evict) EvictFor(cost);
   PutIfSpaceIsFree(key, std::move(row));
 }
 

@@ -41,8 +41,8 @@ class ValueCache {
 
   // Returns the key's newest row, or empty bytes on a miss.
   static const SharedBytes& Get(const KeyIndex& key);
-  // Caches `row`, evicting others if necessary. It is not cached if it exceeds 1/64 of the
-  // capacity, or if the next kMaxSparedRows rows are in use.
+  // Caches `row`, evicting others if necessary. It is not cached if the next kMaxSparedRows rows
+  // are in use. A row over 1/64 of the cache's own capacity only fills borrowed memory.
   void Put(KeyIndex& key, SharedBytes row);
   // Like Put, for a row that was just written. A large row only fills borrowed memory: fetching it
   // costs little compared with sending it, and it would evict many others.

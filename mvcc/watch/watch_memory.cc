@@ -73,7 +73,10 @@ Status WatchStage::ServeDeferred(TimePoint now) {
     return watcher->needed_bytes == 0 || watcher->needed_bytes <= free ||
            now >= watcher->waits_until;
   });
-  if (ready == deferred_.end()) return absl::OkStatus();
+  if (ready == deferred_.end()) {
+    memory_.on_wait();
+    return absl::OkStatus();
+  }
   serve_at_ = now;
   Watcher& watcher = **ready;
   if (watcher.needed_bytes == 0) {

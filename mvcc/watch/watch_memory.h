@@ -26,9 +26,11 @@ struct WatchMemory {
   static constexpr Duration kMaxWait = std::chrono::seconds(10);
   static constexpr Duration kRetryInterval = std::chrono::milliseconds(100);
 
-  // 0 means unlimited. Otherwise both functions must be set. They run on the stage's thread.
+  // 0 means unlimited. Otherwise the functions must be set. They run on the stage's thread.
   int64_t limit_bytes = 0;
   std::function<int64_t()> free_bytes;
+  // Reports that a watch waits for more free memory.
+  std::function<void()> on_wait;
   // Reports a watch that is cancelled because `revision` needs at least `bytes`.
   std::function<void(Revision revision, int64_t bytes)> on_cancel;
 };

@@ -32,12 +32,10 @@ mvcc::WatchMemory WatchMemoryOf(int64_t limit, MemoryLimit* memory) {
              {"revision", revision.value()}, {"needed-bytes", bytes},
              {"resident-bytes", ResidentBytes()}, {"memory-limit-bytes", limit});
   };
-  // Only a large revision measures the free memory, and its watches wait for more.
-  const auto free_bytes = [limit, memory] {
-    memory->Reclaim();
-    return limit - ResidentBytes() + limit / 20;
-  };
-  return {.limit_bytes = limit, .free_bytes = free_bytes, .on_cancel = on_cancel};
+  return {.limit_bytes = limit,
+          .free_bytes = [limit] { return limit - ResidentBytes() + limit / 20; },
+          .on_wait = [memory] { memory->Reclaim(); },
+          .on_cancel = on_cancel};
 }
 
 }  // namespace

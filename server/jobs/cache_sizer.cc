@@ -12,7 +12,7 @@ TimePoint CacheSizer::Step(TimePoint now) {
   emptying_ = store->DropCachedRows();
   if (emptying_) return now;
   ReturnFreePages();
-  memory_.SetBorrowed(0);
+  memory_.OnReturned();
   paused_until_ = now + kPause;
   return now + kInterval;
 }
@@ -26,7 +26,7 @@ bool CacheSizer::Resize(mvcc::Store& store, TimePoint now) {
   const bool borrows = spare && now >= paused_until_;
   store.SetCacheCapacity(
       borrows ? std::min(store.cache_bytes() + *spare, memory_.bytes() / kLimitPerCache) : 0);
-  return spare || memory_.borrowed() == 0;
+  return spare || (memory_.borrowed() == 0 && !memory_.reclaiming());
 }
 
 }  // namespace kvorum::server

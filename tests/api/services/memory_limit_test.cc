@@ -74,7 +74,7 @@ TEST_F(FrontEndMemoryTest, LargeReadAwaitsBorrowedMemoryBeyondTheGracePeriod) {
   std::jthread sizer([&] {
     EXPECT_FALSE(responded.WaitFor(std::chrono::milliseconds(1300)));
     resident_ -= limit_.borrowed();
-    limit_.SetBorrowed(0);
+    limit_.OnReturned();
   });
   int rows = 0;
   EXPECT_TRUE(Get("k", "l", &rows).ok());

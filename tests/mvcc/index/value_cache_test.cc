@@ -107,6 +107,7 @@ TEST_F(ValueCacheTest, OnePutDoesBoundedWorkInALargeCache) {
   constexpr int kRecords = 3 * ValueCache::kMaxSparedRows;
   cache_.SetCapacity(kRecords * kEntryBytes);
   for (int i = 0; i < kRecords; ++i) cache_.Put(Key(i), Row());
+  cache_.Put(Key(kRecords), SharedBytes(std::string(10 * kRowBytes, 'x')));
   for (int i = 0; i < kRecords; ++i) ASSERT_TRUE(Cached(i));
   cache_.Put(Key(kRecords), Row());
   EXPECT_FALSE(Cached(kRecords));

@@ -162,6 +162,7 @@ class WatchMemoryTest : public WatchStoreTest {
         random_.get(), WatchOptions(),
         WatchMemory{.limit_bytes = limit,
                     .free_bytes = [this] { return free_; },
+                    .on_wait = [this] { ++waits_; },
                     .on_cancel = [this](Revision, int64_t) { ++cancelled_; }});
   }
   void Fill(int keys, size_t key_bytes, size_t value_bytes) {
@@ -205,6 +206,7 @@ class WatchMemoryTest : public WatchStoreTest {
   }
 
   int64_t free_ = kLimit;
+  int waits_ = 0;
   int cancelled_ = 0;
 };
 
@@ -221,6 +223,7 @@ TEST_F(WatchMemoryTest, OnlyTheWatchWhosePreviousValuesExceedTheLimitIsCancelled
   Watch(5, {.start_revision = Revision(5), .prev_kv = true});
   EXPECT_EQ(After({}), (Summaries{{4, "1@3 compacted@5"}, {5, "1@5 "}}));
   EXPECT_EQ(cancelled_, 2);
+  EXPECT_EQ(waits_, 0) << "more free memory would not have helped";
 }
 
 TEST_F(WatchMemoryTest, LargeDeletionWaitsForItsCommitAndForFreeMemory) {
@@ -235,6 +238,7 @@ TEST_F(WatchMemoryTest, LargeDeletionWaitsForItsCommitAndForFreeMemory) {
   Commit();
   EXPECT_EQ(After(WatchMemory::kRetryInterval), Summaries());
   EXPECT_EQ(stage_->stats().slow_watchers, 2);
+  EXPECT_GT(waits_, 0);
   free_ = 20 << 20;
   EXPECT_EQ(After(WatchMemory::kMaxWait / 2), (Summaries{{1, "5000@4 1@5 "}}));
   EXPECT_EQ(After(WatchMemory::kMaxWait / 2), (Summaries{{2, "compacted@5"}}));

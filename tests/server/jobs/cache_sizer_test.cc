@@ -88,10 +88,16 @@ TEST_F(CacheSizerTest, BorrowedMemoryNeverRejectsAWrite) {
 TEST_F(CacheSizerTest, RequestThatDoesNotFitReclaimsTheMemory) {
   FillCache();
   EXPECT_FALSE(memory_.HasCapacityFor(70 * kPercent));
-  EXPECT_GT(memory_.borrowed(), 0);
+  EXPECT_TRUE(memory_.reclaiming());
   Step();
-  EXPECT_EQ(memory_.borrowed(), 0);
+  EXPECT_FALSE(memory_.reclaiming());
   EXPECT_TRUE(memory_.HasCapacityFor(70 * kPercent));
+}
+
+TEST_F(CacheSizerTest, RequestThatCanNeverFitLeavesTheCacheAlone) {
+  FillCache();
+  EXPECT_FALSE(memory_.HasCapacityFor(110 * kPercent));
+  EXPECT_EQ(FillCache(), 25);
 }
 
 TEST_F(CacheSizerTest, CacheThatHasBorrowedNothingIsKeptAtTheLimit) {
