@@ -197,6 +197,7 @@ backup:
     bumpRevision: 0
 
 # The memory limit suffices for two million keys; see docs/limits.md#sizing-rules.
+# The value cache can grow a member to half of that limit, so request no less.
 resources:
   requests: {cpu: 200m, memory: 512Mi}
   limits: {memory: 1Gi}
