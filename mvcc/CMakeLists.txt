@@ -72,6 +72,7 @@ kvorum_library(kvorum_mvcc
     store/store.cc
     store/store_digest.cc
     store/store_events.cc
+    store/store_fetch.cc
     store/store_hash.cc
     store/store_load.cc
     store/store_read.cc

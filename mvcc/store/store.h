@@ -230,6 +230,8 @@ class Store {
   void VisitCandidates(Scan* scan) const;
   const SharedBytes* RowInMemory(const KeyIndex& key, const RowRevision& revision) const
       ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+
+  // store_fetch.cc
   Status FetchMissing(Scan* scan) const;
   Status FetchSome(std::span<const MissingRow> missing, std::vector<Row>* rows) const;
   void TryFetch(std::span<const MissingRow> missing, std::vector<Row>* rows) const;
