@@ -16,6 +16,9 @@ using server::Config;
 
 constexpr std::string_view kAllAlpha = "AllAlpha";
 constexpr std::string_view kAllBeta = "AllBeta";
+// A gate of etcd 3.8, which is accepted and ignored, because kvorum's defragmentation never blocks.
+// It is not in kGates, so that the help and the metrics remain those of 3.7.
+constexpr std::string_view kNonBlockingDefrag = "NonBlockingDefrag";
 
 // kvorum implements every gate, except those that control something that it does not have.
 constexpr FeatureGate kGates[] = {
@@ -106,6 +109,7 @@ StatusOr<std::string> MergeFeatureGates(std::string_view before, std::string_vie
   ASSIGN_OR_RETURN(const GateStates given, Parse(text));
   GateStates settings = ParseCanonical(before);
   for (const auto& [name, on] : given) {
+    if (name == kNonBlockingDefrag) continue;
     if (FindGate(name) == nullptr) {
       return absl::InvalidArgumentError("unrecognized feature gate: " + name);
     }

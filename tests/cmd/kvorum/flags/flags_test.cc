@@ -344,6 +344,13 @@ TEST(FlagsTest, FeatureGatesReachTheConfig) {
   EXPECT_FALSE(on.fast_lease_keep_alive);
 }
 
+TEST(FlagsTest, NonBlockingDefragOfTheNextEtcdIsIgnored) {
+  const server::Config config =
+      Accept({"--feature-gates=NonBlockingDefrag=false,PriorityRequest=true"});
+  EXPECT_TRUE(config.priority_request);
+  EXPECT_EQ(config.features.size(), Accept({}).features.size());
+}
+
 TEST(FlagsTest, EveryFeatureCanBeSwitched) {
   const server::Config alpha = Accept({"--feature-gates=AllAlpha=true"});
   EXPECT_TRUE(alpha.compact_hash_check && alpha.initial_corrupt_check && alpha.lease_checkpoint);
