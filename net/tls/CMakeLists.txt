@@ -4,6 +4,7 @@ kvorum_library(kvorum_tls
   SOURCES
     files/file_hints.cc
     files/files.cc
+    files/key_kind.cc
     files/pem.cc
     files/pem_blocks.cc
     files/system_cas.cc

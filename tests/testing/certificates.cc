@@ -53,6 +53,10 @@ KeyPtr NewKey(KeyKind kind) {
       return KeyPtr(EVP_RSA_gen(2048));
     case KeyKind::kEd25519:
       return KeyPtr(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));
+    case KeyKind::kMlDsa44:
+      return KeyPtr(EVP_PKEY_Q_keygen(nullptr, nullptr, "ML-DSA-44"));
+    case KeyKind::kMlDsa87:
+      return KeyPtr(EVP_PKEY_Q_keygen(nullptr, nullptr, "ML-DSA-87"));
   }
   return nullptr;
 }
@@ -112,8 +116,8 @@ X509Ptr Begin(const CertificateOptions& options, EVP_PKEY* key, X509* issuer) {
 }
 
 void Sign(X509* certificate, EVP_PKEY* key) {
-  const bool ed = EVP_PKEY_get_base_id(key) == EVP_PKEY_ED25519;
-  CHECK(X509_sign(certificate, key, ed ? nullptr : EVP_sha256()) > 0);
+  const bool digests = EVP_PKEY_is_a(key, "RSA") == 1 || EVP_PKEY_is_a(key, "EC") == 1;
+  CHECK(X509_sign(certificate, key, digests ? EVP_sha256() : nullptr) > 0);
 }
 
 std::string AlternativeNames(const CertificateOptions& options) {

@@ -12,7 +12,8 @@
 
 namespace kvorum {
 
-enum class KeyKind { kEcP256, kRsa2048, kEd25519 };
+// ML-DSA requires OpenSSL 3.5.
+enum class KeyKind { kEcP256, kRsa2048, kEd25519, kMlDsa44, kMlDsa87 };
 
 struct CertificatePair {
   std::string cert_pem;

@@ -12,6 +12,7 @@
 #include "base/strings.h"
 #include "net/tls/files/file_hints.h"
 #include "net/tls/files/files.h"
+#include "net/tls/files/key_kind.h"
 #include "net/tls/files/pem_blocks.h"
 
 namespace kvorum::tls {
@@ -128,11 +129,11 @@ std::string_view WhyNoMatch(const KeyPair& pair) {
 
 Status CheckPair(const KeyPair& pair) {
   EVP_PKEY* const public_key = X509_get0_pubkey(pair.leaf.get());
-  const int kind = public_key == nullptr ? EVP_PKEY_NONE : EVP_PKEY_get_base_id(public_key);
-  if (kind != EVP_PKEY_RSA && kind != EVP_PKEY_EC && kind != EVP_PKEY_ED25519) {
+  const int kind = KeyKindOf(public_key);
+  if (kind != EVP_PKEY_RSA && kind != EVP_PKEY_EC && kind != EVP_PKEY_ED25519 && !IsMlDsa(kind)) {
     return absl::InvalidArgumentError("tls: unknown public key algorithm");
   }
-  if (kind != EVP_PKEY_get_base_id(pair.key.get())) {
+  if (kind != KeyKindOf(pair.key.get())) {
     return Explained("tls: private key type does not match public key type", WhyNoMatch(pair));
   }
   const bool equal = EVP_PKEY_eq(public_key, pair.key.get()) == 1;

@@ -7,6 +7,7 @@
 
 #include "base/go/go_quote.h"
 #include "base/strings.h"
+#include "net/tls/files/key_kind.h"
 #include "net/tls/files/pem.h"
 #include "net/tls/x509/certificate.h"
 #include "net/tls/x509/chain.h"
@@ -72,6 +73,10 @@ class DifferenceFinder {
     if (key != nullptr && EVP_PKEY_get_base_id(key) == EVP_PKEY_EC &&
         EVP_PKEY_get_bits(key) == 224) {
       Add(flag, "kvorum does not support a P-224 key in a handshake");
+    }
+    if (IsMlDsa(KeyKindOf(key))) {
+      Add(flag,
+          "etcd and Go clients accept an ML-DSA key only if they were built with Go 1.27");
     }
     const bool lacks_signing =
         key != nullptr && EVP_PKEY_get_base_id(key) != EVP_PKEY_RSA &&

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/strings.h"
+#include "net/tls/files/key_kind.h"
 
 namespace kvorum::tls {
 namespace {
@@ -15,16 +16,19 @@ constexpr int kRsaExponentBitsMax = 31;
 constexpr char kUnimplemented[] = "x509: cannot verify signature: algorithm unimplemented";
 
 std::string_view SignatureKindName(int kind) {
+  if (IsMlDsa(kind)) return OBJ_nid2ln(kind);
   return kind == EVP_PKEY_RSA ? "RSA" : kind == EVP_PKEY_EC ? "ECDSA" : "Ed25519";
 }
 
 std::string_view KeyTypeName(int kind) {
+  if (IsMlDsa(kind)) return OBJ_nid2ln(kind);
   return kind == EVP_PKEY_RSA  ? "*rsa.PublicKey"
          : kind == EVP_PKEY_EC ? "*ecdsa.PublicKey"
                                : "ed25519.PublicKey";
 }
 
 std::string_view SignatureFailure(int kind) {
+  if (IsMlDsa(kind)) return "x509: ML-DSA verification failure";
   return kind == EVP_PKEY_RSA  ? "crypto/rsa: verification error"
          : kind == EVP_PKEY_EC ? "x509: ECDSA verification failure"
                                : "x509: Ed25519 verification failure";
@@ -38,8 +42,8 @@ std::string InsecureAlgorithm(std::string_view name) {
 
 std::string KeyError(X509* certificate) {
   const EVP_PKEY* const key = X509_get0_pubkey(certificate);
-  const int kind = key == nullptr ? EVP_PKEY_NONE : EVP_PKEY_get_base_id(key);
-  if (kind == EVP_PKEY_EC || kind == EVP_PKEY_ED25519) return "";
+  const int kind = KeyKindOf(key);
+  if (kind == EVP_PKEY_EC || kind == EVP_PKEY_ED25519 || IsMlDsa(kind)) return "";
   if (kind != EVP_PKEY_RSA) return kUnimplemented;
   if (const int bits = EVP_PKEY_get_bits(key); bits < kRsaBitsMin) {
     return StrCat("crypto/rsa: ", bits, "-bit keys are insecure");
@@ -75,7 +79,7 @@ std::string SignatureAlgorithmError(X509* certificate) {
     case NID_ecdsa_with_SHA1:
       return InsecureAlgorithm("ECDSA-SHA1");
     default:
-      return kUnimplemented;
+      return IsMlDsa(X509_get_signature_nid(certificate)) ? "" : kUnimplemented;
   }
 }
 
@@ -83,7 +87,7 @@ std::string SignatureError(X509* child, X509* issuer) {
   if (std::string error = SignatureAlgorithmError(child); !error.empty()) return error;
   if (std::string error = KeyError(issuer); !error.empty()) return error;
   EVP_PKEY* const key = X509_get0_pubkey(issuer);
-  const int key_kind = EVP_PKEY_get_base_id(key);
+  const int key_kind = KeyKindOf(key);
   int signature_kind = 0;
   X509_get_signature_info(child, nullptr, &signature_kind, nullptr, nullptr);
   if (signature_kind == EVP_PKEY_RSA_PSS) signature_kind = EVP_PKEY_RSA;

@@ -255,6 +255,22 @@ TEST_F(SessionTest, KeysOfAllKinds) {
   }
 }
 
+TEST_F(SessionTest, MlDsaCertificatesNeedTheSignatureOfTheTrustedCa) {
+  if (OpenSSL_version_num() < 0x30500000) GTEST_SKIP() << "this OpenSSL lacks ML-DSA";
+  const CertificateAuthority ca("post-quantum", {.key = KeyKind::kMlDsa87});
+  const CertificateOptions leaf{.common_name = "s", .ips = {"127.0.0.1"}, .key = KeyKind::kMlDsa44};
+  server_options_.trusted_ca_file = Write("ca.pem", ca.cert_pem());
+  UseForServer(ca.Issue(leaf));
+  UseForClient(ca.Issue(leaf));
+  ConnectAndRun();
+  EXPECT_TRUE(Connected()) << ServerError() << ClientError();
+  for (const KeyKind kind : {KeyKind::kMlDsa87, KeyKind::kMlDsa44, KeyKind::kEcP256}) {
+    UseForClient(CertificateAuthority("post-quantum", {.key = kind}).Issue(leaf));
+    ConnectAndRun();
+    EXPECT_NE(ServerError().find("unknown authority"), std::string::npos) << ServerError();
+  }
+}
+
 TEST_F(SessionTest, ASessionOutlivesItsContext) {
   ConnectAndRun();
   server_context_.reset();
