@@ -52,6 +52,7 @@ var ownMetrics = map[string]string{
 	"kvorum_client_evictions_total":              "etcd evicts no clients",
 	"kvorum_memory_limit_refused_total":          "requests refused at the limit that is ours",
 	"kvorum_mvcc_index_bytes":                    "what the key index takes of the memory",
+	"kvorum_mvcc_value_cache_bytes":              "the memory of the cached records",
 	"kvorum_mvcc_rows_fetched_total":             "reads that memory could not answer",
 	"kvorum_peer_unreachable":                    "etcd exports only the momentary state of a peer",
 	"kvorum_pool_thread_start_failures_total":    "etcd has no thread pools",
