@@ -75,8 +75,7 @@ class DifferenceFinder {
       Add(flag, "kvorum does not support a P-224 key in a handshake");
     }
     if (IsMlDsa(KeyKindOf(key))) {
-      Add(flag,
-          "etcd and Go clients accept an ML-DSA key only if they were built with Go 1.27");
+      Add(flag, "etcd and Go clients accept an ML-DSA key only if they were built with Go 1.27");
     }
     const bool lacks_signing =
         key != nullptr && EVP_PKEY_get_base_id(key) != EVP_PKEY_RSA &&
