@@ -100,6 +100,18 @@ TEST_F(InstallTest, SystemdAcceptsTheUnits) {
   }
 }
 
+// tests/deploy/packages runs these units with the list of an older systemd.
+TEST_F(InstallTest, FilteredSystemCallsFailWithEnosys) {
+  int filters = 0;
+  for (const auto& file : fs::directory_iterator(Path("lib/systemd/system"))) {
+    const std::string unit = Read("lib/systemd/system/" + file.path().filename().string());
+    if (unit.find("\nSystemCallFilter=") == std::string::npos) continue;
+    ++filters;
+    EXPECT_THAT(unit, HasSubstr("\nSystemCallErrorNumber=ENOSYS\n")) << file.path();
+  }
+  EXPECT_GT(filters, 0);
+}
+
 TEST_F(InstallTest, ManualPagesListTheProgramOptions) {
   const std::string server = Run("kvorum --help").out;
   const std::string page = Read("share/man/man8/kvorum.8");
