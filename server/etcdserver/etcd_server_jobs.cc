@@ -92,6 +92,7 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
   compactions_.runner().RunSoon();
   exchange_.RunSoon();
   directory_ids_.RunSoon();
+  publisher_.OnSnapshotInstalled();
   snapshot_in_progress.Set(0);
   LOG_INFO("applied snapshot", {"current-applied-index", index.value()},
            {"incoming-leader-snapshot-index", index.value()},

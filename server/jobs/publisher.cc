@@ -17,23 +17,24 @@ Publisher::Publisher(const Config& config, ClusterId cluster, const Membership& 
       on_caught_up_(std::move(on_caught_up)) {}
 
 TimePoint Publisher::Step(TimePoint now) {
+  uint64_t attempt = 0;
   {
     absl::MutexLock lock(&mutex_);
     if (state_ == State::kPublished && !membership_.cluster_version().empty()) {
       Set(State::kReady);
     }
     if (state_ == State::kReady || state_ == State::kStopped) return TimePoint::max();
-    if (in_progress_ || state_ == State::kPublished || !may_publish_()) return now + kInterval;
+    if (in_progress_ || caught_up_ || !may_publish_()) return now + kInterval;
     in_progress_ = true;
+    attempt = ++attempts_;
   }
-  PublishAttributes();
+  PublishAttributes(attempt);
   return now + kInterval;
 }
 
-void Publisher::Advance(State from, State to) {
+void Publisher::OnSnapshotInstalled() {
   absl::MutexLock lock(&mutex_);
   in_progress_ = false;
-  if (state_ == from) Set(to);
 }
 
 void Publisher::Set(State state) {
@@ -41,7 +42,7 @@ void Publisher::Set(State state) {
   changed_.SignalAll();
 }
 
-void Publisher::PublishAttributes() {
+void Publisher::PublishAttributes(uint64_t attempt) {
   etcdserverpb::InternalRaftRequest request;
   auto* const set = request.mutable_cluster_member_attr_set();
   set->set_member_id(membership_.self().value());
@@ -49,21 +50,35 @@ void Publisher::PublishAttributes() {
   for (const std::string& url : config_.advertise_client_urls) {
     set->mutable_member_attributes()->add_client_urls(url);
   }
-  proposer_.ProposeInternal(std::move(request), [this](Error error) {
-    if (error == Error::kOk) {
-      LOG_INFO("published local member to cluster through raft",
-               {"local-member-id", HexId(membership_.self())}, {"local-member-name", config_.name},
-               {"local-member-client-urls", config_.advertise_client_urls},
-               {"cluster-id", HexId(cluster_)}, {"publish-timeout", config_.request_timeout()});
-      on_caught_up_();
-      return Advance(State::kPublishing, State::kPublished);
-    }
-    if (error != Error::kStopped) {
-      LOG_WARN("failed to publish local member to cluster through raft",
-               {"local-member-id", HexId(membership_.self())});
-    }
-    Advance(State::kPublishing, State::kPublishing);
+  proposer_.ProposeInternal(std::move(request), [this, attempt](Error error) {
+    if (error == Error::kOk) return OnPublished();
+    OnFailed(attempt, error);
   });
+}
+
+void Publisher::OnPublished() {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (std::exchange(caught_up_, true)) return;
+  }
+  LOG_INFO("published local member to cluster through raft",
+           {"local-member-id", HexId(membership_.self())}, {"local-member-name", config_.name},
+           {"local-member-client-urls", config_.advertise_client_urls},
+           {"cluster-id", HexId(cluster_)}, {"publish-timeout", config_.request_timeout()});
+  on_caught_up_();
+  absl::MutexLock lock(&mutex_);
+  if (state_ == State::kPublishing) Set(State::kPublished);
+}
+
+void Publisher::OnFailed(uint64_t attempt, Error error) {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (attempt != attempts_ || caught_up_) return;
+    in_progress_ = false;
+  }
+  if (error == Error::kStopped) return;
+  LOG_WARN("failed to publish local member to cluster through raft",
+           {"local-member-id", HexId(membership_.self())});
 }
 
 bool Publisher::WaitReady() {

@@ -9,6 +9,7 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <cstdint>
 #include <functional>
 
 #include "base/clock.h"
@@ -35,6 +36,10 @@ class Publisher final : public Job {
   // Proposes the attributes if necessary, and checks whether the member is ready.
   TimePoint Step(TimePoint now) override;
 
+  // Proposes the attributes again without waiting for a timeout. The installed snapshot may cover
+  // the entry of the proposal in flight, which this member then never applies.
+  void OnSnapshotInstalled();
+
   // Blocks until the member is ready (true) or Stop was called (false).
   bool WaitReady();
   bool ready() const;
@@ -43,8 +48,9 @@ class Publisher final : public Job {
  private:
   enum class State { kPublishing, kPublished, kReady, kStopped };
 
-  void PublishAttributes();
-  void Advance(State from, State to);
+  void PublishAttributes(uint64_t attempt);
+  void OnPublished();
+  void OnFailed(uint64_t attempt, Error error);
   void Set(State state) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Config& config_;
@@ -57,7 +63,9 @@ class Publisher final : public Job {
   mutable absl::Mutex mutex_;
   CondVar changed_;  // Signaled when `state_` changes.
   State state_ ABSL_GUARDED_BY(mutex_) = State::kPublishing;
-  bool in_progress_ ABSL_GUARDED_BY(mutex_) = false;  // True while a proposal is in flight.
+  uint64_t attempts_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool in_progress_ ABSL_GUARDED_BY(mutex_) = false;  // True while the last attempt is awaited.
+  bool caught_up_ ABSL_GUARDED_BY(mutex_) = false;    // True once an attempt has been applied.
 };
 
 }  // namespace kvorum::server

@@ -459,6 +459,24 @@ TEST_F(SnapshotTest, LaggingFollowerReceivesASnapshot) {
   EXPECT_EQ(cluster_.Get(late_, "after"), "1") << "the new store survives a crash";
 }
 
+TEST_F(SnapshotTest, MemberIsReadyAtOnceIfTheSnapshotCoversItsPublishedAttributes) {
+  LeaveBehind();
+  const size_t leader = cluster_.leader();
+  const Index before = cluster_.at(leader).status().raft_applied_index;
+  ASSERT_OK(cluster_.Open(late_));
+  // Without the follower's responses, the leader sends no snapshot, but commits its proposal.
+  cluster_.network.lose = [from = cluster_.IdOf(late_)](const raft::Message& message) {
+    return message.from == from && message.type != raft::MessageType::kProp;
+  };
+  ASSERT_TRUE(
+      cluster_.StepUntil([&] { return cluster_.at(leader).status().raft_applied_index > before; }));
+  const TimePoint proposed = cluster_.clock.Now();
+  cluster_.network.lose = [](const raft::Message&) { return false; };
+  ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+  EXPECT_LT(cluster_.clock.Now() - proposed, cluster_.nodes[late_]->config.request_timeout() / 2);
+  ExpectEqual();
+}
+
 // Records the responses of a watch, in order.
 class Watcher final : public mvcc::WatchSink {
  public:
