@@ -77,7 +77,9 @@ StatusOr<RangeResult> WriteTxn::Read(const KeyRange& range, const RangeOptions& 
   // Read the base revision with one extra row per own change, then apply the changes on top.
   RangeOptions base = options;
   base.revision = base_;
-  if (base.limit > 0) base.limit += static_cast<int64_t>(changes_.size());
+  if (base.limit > 0) {
+    base.limit += std::min<int64_t>(std::ssize(changes_), INT64_MAX - base.limit);
+  }
   ASSIGN_OR_RETURN(RangeResult result, store_->Range(range, base));
   MergeOwnChanges(range, options, &result);
   result.current = revision();

@@ -138,6 +138,8 @@ TEST_F(StoreTest, TxnReadsItsOwnChanges) {
   EXPECT_EQ(txn.Find("b")->version, 2);
   ASSERT_OK_AND_ASSIGN(result, txn.Range({kFirstKey, kToTheEnd}, {.revision = Revision(4)}));
   EXPECT_EQ(Text(result), "a=1 b=1 c=1");
+  ASSERT_OK_AND_ASSIGN(result, txn.Range({kFirstKey, kToTheEnd}, {.limit = INT64_MAX}));
+  EXPECT_EQ(Text(result), "b=2 c=1 d=2");
 }
 
 TEST_F(StoreTest, TxnFindsTheLatestChangeOfKeysInAnyOrder) {
