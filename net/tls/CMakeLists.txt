@@ -18,6 +18,7 @@ kvorum_library(kvorum_tls
     session/ciphers.cc
     session/client_hello.cc
     session/context.cc
+    session/groups.cc
     session/key_usage.cc
     session/material.cc
     session/rejection.cc
@@ -41,6 +42,6 @@ kvorum_library(kvorum_tls
     x509/signature.cc
   DEPS
     kvorum_base absl::synchronization absl::time Boost::headers OpenSSL::SSL OpenSSL::Crypto
-    PkgConfig::PC_CARES)
+    PkgConfig::PC_CARES resolv)  # Since glibc 2.34, the last is part of libc.
 # Newer c-ares deprecates functions whose replacements Debian 12's version lacks.
 target_compile_definitions(kvorum_tls PRIVATE CARES_NO_DEPRECATED)

@@ -227,7 +227,9 @@ StatusOr<std::unique_ptr<JwtKey>> JwtKey::New(const JwtMethod* method, std::stri
   }
   if (is_secret) {
     made->secret_ = private_key;
-    return made;
+    if (made->Sign("x").ok()) return made;
+    return absl::InvalidArgumentError(
+        "auth: OpenSSL cannot sign with the secret; a FIPS provider requires 14 bytes");
   }
   if (!private_key.empty()) {
     ASSIGN_OR_RETURN(made->key_, FindKey(*method, private_key, ParsePrivate, "private"));

@@ -159,8 +159,8 @@ S3Timeouts::Limits S3Client::TimeoutsOf(const S3Request& request, int attempt) {
   return timeouts_.Of(request, attempt);
 }
 
-std::string S3Client::Serialize(const S3Request& request, const Digests& digests,
-                                const Credentials& credentials) const {
+StatusOr<std::string> S3Client::Serialize(const S3Request& request, const Digests& digests,
+                                          const Credentials& credentials) const {
   SignableRequest signable = {.method = request.method,
                               .path = location_.path_style ? "/" + location_.bucket : "",
                               .query = request.query,
@@ -179,7 +179,7 @@ std::string S3Client::Serialize(const S3Request& request, const Digests& digests
       signable.headers[kSseKeyHeader] = location_.sse_kms_key_id;
     }
   }
-  SignRequest(credentials, location_.region, SystemClock().WallNow(), &signable);
+  RETURN_IF_ERROR(SignRequest(credentials, location_.region, SystemClock().WallNow(), &signable));
 
   signable.headers.erase("host");  // RequestHead writes it.
   http::Headers headers(signable.headers.begin(), signable.headers.end());
@@ -194,13 +194,14 @@ std::string S3Client::Serialize(const S3Request& request, const Digests& digests
 StatusOr<S3Response> S3Client::Attempt(S3Request& request, const Digests& digests,
                                        const Credentials& credentials, int attempt) {
   ASSIGN_OR_RETURN(BlockingClient* const http, Http());
+  ASSIGN_OR_RETURN(std::string bytes, Serialize(request, digests, credentials));
   const S3Timeouts::Limits timeouts = TimeoutsOf(request, attempt);
   const TimePoint start = SystemClock().Now();
-  StatusOr<http::Reply> reply = http->Send(
-      {.request = std::make_shared<const std::string>(Serialize(request, digests, credentials)),
-       .response_timeout = timeouts.headers,
-       .max_body_bytes = request.max_response_bytes},
-      timeouts.total, request.is_cleanup);
+  StatusOr<http::Reply> reply =
+      http->Send({.request = std::make_shared<const std::string>(std::move(bytes)),
+                  .response_timeout = timeouts.headers,
+                  .max_body_bytes = request.max_response_bytes},
+                 timeouts.total, request.is_cleanup);
   if (!reply.ok()) {
     if (auto& range = request.range; range && range->bytes > kMinRetriedRangeBytes) {
       range->bytes = std::max(range->bytes / 4, kMinRetriedRangeBytes);

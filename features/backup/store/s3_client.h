@@ -85,8 +85,8 @@ class S3Client {
   // Creates the client on first use, so that a CA bundle may appear after the start.
   StatusOr<BlockingClient*> Http();
   S3Timeouts::Limits TimeoutsOf(const S3Request& request, int attempt);
-  std::string Serialize(const S3Request& request, const Digests& digests,
-                        const Credentials& credentials) const;
+  StatusOr<std::string> Serialize(const S3Request& request, const Digests& digests,
+                                  const Credentials& credentials) const;
   // Sends `request` once, and prepares it for a retry.
   StatusOr<S3Response> Attempt(S3Request& request, const Digests& digests,
                                const Credentials& credentials, int attempt);

@@ -9,18 +9,21 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include "base/check.h"
 #include "base/sha256.h"
 #include "base/strings.h"
 
 namespace kvorum::backup {
 namespace {
 
-std::string HmacSha256(std::string_view key, std::string_view message) {
+StatusOr<std::string> HmacSha256(std::string_view key, std::string_view message) {
   std::string mac(Sha256::kSize, '\0');
-  CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-             reinterpret_cast<const unsigned char*>(message.data()), message.size(),
-             reinterpret_cast<unsigned char*>(mac.data()), nullptr) != nullptr);
+  if (HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+           reinterpret_cast<const unsigned char*>(message.data()), message.size(),
+           reinterpret_cast<unsigned char*>(mac.data()), nullptr) == nullptr) {
+    ERR_clear_error();
+    return absl::FailedPreconditionError(
+        "OpenSSL cannot sign with the secret access key; a FIPS provider requires 10 characters");
+  }
   return mac;
 }
 
@@ -49,8 +52,8 @@ std::string SignableRequest::Target() const {
   return StrCat(AwsEncode(path, true), query.empty() ? "" : "?", EncodeQuery(query));
 }
 
-void SignRequest(const Credentials& credentials, std::string_view region, WallTime now,
-                 SignableRequest* request) {
+Status SignRequest(const Credentials& credentials, std::string_view region, WallTime now,
+                   SignableRequest* request) {
   const std::string time = absl::FormatTime(
       "%Y%m%dT%H%M%SZ", absl::FromUnixNanos(now.time_since_epoch().count()), absl::UTCTimeZone());
   const std::string date = time.substr(0, time.find('T'));
@@ -72,13 +75,18 @@ void SignRequest(const Credentials& credentials, std::string_view region, WallTi
                     "\n");
 
   const std::string scope = StrCat(date, "/", region, "/s3/aws4_request");
-  std::string key = HmacSha256("AWS4" + credentials.secret_access_key, date);
-  key = HmacSha256(HmacSha256(HmacSha256(key, region), "s3"), "aws4_request");
-  const std::string signature =
-      HmacSha256(key, StrCat("AWS4-HMAC-SHA256\n", time, "\n", scope, "\n", HexSha256(canonical)));
+  std::string key = "AWS4" + credentials.secret_access_key;
+  for (const auto part :
+       std::initializer_list<std::string_view>{date, region, "s3", "aws4_request"}) {
+    ASSIGN_OR_RETURN(key, HmacSha256(key, part));
+  }
+  ASSIGN_OR_RETURN(
+      const std::string signature,
+      HmacSha256(key, StrCat("AWS4-HMAC-SHA256\n", time, "\n", scope, "\n", HexSha256(canonical))));
   request->headers["authorization"] =
       StrCat("AWS4-HMAC-SHA256 Credential=", credentials.access_key_id, "/", scope,
              ", SignedHeaders=", names, ", Signature=", absl::BytesToHexString(signature));
+  return absl::OkStatus();
 }
 
 StatusOr<std::string> ContentMd5(std::string_view bytes) {

@@ -29,8 +29,9 @@ struct SignableRequest {
 };
 
 // Adds the headers x-amz-date, x-amz-content-sha256, x-amz-security-token and authorization.
-void SignRequest(const Credentials& credentials, std::string_view region, WallTime now,
-                 SignableRequest* request);
+// Fails if OpenSSL rejects the key.
+Status SignRequest(const Credentials& credentials, std::string_view region, WallTime now,
+                   SignableRequest* request);
 
 // Returns the value of the Content-MD5 header. Fails if OpenSSL is configured without MD5.
 StatusOr<std::string> ContentMd5(std::string_view bytes);

@@ -10,6 +10,7 @@
 #include "net/tls/go_errors.h"
 #include "net/tls/session/ciphers.h"
 #include "net/tls/session/client_hello.h"
+#include "net/tls/session/groups.h"
 #include "net/tls/session/key_usage.h"
 #include "net/tls/session/session_impl.h"
 #include "net/tls/x509/chain.h"
@@ -17,12 +18,11 @@
 namespace kvorum::tls {
 namespace {
 
-// As in Go, a client sends key shares for the starred groups, and a server prefers the post-quantum
-// group even if that costs a round trip. That group and this syntax need OpenSSL 3.5.
 bool SetGroups(SSL_CTX* ctx) {
-  if (SSL_CTX_set1_groups_list(ctx, "*X25519MLKEM768/*X25519:P-256:P-384:P-521") == 1) return true;
+  const auto set = [ctx](const char* list) { return SSL_CTX_set1_groups_list(ctx, list) == 1; };
+  const std::string groups = OpenSslGroups(set);
   ERR_clear_error();
-  return SSL_CTX_set1_groups_list(ctx, "X25519:P-256:P-384:P-521") == 1;
+  return set(groups.c_str());
 }
 
 Status OpenSslFailure(std::string_view what) {

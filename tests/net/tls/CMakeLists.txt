@@ -5,6 +5,7 @@ kvorum_test(tls_test PROGRAM network_tests
     fixture.cc
     flag_errors_test.cc
     garbage_test.cc
+    groups_test.cc
     pem_test.cc
     components_test.cc
     refusal_test.cc

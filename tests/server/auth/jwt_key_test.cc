@@ -9,6 +9,7 @@
 #include "tests/server/auth/test_keys.h"
 #include "tests/testing/certificates.h"
 #include "tests/testing/expect_ok.h"
+#include "tests/testing/no_openssl_algorithms.h"
 
 namespace kvorum::server {
 namespace {
@@ -23,6 +24,11 @@ std::string Refusal(std::string_view method, std::string_view private_key,
   const auto key = Make(method, private_key, public_key);
   EXPECT_CODE(kInvalidArgument, key) << method;
   return std::string(key.status().message());
+}
+
+TEST(JwtKeyTest, RefusesASecretThatOpenSslRejects) {
+  const NoOpenSslAlgorithms refusal;
+  EXPECT_TRUE(Refusal("HS256", "short").ends_with("requires 14 bytes"));
 }
 
 TEST(JwtKeyTest, EachMethodVerifiesItsOwnSignatures) {

@@ -7,6 +7,8 @@
 #include <gtest/gtest.h>
 
 #include "base/sha256.h"
+#include "tests/testing/expect_ok.h"
+#include "tests/testing/no_openssl_algorithms.h"
 
 namespace kvorum::backup {
 namespace {
@@ -17,8 +19,8 @@ std::string SignExample(SignableRequest request, std::string_view body = "") {
   request.headers["host"] = "examplebucket.s3.amazonaws.com";
   request.payload_sha256 = HexSha256(body);
   const WallTime may_24_2013(std::chrono::seconds(1369353600));
-  SignRequest({"AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"}, "us-east-1",
-              may_24_2013, &request);
+  EXPECT_OK(SignRequest({"AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"},
+                        "us-east-1", may_24_2013, &request));
   return request.headers["authorization"];
 }
 
@@ -39,6 +41,12 @@ TEST(SignatureTest, MatchesTheExamplesOfAws) {
   EXPECT_THAT(
       SignExample({.method = "GET", .path = "/", .query = {{"prefix", "J"}, {"max-keys", "2"}}}),
       EndsWith("=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"));
+}
+
+TEST(SignatureTest, FailsIfOpenSslRejectsTheKey) {
+  SignableRequest request;
+  const NoOpenSslAlgorithms refusal;
+  EXPECT_CODE(kFailedPrecondition, SignRequest({"id", "short"}, "r", WallTime(), &request));
 }
 
 TEST(SignatureTest, EncodesTheTarget) {
