@@ -12,8 +12,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cerrno>
 #include <climits>
+#include <cstddef>
 #include <system_error>
 
 #include "base/files/file_releaser.h"
@@ -207,11 +210,22 @@ class PosixFile : public LocalFile {
   // Returns true if the kernel reports that direct I/O in units of kBlockBytes does not work. A
   // trial read cannot tell, because reading an unwritten extent never reaches the device.
   bool NeedsLargerDirectBlocks() const {
-    struct statx info;
-    if (statx(fd_, "", AT_EMPTY_PATH, STATX_DIOALIGN, &info) != 0) return false;
-    if ((info.stx_mask & STATX_DIOALIGN) == 0) return false;  // The kernel predates Linux 6.1.
-    return info.stx_dio_offset_align == 0 || info.stx_dio_offset_align > kBlockBytes ||
-           info.stx_dio_mem_align > kBlockBytes;
+    // STATX_DIOALIGN and the positions of its two fields. A program that was built with older
+    // headers can run on a newer kernel.
+    constexpr unsigned kDioAlign = 0x2000;
+    constexpr size_t kMemoryAlign = 0x98 / sizeof(uint32_t);
+    constexpr size_t kOffsetAlign = 0x9c / sizeof(uint32_t);
+#ifdef STATX_DIOALIGN
+    static_assert(kDioAlign == STATX_DIOALIGN &&
+                  kMemoryAlign * sizeof(uint32_t) == offsetof(struct statx, stx_dio_mem_align) &&
+                  kOffsetAlign * sizeof(uint32_t) == offsetof(struct statx, stx_dio_offset_align));
+#endif
+    struct statx info = {};
+    if (statx(fd_, "", AT_EMPTY_PATH, kDioAlign, &info) != 0) return false;
+    if ((info.stx_mask & kDioAlign) == 0) return false;  // The kernel predates Linux 6.1.
+    const auto fields = std::bit_cast<std::array<uint32_t, sizeof(info) / sizeof(uint32_t)>>(info);
+    return fields[kOffsetAlign] == 0 || fields[kOffsetAlign] > kBlockBytes ||
+           fields[kMemoryAlign] > kBlockBytes;
   }
 
   bool SetDirect(bool direct) {

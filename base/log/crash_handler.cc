@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/log/crash_line.h"
+#include "base/threads/thread_id.h"
 
 namespace kvorum {
 namespace {
@@ -82,7 +83,7 @@ std::span<void* const> CaptureCrashStack(void* trampoline) {
 
 // Handles a signal that arrives while a crash is being reported.
 [[noreturn]] void OnSecondCrashSignal(const siginfo_t& info) {
-  const bool nested = reporting_thread == gettid();
+  const bool nested = reporting_thread == KernelThreadId();
   if (nested && unwinding && IsFault(info)) siglongjmp(unwinding_failed, 1);
   if (nested || info.si_code == SI_TIMER) DieBySignal(reported_signal);
   // The reporting thread or the timer terminates the process.
@@ -92,7 +93,8 @@ std::span<void* const> CaptureCrashStack(void* trampoline) {
 
 void OnCrashSignal(int number, siginfo_t* info, void*) {
   pid_t nobody = 0;
-  if (!reporting_thread.compare_exchange_strong(nobody, gettid())) OnSecondCrashSignal(*info);
+  if (!reporting_thread.compare_exchange_strong(nobody, KernelThreadId()))
+    OnSecondCrashSignal(*info);
   reported_signal = number;
   StartCrashTimer(number);
   char thread[16] = "";
@@ -112,7 +114,7 @@ void OnCrashSignal(int number, siginfo_t* info, void*) {
   sigfillset(&all);
   pthread_sigmask(SIG_BLOCK, &all, nullptr);
   signal(number, SIG_DFL);
-  if (syscall(SYS_rt_tgsigqueueinfo, getpid(), gettid(), number, info) != 0) raise(number);
+  if (syscall(SYS_rt_tgsigqueueinfo, getpid(), KernelThreadId(), number, info) != 0) raise(number);
 }
 
 [[noreturn]] void OnTerminate() {

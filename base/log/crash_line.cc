@@ -4,6 +4,7 @@
 #include <absl/time/civil_time.h>
 
 #include <charconv>
+#include <csignal>
 #include <cstdlib>
 
 #include "base/clock.h"
@@ -15,6 +16,24 @@ constexpr std::string_view kCrashCaller = "base/log/crash_handler.cc";
 constexpr std::string_view kCrashMessage = "received a fatal signal";
 constexpr size_t kReasonBytesMax = 2048;
 constexpr size_t kSymbolBytesMax = 256;
+
+// glibc has sigabbrev_np only since version 2.32.
+std::string_view CrashSignalName(int number) {
+  switch (number) {
+    case SIGSEGV:
+      return "SEGV";
+    case SIGBUS:
+      return "BUS";
+    case SIGABRT:
+      return "ABRT";
+    case SIGILL:
+      return "ILL";
+    case SIGFPE:
+      return "FPE";
+    default:
+      return "?";
+  }
+}
 
 class CrashFormatter {
  public:
@@ -29,7 +48,7 @@ class CrashFormatter {
     Add(json_ ? R"(","msg":")" : "\t");
     Add(kCrashMessage);
     Add(json_ ? R"(","signal":"SIG)" : "\t{\"signal\": \"SIG");
-    Add(sigabbrev_np(crash.signal));
+    Add(CrashSignalName(crash.signal));
     if (crash.has_fault_address) {
       NextField("fault-address");
       AddAddress(crash.fault_address);

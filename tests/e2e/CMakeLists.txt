@@ -84,6 +84,7 @@ kvorum_test(copies_test PROGRAM disk_tests SLOW
   TIMEOUT 600)
 
 add_library(stepped_clock MODULE stepped_clock.cc)
+target_link_libraries(stepped_clock PRIVATE ${CMAKE_DL_LIBS})
 kvorum_test(clock_step_test PROGRAM disk_tests SLOW
   SOURCES clock_step_test.cc
   DEPS kvorum_e2e

@@ -29,7 +29,7 @@ FrozenDisk::FrozenDisk(const std::string& mount_point) {
     setsid();  // A signal to the test's process group must not end the helper.
     dup2(ends[0], STDIN_FILENO);
     dup2(directory, STDOUT_FILENO);
-    closefrom(STDERR_FILENO);
+    for (int fd = STDERR_FILENO; fd < FD_SETSIZE; ++fd) close(fd);
     char byte = 0;
     while (read(STDIN_FILENO, &byte, 1) < 0 && errno == EINTR) {
     }

@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -230,7 +231,7 @@ bool Process::SignalIdleMainThread(int signal) {
     std::getline(std::ifstream("/proc/" + std::to_string(pid_) + "/stat"), stat);
     idle = stat.find(") S ") == std::string::npos ? 0 : idle + 1;
   }
-  return tgkill(pid_, pid_, signal) == 0;
+  return syscall(SYS_tgkill, pid_, pid_, signal) == 0;
 }
 
 int Process::Wait() {

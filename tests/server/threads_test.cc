@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/threads/notification.h"
+#include "base/threads/thread_id.h"
 #include "base/threads/wakeup_batch.h"
 #include "server/server.h"
 #include "tests/testing/expect_ok.h"
@@ -211,7 +212,9 @@ TEST_F(ThreadsTest, FewLargeKeysOfALeaseAreNotCopiedOnTheCallingThread) {
 
 TEST_F(ThreadsTest, LowPriorityWorkHasAHigherNiceValue) {
   auto server = Open();
-  const auto niceness = [] { return getpriority(PRIO_PROCESS, static_cast<id_t>(gettid())); };
+  const auto niceness = [] {
+    return getpriority(PRIO_PROCESS, static_cast<id_t>(KernelThreadId()));
+  };
   const int usual = niceness();
   std::promise<int> low_priority;
   ASSERT_TRUE(server->RunLowPriority([&] { low_priority.set_value(niceness()); }));

@@ -1,6 +1,7 @@
 #include "features/backup/store/child_process.h"
 
 #include <absl/cleanup/cleanup.h>
+#include <absl/strings/numbers.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -8,8 +9,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <filesystem>
 #include <memory>
 #include <system_error>
 
@@ -29,6 +32,29 @@ constexpr Duration kChildReapTimeout = std::chrono::seconds(5);
 Status ChildStartError(int error) {
   return absl::FailedPreconditionError("cannot be started: " +
                                        std::generic_category().message(error));
+}
+
+// Makes the child close all descriptors except the standard streams. Returns 0 or an error number.
+int CloseOtherDescriptors(posix_spawn_file_actions_t* files) {
+#if __GLIBC_PREREQ(2, 34)
+  return posix_spawn_file_actions_addclosefrom_np(files, STDERR_FILENO + 1);
+#else
+  // Other threads may open descriptors until the spawn, and those get the lowest free numbers.
+  constexpr int kOpenedMeanwhileMax = 1024;
+  int highest = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry("/proc/self/fd", error), end;
+       !error && entry != end; entry.increment(error)) {
+    int fd = 0;
+    if (absl::SimpleAtoi(entry->path().filename().native(), &fd)) highest = std::max(highest, fd);
+  }
+  int failure = error.value();
+  const int end = std::min(highest + kOpenedMeanwhileMax, getdtablesize());
+  for (int fd = STDERR_FILENO + 1; failure == 0 && fd < end; ++fd) {
+    failure = posix_spawn_file_actions_addclose(files, fd);
+  }
+  return failure;
+#endif
 }
 
 // Unlike fork, posix_spawn copies no page tables and runs none of the parent's code in the child.
@@ -52,8 +78,7 @@ StatusOr<pid_t> SpawnChild(std::vector<std::string>& arguments, int output) {
        {posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO),
         posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0),
         posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0),
-        posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1),
-        posix_spawnattr_setsigmask(&attributes, &none),
+        CloseOtherDescriptors(&files), posix_spawnattr_setsigmask(&attributes, &none),
         posix_spawnattr_setsigdefault(&attributes, &all),
         posix_spawnattr_setflags(
             &attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF)}) {

@@ -79,10 +79,12 @@ TEST_F(CrashHandlerDeathTest, FaultIsLoggedToEveryOutputAfterTheBufferedLines) {
 }
 
 TEST_F(CrashHandlerDeathTest, ProcessDiesByTheOriginalSignal) {
+  std::string names;
   for (const int number : kCrashSignals) {
     EXPECT_EXIT(Crash([number] { raise(number); }), KilledBySignal(number), "");
-    EXPECT_EQ(Field("signal"), std::string("SIG") + sigabbrev_np(number));
+    names += Field("signal") + " ";
   }
+  EXPECT_EQ(names, "SIGSEGV SIGBUS SIGABRT SIGILL SIGFPE ");
   EXPECT_EXIT(Crash(ReadPastEndOfFile), KilledBySignal(SIGBUS), "ReadPastEndOfFile");
 }
 

@@ -7,10 +7,12 @@
 #include <algorithm>
 #include <thread>
 
+#include "base/threads/thread_id.h"
+
 namespace kvorum {
 namespace {
 
-int Niceness() { return getpriority(PRIO_PROCESS, static_cast<id_t>(gettid())); }
+int Niceness() { return getpriority(PRIO_PROCESS, static_cast<id_t>(KernelThreadId())); }
 
 // This must also hold for a server that was started with `nice`.
 TEST(LowPriorityThreadTest, RaisesTheNiceValue) {
@@ -18,7 +20,7 @@ TEST(LowPriorityThreadTest, RaisesTheNiceValue) {
   for (const int before : {0, 12, kMax}) {
     std::thread thread([before] {
       const int nice = std::max(before, Niceness());
-      ASSERT_EQ(setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), nice), 0);
+      ASSERT_EQ(setpriority(PRIO_PROCESS, static_cast<id_t>(KernelThreadId()), nice), 0);
       LowerThreadPriority();
       EXPECT_EQ(Niceness(), std::min(nice + 10, kMax));
     });
