@@ -53,6 +53,7 @@ read_cluster() {
     return
   fi
   read_environment_file "$dir/cluster.env" settings recorded || exit 1
+  [[ ${recorded[FORMAT]:-1} == 1 ]] || die "$dir/cluster.env has a later format; use a newer kvorum-deploy"
   [[ ${recorded[TOKEN]:-} =~ ^[A-Za-z0-9_.-]+$ ]] || die "$dir/cluster.env has no valid TOKEN"
   if [[ -n ${recorded[BACKUP_URL]:-} ]]; then required+=(keys); fi
   for file in "${required[@]}"; do
@@ -193,6 +194,7 @@ write_cluster() {
   if [[ -z ${cluster[TOKEN]} ]]; then cluster[TOKEN]=kvorum-$(openssl rand -hex 8); fi
   {
     echo "# The input of \`kvorum-deploy bundle\`. Never change the token."
+    print_environment_line FORMAT 1
     for name in TOKEN MEMBERS MEMORY_LIMIT BACKUP_URL KUBERNETES; do
       print_environment_line "$name" "${cluster[$name]}"
     done
@@ -249,6 +251,7 @@ write_bundle() { # <name>
   created=$(date +%s%N) last=$(tar -xOf "$dir/bundles/$1.tar" created 2>/dev/null) || true
   if [[ $last =~ ^[1-9][0-9]{18}$ ]] && ((last >= created)); then created=$((last + 1)); fi
   echo "$created" >"$bundle/created"
+  echo 1 >"$bundle/format"
   cp -- "$dir/certs/members/$1"/{ca.pem,crl.der,server.pem,server-key.pem} \
     "$peer"/{peer.pem,peer-key.pem} "$bundle/tls/"
   cp -- "$peer/ca.pem" "$bundle/tls/peer-ca.pem"

@@ -73,6 +73,9 @@ unpack_bundle() { # <file>
   local file name
   head -c 16M -- "$1" >"$work/bundle.tar" || die "cannot read the bundle"
   tar -tf "$work/bundle.tar" >"$work/files" 2>/dev/null || die "$1 is not a complete bundle"
+  if grep -qx format "$work/files" && [[ $(tar -xOf "$work/bundle.tar" format | head -c 8) != 1 ]]; then
+    die "$1 has a later format; use the kvorum-deploy that wrote it"
+  fi
   mkdir -p "$bundle/tls"
   for file in kvorum.env created "${tls_files[@]}" backup-keys backup-credentials; do
     if [[ $file == backup-* ]] && ! grep -qxF "$file" "$work/files"; then continue; fi

@@ -93,6 +93,30 @@ func TestBundleChecksItsInput(t *testing.T) {
 	shell.expectRefusals(files, map[string]string{"kvorum-deploy bundle --renew": "keys is missing"})
 }
 
+// The fixture of format 1: a cluster.env, and the files of a bundle.
+const (
+	clusterFormat1 = "FORMAT=1\nTOKEN=kvorum-0123456789abcdef\nMEMBERS=m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3\n" +
+		"MEMORY_LIMIT=3GiB\nBACKUP_URL=\nKUBERNETES=true\n"
+	bundleFormat1 = "created format kvorum.env tls/ tls/ca.pem tls/crl.der tls/peer-ca.pem tls/peer-crl.der " +
+		"tls/peer-key.pem tls/peer.pem tls/server-key.pem tls/server.pem"
+)
+
+func TestDeployReadsFormat1AndRefusesLaterOnes(t *testing.T) {
+	t.Parallel()
+	shell := newWorkstation(t)
+	shell.run(threeMembers + "&& cat >cluster/cluster.env <<END\n" + clusterFormat1 + "END")
+	shell.expect("kvorum-deploy bundle", "Issued 0 ")
+	shell.expect("tar -xOf cluster/bundles/m1.tar kvorum.env", "(?s)kvorum-0123456789abcdef.*3GiB.*/registry/=40%")
+	shell.expect("tar -tf cluster/bundles/m1.tar | LC_ALL=C sort | xargs", bundleFormat1+"\n")
+
+	shell.run("mkdir later && tar -x -C later -f cluster/bundles/m1.tar && echo 2 >later/format && " +
+		"(cd later && tar -c -- *) >later.tar && sed -i s/FORMAT=1/FORMAT=2/ cluster/cluster.env")
+	shell.expectRefusals("cat cluster/cluster.env; ssh 10.0.0.1 find /etc -type f", map[string]string{
+		"kvorum-deploy bundle": "later format",
+		"ssh 10.0.0.1 kvorum/kvorum-deploy install - <later.tar": "later format",
+	})
+}
+
 func TestInstallKeepsWhatTheHostHas(t *testing.T) {
 	t.Parallel()
 	shell := newWorkstation(t)
