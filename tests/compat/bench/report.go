@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ type Report struct {
 	TLS       bool      `json:"tls"`
 	Auth      bool      `json:"auth"`
 	CPUs      int       `json:"cpus"`
+	CPUModel  string    `json:"cpu_model"`
 	Kernel    string    `json:"kernel"`
 	Sizes     Sizes     `json:"sizes"`
 	Workloads []*Line   `json:"workloads"`
@@ -52,6 +54,10 @@ func newReport(p Plan) *Report {
 	kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease")
 	report := &Report{Started: time.Now(), Members: p.Members, TLS: p.TLS, Auth: p.Auth, CPUs: runtime.NumCPU(), Sizes: p.Sizes,
 		Kernel: strings.TrimSpace(string(kernel))}
+	cpus, _ := os.ReadFile("/proc/cpuinfo")
+	if model := regexp.MustCompile(`(?m)^model name\s*: (.*)`).FindSubmatch(cpus); model != nil {
+		report.CPUModel = string(model[1])
+	}
 	selected := p.selected()
 	if len(selected) > 0 && !slices.ContainsFunc(selected, func(s Session) bool { return s[0].phase == "" }) {
 		report.Members, report.TLS = cmp.Or(selected[0][0].members, deployedMembers), p.usesTLS(selected[0])

@@ -20,39 +20,69 @@ type runs struct {
 }
 
 type report struct {
+	setup
 	Workloads []struct {
 		Name         string
 		Etcd, Kvorum runs
 	}
 }
 
+// A setup describes the programs and the host of a run.
+type setup struct {
+	Versions     []string // The lines that etcd and kvorum print for --version, in this order.
+	CPUs, Rounds int
+	CPUModel     string `json:"cpu_model"`
+}
+
+func (s setup) version(server int) string {
+	return regexp.MustCompile(`\d+\.\d+\.\d+`).FindString(s.Versions[server])
+}
+
 // A figure has the medians of a row, and the range of the ratios of its rounds.
 type figure struct {
 	row
+	setup                         setup
 	etcd, kvorum, lowest, highest float64
+	headline, unit                string // Set only for the plot.
 }
 
 func (f figure) ratio() float64 { return f.kvorum / f.etcd }
+
+func (f figure) isLoss() bool {
+	if f.metric == throughput {
+		return f.kvorum < f.etcd
+	}
+	return f.kvorum > f.etcd
+}
+
+func (f figure) tableRow() string {
+	verdict := ""
+	if f.isLoss() {
+		verdict = ", **loss**"
+	}
+	return fmt.Sprintf("| %s | %s | %s | %s (%s to %s)%s |\n", f.label, formatNumber(f.etcd), formatNumber(f.kvorum),
+		formatRatio(f.ratio()), formatRatio(f.lowest), formatRatio(f.highest), verdict)
+}
 
 func main() {
 	if len(os.Args) != 3 {
 		fmt.Fprintln(os.Stderr, "usage: publish RESULTS-DIR DOCS-DIR")
 		os.Exit(2)
 	}
-	if err := publish(tables, os.Args[1], os.Args[2]); err != nil {
+	if err := publish(tables, plotted, os.Args[1], os.Args[2]); err != nil {
 		fmt.Fprintln(os.Stderr, "publish:", err)
 		os.Exit(1)
 	}
 }
 
 // publish writes nothing unless every row has a result.
-func publish(tables []table, results, docs string) error {
+func publish(tables []table, plotted []plottedRow, results, docs string) error {
 	path := filepath.Join(docs, "benchmarks.md")
 	page, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	var headlines []figure
+	byLabel := map[string]figure{}
 	for _, table := range tables {
 		text := []byte("| measurement | etcd | kvorum | ratio (range) |\n|---|--:|--:|---|\n")
 		for _, row := range table.rows {
@@ -60,18 +90,24 @@ func publish(tables []table, results, docs string) error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", row.label, err)
 			}
-			text = fmt.Appendf(text, "| %s | %s | %s | **%s** (%s to %s) |\n",
-				f.label, formatNumber(f.etcd), formatNumber(f.kvorum),
-				formatRatio(f.ratio()), formatRatio(f.lowest), formatRatio(f.highest))
-			if row.headline != "" {
-				headlines = append(headlines, f)
-			}
+			text = append(text, f.tableRow()...)
+			byLabel[f.label] = f
 		}
 		if page, err = replaceTable(page, table.heading, text); err != nil {
 			return err
 		}
 	}
-	if err := os.WriteFile(filepath.Join(docs, "images", "benchmarks.svg"), plot(headlines), 0o644); err != nil {
+	var figures []figure
+	for _, p := range plotted {
+		f, found := byLabel[p.label]
+		if !found {
+			return fmt.Errorf("no table has the plotted row %q", p.label)
+		}
+		f.headline, f.unit = p.headline, p.unit
+		figures = append(figures, f)
+	}
+	svg := plot(figures, figures[0].setup)
+	if err := os.WriteFile(filepath.Join(docs, "images", "benchmarks.svg"), svg, 0o644); err != nil {
 		return err
 	}
 	return os.WriteFile(path, page, 0o644)
@@ -88,13 +124,13 @@ func readFigure(results string, r row) (figure, error) {
 	}
 	for _, workload := range decoded.Workloads {
 		if workload.Name == r.workload {
-			return compare(r, workload.Etcd, workload.Kvorum)
+			return compare(r, decoded.setup, workload.Etcd, workload.Kvorum)
 		}
 	}
 	return figure{}, fmt.Errorf("the workload %s did not run", r.workload)
 }
 
-func compare(r row, etcd, kvorum runs) (figure, error) {
+func compare(r row, s setup, etcd, kvorum runs) (figure, error) {
 	var ratios []float64
 	for i := range min(len(etcd.Samples), len(kvorum.Samples)) {
 		if e, k := etcd.Samples[i][r.metric], kvorum.Samples[i][r.metric]; e > 0 && k > 0 {
@@ -104,7 +140,8 @@ func compare(r row, etcd, kvorum runs) (figure, error) {
 	if len(ratios) < max(1, len(etcd.Samples), len(kvorum.Samples)) {
 		return figure{}, fmt.Errorf("a round of %s lacks %s", r.workload, r.metric)
 	}
-	return figure{r, etcd.Median[r.metric], kvorum.Median[r.metric], slices.Min(ratios), slices.Max(ratios)}, nil
+	return figure{row: r, setup: s, etcd: etcd.Median[r.metric], kvorum: kvorum.Median[r.metric],
+		lowest: slices.Min(ratios), highest: slices.Max(ratios)}, nil
 }
 
 func replaceTable(page []byte, heading string, text []byte) ([]byte, error) {

@@ -9,7 +9,8 @@ import (
 
 const (
 	oldPage = "# B\n\n## Empty\n\n## Puts\n\nBefore.\n\n| old |\n| rows |\n\nAfter.\n"
-	results = `{"workloads": [{"name": "put",
+	results = `{"versions": ["etcd Version: 3.7.5", "kvorum Version: 0.5.0"], "cpus": 2, "cpu_model": "Z80",
+		"workloads": [{"name": "put",
 		"etcd":   {"samples": [{"cpu": 1000, "p99": 1}, {"cpu": 3000, "p99": 1}], "median": {"cpu": 2000}},
 		"kvorum": {"samples": [{"cpu": 400, "p99": 1}, {"cpu": 600}], "median": {"cpu": 500}}}]}`
 )
@@ -28,16 +29,32 @@ func publishRow(t *testing.T, heading, workload, metric string) (page, svg strin
 		}
 		return string(text)
 	}
-	err = publish([]table{{heading, []row{{"CPU", "r", workload, metric, "a < b"}}}}, dir, dir)
+	err = publish([]table{{heading, []row{{"CPU", "r", workload, metric}}}}, []plottedRow{{"CPU", "a < b", "µs"}}, dir, dir)
 	return read("benchmarks.md"), read("images/benchmarks.svg"), err
 }
 
 func TestReplacesOnlyTheTable(t *testing.T) {
 	page, svg, err := publishRow(t, "Puts", "put", "cpu")
 	want := strings.Replace(oldPage, "| old |\n| rows |\n", "| measurement | etcd | kvorum | ratio (range) |\n"+
-		"|---|--:|--:|---|\n| CPU | 2,000 | 500 | **0.25** (0.20 to 0.40) |\n", 1)
-	if err != nil || page != want || !strings.Contains(svg, ">a &lt; b<") || !strings.Contains(svg, ">0.25<") {
-		t.Errorf("error %v, page:\n%s\nplot:\n%s", err, page, svg)
+		"|---|--:|--:|---|\n| CPU | 2,000 | 500 | 0.25 (0.20 to 0.40) |\n", 1)
+	if err != nil || page != want {
+		t.Errorf("error %v, page:\n%s", err, page)
+	}
+	for _, text := range []string{">a &lt; b<", ">2,000 µs<", ">500 µs<", ">etcd 3.7.5<", ">kvorum 0.5.0<", "2 cores (Z80)"} {
+		if !strings.Contains(svg, text) {
+			t.Errorf("the plot lacks %q:\n%s", text, svg)
+		}
+	}
+}
+
+func TestMarksEveryLoss(t *testing.T) {
+	for metric, losingValue := range map[string]float64{cpu: 11, throughput: 9} {
+		for _, value := range []float64{9, 10, 11} {
+			f := figure{row: row{metric: metric}, etcd: 10, kvorum: value}
+			if strings.Contains(f.tableRow(), "loss") != (value == losingValue) {
+				t.Errorf("%s: %s", metric, f.tableRow())
+			}
+		}
 	}
 }
 

@@ -2,45 +2,47 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"html"
-	"slices"
 )
 
 const (
-	plotWidth, labelWidth, barsWidth = 680, 250, 370
-	titleHeight, rowHeight           = 52, 24
+	plotWidth, labelWidth, barsWidth = 720, 310, 300
+	titleHeight, rowHeight, barWidth = 64, 36, 12
+
+	etcdColor, kvorumColor, lossColor = "#b0b0b0", "#4090e0", "#f09030"
 )
 
-// plot draws each figure's ratio as a bar, and its range as a line, in SVG.
-func plot(figures []figure) []byte {
-	slices.SortStableFunc(figures, func(a, b figure) int { return cmp.Compare(a.ratio(), b.ratio()) })
-	largest := 1.0
-	for _, f := range figures {
-		largest = max(largest, f.highest)
-	}
-	x := func(ratio float64) float64 { return labelWidth + barsWidth*ratio/largest }
-	bottom := titleHeight + rowHeight*len(figures)
-
+// plot draws the medians of each figure as a pair of bars with its own scale, in SVG.
+func plot(figures []figure, s setup) []byte {
 	var svg bytes.Buffer
 	draw := func(format string, values ...any) { fmt.Fprintf(&svg, format+"\n", values...) }
-	draw(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" font-family="sans-serif" font-size="13">`,
-		plotWidth, bottom+8)
-	draw(`<rect width="100%%" height="100%%" fill="white"/>`)
-	draw(`<text x="12" y="22" font-weight="bold">kvorum relative to etcd (less is better)</text>`)
-	for i, f := range figures {
-		y, color := titleHeight+rowHeight*i+rowHeight/2, "#69b0f0"
-		if f.ratio() > 1 {
-			color = "#f0a050"
-		}
-		draw(`<text x="%d" y="%d" text-anchor="end">%s</text>`, labelWidth-8, y+4, html.EscapeString(f.headline))
-		draw(`<path d="M%d %dH%.1f" stroke="%s" stroke-width="16"/>`, labelWidth, y, x(f.ratio()), color)
-		draw(`<path d="M%.1f %dH%.1f" stroke="black"/>`, x(f.lowest), y, x(f.highest))
-		draw(`<text x="%d" y="%d" text-anchor="end">%s</text>`, plotWidth-12, y+4, formatRatio(f.ratio()))
+	text := func(x float64, y int, attributes, content string) {
+		draw(`<text x="%.1f" y="%d"%s>%s</text>`, x, y, attributes, html.EscapeString(content))
 	}
-	draw(`<path d="M%.1f %dV%d" stroke="#555" stroke-dasharray="4 3"/>`, x(1), titleHeight-2, bottom)
-	draw(`<text x="%.1f" y="%d" text-anchor="middle">etcd</text>`, x(1), titleHeight-8)
+	bar := func(x, width float64, y int, color, label string) {
+		draw(`<path d="M%.1f %dh%.1f" stroke="%s" stroke-width="%d"/>`, x, y, max(width, 1), color, barWidth)
+		text(x+width+6, y+4, ` font-size="12"`, label)
+	}
+
+	draw(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" font-family="sans-serif" font-size="13">`,
+		plotWidth, titleHeight+rowHeight*len(figures))
+	draw(`<rect width="100%%" height="100%%" fill="white"/>`)
+	bar(12, 20, 18, etcdColor, "etcd "+s.version(0))
+	bar(132, 20, 18, kvorumColor, "kvorum "+s.version(1))
+	bar(272, 20, 18, lossColor, "kvorum, where it loses")
+	text(12, 44, ` font-size="12" fill="#555"`, fmt.Sprintf(
+		"Members and clients share %d cores (%s). Medians of %d rounds. Less is better, except for throughput.",
+		s.CPUs, s.CPUModel, s.Rounds))
+	for i, f := range figures {
+		y, scale, color := titleHeight+rowHeight*i, barsWidth/max(f.etcd, f.kvorum), kvorumColor
+		if f.isLoss() {
+			color = lossColor
+		}
+		text(labelWidth-10, y+barWidth+5, ` text-anchor="end"`, f.headline)
+		bar(labelWidth, f.etcd*scale, y+barWidth/2, etcdColor, formatNumber(f.etcd)+" "+f.unit)
+		bar(labelWidth, f.kvorum*scale, y+barWidth*3/2+1, color, formatNumber(f.kvorum)+" "+f.unit)
+	}
 	draw(`</svg>`)
 	return svg.Bytes()
 }
