@@ -23,8 +23,8 @@ from pathlib import Path
 
 from release_steps import Step, long_suites, release_steps
 
-# The results of the long suites that --save has published.
-SAVED_RESULTS = ".ci/long-suites.json"
+# The results that --save has published.
+SAVED_RESULTS = ".ci/release-results.json"
 # These variables could shorten a suite, or substitute a program or the repository.
 UNWANTED_VARIABLE = re.compile(
     r"(KVORUM|ETCD|COMPAT_|DIFFERENTIAL_|GTEST_|GOFAIL_).*|.*_BIN|.*SAN_OPTIONS|GOFLAGS|RC_PARAMS"
@@ -139,8 +139,8 @@ class Results:
             write_results(self.local, {**read_results(self.local), step.name: result})
         self.load()
 
-    def save(self, suites: list[Step]) -> None:
-        write_results(self.saved, {s.name: result for s in suites if (result := self.of(s))})
+    def save(self, steps: list[Step]) -> None:
+        write_results(self.saved, {s.name: result for s in steps if (result := self.of(s))})
 
 
 @contextlib.contextmanager
@@ -303,7 +303,7 @@ def parse_arguments(arguments: list[str], names: list[str]) -> argparse.Namespac
     add("steps", nargs="*", metavar="NAME", help="run only these steps or long suites, again")
     add("--long", action="store_true", help="run the long suites that are due, and no steps")
     add("--table", action="store_true", help="print the results and run nothing")
-    add("--save", action="store_true", help=f"write the long suites' results to {SAVED_RESULTS}")
+    add("--save", action="store_true", help=f"write all results to {SAVED_RESULTS}")
     add("--accept-earlier", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args(arguments)
     if options.accept_earlier:
@@ -334,7 +334,7 @@ def main(root: Path, steps: list[Step], arguments: list[str], is_root: bool) -> 
         check = ReleaseCheck(root, steps)
         chosen = named or (check.long_suites if options.long else check.steps)
         if options.save:
-            check.results.save(check.long_suites)
+            check.results.save(steps)
             print(f"Wrote {SAVED_RESULTS}. Commit it before the next check.")
             return 0
         if not options.table:

@@ -109,8 +109,8 @@ class ReleaseCheckTest(unittest.TestCase):
     def test_saved_results_reach_another_clone(self) -> None:
         self.check("a", "long")
         self.assertEqual(self.check("--save"), (0, ""))
-        saved = self.root / ".ci/long-suites.json"
-        self.assertEqual(list(json.loads(saved.read_text())), ["long"])
+        saved = self.root / ".ci/release-results.json"
+        self.assertEqual(list(json.loads(saved.read_text())), ["a", "long"])
         self.commit()
         (self.root / "build/release-check/records.json").unlink()
         self.assertEqual(self.check("--long"), (0, ""))
@@ -120,6 +120,13 @@ class ReleaseCheckTest(unittest.TestCase):
         self.assertEqual(self.check("--long", "--table"), (1, ""))
         self.assertIn("| 00000000 | unknown commit ", self.output)
         self.assertEqual(self.check("--long"), (0, "L"))
+
+    def test_saved_steps_resume_the_check_of_their_commit(self) -> None:
+        self.check("a")
+        self.check("--save")
+        saved = self.root / ".ci/release-results.json"
+        saved.replace(self.root / "build/release-check/records.json")
+        self.assertEqual(self.check(), (0, "b"))
 
     def test_ignores_records_of_the_old_format(self) -> None:
         old = {"passed": True, "commit": self.git("rev-parse", "HEAD").strip(),
