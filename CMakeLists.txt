@@ -15,6 +15,11 @@ if(NOT CMAKE_BUILD_TYPE)
   message(FATAL_ERROR "Configure through a preset: cmake --preset release (see CMakePresets.json)")
 endif()
 
+set(KVORUM_TOOLCHAIN system CACHE STRING "The source of the libraries: apt, conda or system")
+if(NOT KVORUM_TOOLCHAIN STREQUAL "system")
+  include(cmake/toolchain/own_libraries.cmake)
+endif()
+
 set(KVORUM_SANITIZE "" CACHE STRING "Comma separated -fsanitize= list; empty for none")
 option(KVORUM_FAILPOINTS "Compile failpoints for tests (base/failpoint/)" OFF)
 option(KVORUM_WERROR "Treat compiler warnings as errors, as CI does" OFF)

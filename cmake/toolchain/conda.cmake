@@ -7,7 +7,6 @@ set(CMAKE_CXX_COMPILER ${KVORUM_CONDA_PREFIX}/bin/g++)
 set(CMAKE_PREFIX_PATH ${KVORUM_CONDA_PREFIX})
 set(CMAKE_IGNORE_PREFIX_PATH / /usr /usr/local)
 set(ENV{PKG_CONFIG_LIBDIR} ${KVORUM_CONDA_PREFIX}/lib/pkgconfig)
-unset(ENV{PKG_CONFIG_PATH})
 
 # The programs load their libraries from the toolchain, also after they have been installed. A
 # separate RPATH for the build tree would end in an empty entry, which means the current directory.

@@ -162,12 +162,14 @@ install_console_libraries() {
   cp "$toolchain_files/package-lock.json" "$directory/installed"
 }
 
+add_private_programs() { [[ $PATH == "$conda_prefix/bin:"* ]] || PATH=$conda_prefix/bin:$PATH; }
+
 provide_with_conda() { # <rows>
   local packages=() row
   while read -ra row; do
     if [[ ${row[2]} != - ]]; then packages+=("${row[@]:2}"); fi
   done <<<"$1"
-  [[ $PATH == "$conda_prefix/bin:"* ]] || PATH=$conda_prefix/bin:$PATH
+  add_private_programs
   mkdir -p build
   {
     flock 9
@@ -210,16 +212,48 @@ add_optional_packages() { # <group>
   fi
 }
 
-# Sets $toolchain_options to the arguments with which CMake configures a build directory.
+# Installs etcdctl if possible. No build needs it, and conda-forge lacks it for some architectures.
+add_etcdctl() {
+  if (use_toolchain etcdctl) && [[ -x $conda_prefix/bin/etcdctl ]]; then add_private_programs; fi
+  if ! command -v etcdctl >/dev/null; then
+    echo "dev: cannot install etcdctl. For the commands that need it, put one in the PATH." >&2
+  fi
+}
+
+# Runs a command of the build. Except with KVORUM_TOOLCHAIN=system, it hides other conda
+# environments: their programs, and the variables that select their compilers and libraries.
+in_toolchain() ( # <command>...
+  local directories directory prefix name kept=''
+  IFS=: read -ra directories <<<"$PATH"
+  for directory in "${directories[@]}"; do
+    prefix=${directory%/}
+    prefix=${prefix%/*bin}
+    if ! may_install || [[ ! -d $prefix/conda-meta || $toolchain:$prefix == "conda:$conda_prefix" ]]; then
+      kept+=:$directory
+      continue
+    fi
+    for name in $(compgen -e); do
+      if [[ $name != PATH && ${!name}/ =~ "$prefix"[/:\ ]|-conda-linux- ]]; then unset "$name"; fi
+    done
+  done
+  PATH=${kept#:} exec "$@"
+)
+
+# Sets $toolchain_options to the arguments with which CMake configures a build directory. A cache
+# from another toolchain is discarded, because it has the paths of that toolchain's libraries.
 choose_cmake_options() { # <build directory>
-  local wanted='' configured=''
-  toolchain_options=()
+  local prefix='' configured
+  toolchain_options=("-DKVORUM_TOOLCHAIN=$toolchain")
   if [[ $toolchain == conda ]]; then
-    wanted=$conda_prefix
+    prefix=$conda_prefix
     toolchain_options+=("-DKVORUM_CONDA_PREFIX=$conda_prefix")
     toolchain_options+=(--toolchain "$PWD/$toolchain_files/conda.cmake")
   fi
   [[ -e $1/CMakeCache.txt ]] || return 0
-  configured=$(sed -n 's/^KVORUM_CONDA_PREFIX:[A-Z]*=//p' "$1/CMakeCache.txt")
-  if [[ $configured != "$wanted" ]]; then toolchain_options+=(--fresh); fi
+  configured=$(sed -n 's/^KVORUM_\(CONDA_PREFIX\|TOOLCHAIN\):[A-Z]*=//p' "$1/CMakeCache.txt")
+  if [[ $(tr -d '\n' <<<"${configured:-system}") != "$prefix$toolchain" ]]; then
+    echo "dev: discarding the settings of $1, which was not configured for the toolchain $toolchain." \
+      "KVORUM_TOOLCHAIN=system keeps a configuration that you have made with CMake."
+    toolchain_options+=(--fresh)
+  fi
 }

@@ -130,7 +130,8 @@ TEST_F(DevTest, KeepsThePrivateToolchainAndAddsWhatIsMissing) {
               AllOf(HasSubstr("conda create"), HasSubstr("--fresh"), Not(HasSubstr("gtest"))));
 
   Write("build/release/CMakeCache.txt",
-        "KVORUM_CONDA_PREFIX:UNINITIALIZED=" + Shell("echo -n $(pwd -P)") + "/build/toolchain");
+        "KVORUM_CONDA_PREFIX:UNINITIALIZED=" + Shell("echo -n $(pwd -P)") +
+            "/build/toolchain\nKVORUM_TOOLCHAIN:STRING=conda");
   EXPECT_THAT(Dev("build"), AllOf(HasSubstr("conda install"), HasSubstr(" gtest="),
                                   Not(HasSubstr("--fresh")), Not(HasSubstr("npm ci"))));
   EXPECT_THAT(Dev("up"), AllOf(HasSubstr("conda.cmake"), Not(HasSubstr("conda install"))));
@@ -138,6 +139,69 @@ TEST_F(DevTest, KeepsThePrivateToolchainAndAddsWhatIsMissing) {
               AllOf(HasSubstr("conda.cmake"), Not(HasSubstr("conda create"))));
   EXPECT_THAT(Dev("up", "KVORUM_TOOLCHAIN=apt"),
               AllOf(HasSubstr("--fresh"), Not(HasSubstr("conda"))));
+}
+
+TEST_F(DevTest, HidesAnActiveCondaEnvironmentUnlessTheToolchainIsSystem) {
+  Write("env/conda-meta/history", "");
+  Fake("env/bin/cmake", "echo the environment has built it");
+  Fake("bin/cmake", R"(echo "<${CXX:-} ${CXXFLAGS:-} ${CMAKE_PREFIX_PATH:-} $LDFLAGS>")");
+  FakeConda("micromamba");
+  const std::string active =
+      "PATH=$PWD/env/bin/:$PWD/bin CXX=x86_64-conda-linux-gnu-c++ CXXFLAGS=-I$PWD/env/include "
+      "CMAKE_PREFIX_PATH=$PWD/env LDFLAGS=-L$PWD/environs KVORUM_TOOLCHAIN=";
+  for (const std::string toolchain : {"apt", "conda"}) {
+    EXPECT_THAT(Dev("build", active + toolchain),
+                AllOf(HasSubstr("<   -L/"), Not(HasSubstr("the environment has built it"))));
+  }
+  EXPECT_THAT(Dev("build", active + "system"), HasSubstr("the environment has built it"));
+
+  // With apt, the private toolchain may provide etcdctl, but nothing for the build.
+  EXPECT_EQ(Shell("cp -r env/* build/toolchain && cp env/bin/cmake build/toolchain/bin/etcdctl"),
+            "");
+  EXPECT_THAT(Dev("build", "LDFLAGS=-s KVORUM_TOOLCHAIN=apt"),
+              AllOf(HasSubstr("<   -s>"), Not(HasSubstr("the environment has built it"))));
+}
+
+TEST_F(DevTest, CMakeIgnoresOtherPrefixes) {
+  Write("other/lib/cmake/decoy/decoyConfig.cmake", "");
+  Write("project/CMakeLists.txt", R"(cmake_minimum_required(VERSION 3.25)
+      project(probe NONE)
+      find_package(decoy CONFIG QUIET)
+      message(STATUS "by default: ${decoy_FOUND}")
+      unset(decoy_DIR CACHE)
+      include(../cmake/toolchain/own_libraries.cmake)
+      find_package(decoy CONFIG QUIET)
+      message(STATUS "with a toolchain: ${decoy_FOUND}"))");
+  for (const std::string variable :
+       {"PATH=$PWD/other/bin:$PATH", "CMAKE_PREFIX_PATH=$PWD/other", "decoy_ROOT=$PWD/other"}) {
+    EXPECT_THAT(Shell(variable + " cmake --fresh -G Ninja -S project -B project/build"),
+                AllOf(HasSubstr("by default: 1"), HasSubstr("with a toolchain: 0")));
+  }
+}
+
+TEST_F(DevTest, DiscardsTheCacheOfAnotherToolchain) {
+  Write("build/release/CMakeCache.txt", "KVORUM_TOOLCHAIN:STRING=system");
+  EXPECT_THAT(Dev("build"), HasSubstr("--fresh"));
+  Write("build/release/CMakeCache.txt", "KVORUM_TOOLCHAIN:STRING=apt");
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("-DKVORUM_TOOLCHAIN=apt"), Not(HasSubstr("--fresh"))));
+}
+
+TEST_F(DevTest, BuildsWithoutEtcdctl) {
+  const auto builds = AllOf(HasSubstr("cannot install etcdctl"), HasSubstr("cmake --build"));
+  Write("offered", "etcd-client (none)");
+  EXPECT_THAT(Dev("build"), AllOf(builds, HasSubstr("-DKVORUM_TOOLCHAIN=apt")));
+
+  Write("os-release", "ID=rhel");
+  Fake("bin/micromamba", "[[ $* != *etcd=* ]] && mkdir -p build/toolchain");
+  EXPECT_THAT(Dev("build"), builds);
+  EXPECT_THAT(Dev("demo"), builds);
+}
+
+TEST_F(DevTest, InstallsEtcdctlIfThatOfTheHostIsTooOld) {
+  Fake("bin/etcdctl", "echo etcdctl version: 3.3.25");
+  EXPECT_THAT(Dev("etcdctl"), HasSubstr(" etcd-client "));
+  Fake("bin/etcdctl", "echo etcdctl version: 3.6.3");
+  EXPECT_THAT(Dev("etcdctl"), Not(HasSubstr("apt-get")));
 }
 
 TEST_F(DevTest, RepeatsAFailedInstallationOfTheToolchain) {
