@@ -2,7 +2,7 @@
 # ARCHITECTURE.md, "Folders". A call into a higher layer fails to link, and tests/tidy checks
 # includes.
 cmake_minimum_required(VERSION 3.25)
-project(kvorum VERSION 0.4.0 LANGUAGES C CXX)
+project(kvorum VERSION 0.5.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
