@@ -36,7 +36,7 @@ struct AppliedBatch {
     raftpb::ConfChange change;
   };
   std::vector<ConfChange> conf_changes;
-  // Terms begun by an empty entry.
+  // The terms of the empty entries. Each term begins with one, and can have more.
   std::vector<Term> terms_started;
   bool compacted = false;
   bool cluster_version_set = false;

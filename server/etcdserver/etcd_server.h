@@ -269,6 +269,7 @@ class EtcdServer final : public Server {
   const Dependencies deps_;
   const mvcc::StoreIdentity identity_;
   const Index recovered_commit_;
+  Term last_term_led_{0};  // Used only by the apply stage.
 
   // These are thread-safe and shared by the stages.
   Conditions conditions_;

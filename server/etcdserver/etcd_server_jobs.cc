@@ -62,6 +62,9 @@ void EtcdServer::AddJobs() {
 // predecessors committed.
 void EtcdServer::OnTermStarted(Term term) {
   if (!raft_.is_leader() || raft_.term() != term) return;
+  // Raft also turns a refused membership change into an empty entry. A second promotion would let
+  // clients renew a lease whose revocation is already in the Raft log.
+  if (std::exchange(last_term_led_, term) == term) return;
   state_->lessor().Promote(std::chrono::milliseconds(config_.election_timeout_ms));
   // The raft loop may have lost leadership meanwhile, and its Demote may have run before Promote.
   if (!raft_.is_leader()) state_->lessor().Demote();

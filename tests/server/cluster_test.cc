@@ -319,6 +319,34 @@ TEST(ClusterTest, ARenewalWaitsForTheNextLeader) {
 
 // A paused leader resumes and finds a lease expired that its successor has renewed. Only then does
 // it learn of the new leader.
+// Raft replaces a membership change by an empty entry while another change is pending.
+TEST(ClusterTest, OverlappingMembershipChangesDoNotRestartTheLeases) {
+  ClusterHarness cluster(3);
+  cluster.OpenAndWaitReady();
+  const size_t leader = cluster.leader();
+  TestCall grant;
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  request->mutable_lease_grant()->set_id(7);
+  request->mutable_lease_grant()->set_ttl(60);
+  cluster.at(leader).Propose(std::move(request), TimePoint::max(), &grant);
+  cluster.StepFor(std::chrono::seconds(30));
+  TestCall updates[2];
+  for (size_t i = 0; i < 2; ++i) {
+    const size_t follower = (leader + 1 + i) % 3;
+    const MemberChange change{.kind = MemberChange::Kind::kUpdate,
+                              .id = cluster.IdOf(follower),
+                              .peer_urls = {ClusterHarness::UrlOf(follower)}};
+    cluster.at(follower).ChangeMember(change, TimePoint::max(), &updates[i]);
+  }
+  ASSERT_TRUE(cluster.StepUntil([&] { return updates[0].done() && updates[1].done(); }));
+
+  TestTimeToLive ttl;
+  cluster.at(leader).LeaseTimeToLive(LeaseId(7), false, TimePoint::max(), &ttl);
+  ASSERT_TRUE(cluster.StepUntil([&] { return ttl.done(); }));
+  EXPECT_EQ(ttl.result.granted_ttl_seconds, 60);
+  EXPECT_LE(ttl.result.ttl_seconds, 30);
+}
+
 TEST(ClusterTest, RevocationsOfADeposedLeaderAreNotForwarded) {
   constexpr auto kTick = std::chrono::milliseconds(100);
   ClusterHarness cluster(3);
