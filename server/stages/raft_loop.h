@@ -157,7 +157,7 @@ class RaftLoop : public Stage {
   Index committed() const { return Index(committed_.load(std::memory_order_acquire)); }
   // Returns the first entry that may still be sent to a follower. Earlier ones may be purged.
   Index first_index() const { return Index(first_index_.load(std::memory_order_relaxed)); }
-  // A caller that sees a term also sees the effects of on_leadership for the end of earlier terms.
+  // A new term can be visible before on_leadership has reported the end of the previous one.
   Term term() const { return Term(term_.load(std::memory_order_acquire)); }
   // If this member is the leader and the only voter, returns an index such that a linearizable read
   // needs no ReadIndex round once that index is applied.

@@ -317,8 +317,6 @@ TEST(ClusterTest, ARenewalWaitsForTheNextLeader) {
   EXPECT_EQ(renew.ttl_seconds, 60);
 }
 
-// A paused leader resumes and finds a lease expired that its successor has renewed. Only then does
-// it learn of the new leader.
 // Raft replaces a membership change by an empty entry while another change is pending.
 TEST(ClusterTest, OverlappingMembershipChangesDoNotRestartTheLeases) {
   ClusterHarness cluster(3);
@@ -347,6 +345,8 @@ TEST(ClusterTest, OverlappingMembershipChangesDoNotRestartTheLeases) {
   EXPECT_LE(ttl.result.ttl_seconds, 30);
 }
 
+// A paused leader resumes and finds a lease expired that its successor has renewed. Only then does
+// it learn of the new leader.
 TEST(ClusterTest, RevocationsOfADeposedLeaderAreNotForwarded) {
   constexpr auto kTick = std::chrono::milliseconds(100);
   ClusterHarness cluster(3);
