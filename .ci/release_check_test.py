@@ -238,7 +238,7 @@ class StepsTest(unittest.TestCase):
         self.assertLessEqual({"compat", "compat-accidents-volumes", "upgrade-9382ec65"}, {*names})
         self.assertIn("compat-accidents", names)  # It also runs the procedure suite.
         self.assertIn(release_steps.OLDER_RELEASE, release_steps.released_commits(root))
-        self.assertIn(" wal;", steps[names.index("fuzz")].command)
+        self.assertIn(" wal |", steps[names.index("fuzz")].command)
         for step in steps:
             subprocess.run(["bash", "-n", "-c", step.command], check=True)
 

@@ -163,8 +163,8 @@ def long_suites(root: Path) -> list[Step]:
         ),
         suite(
             "fuzz",
-            f"status=0; for target in {' '.join(sorted(fuzz_targets))}; "
-            "do ./dev fuzz $target 600 || status=1; done; exit $status",
+            f"printf '%s\\n' {' '.join(sorted(fuzz_targets))} | "
+            "xargs -P $(nproc) -I TARGET ./dev fuzz TARGET 600",
             "tests/fuzz api cmd/kvorum/flags features mvcc net server wal",
         ),
         suite(
