@@ -93,8 +93,9 @@ std::span<void* const> CaptureCrashStack(void* trampoline) {
 
 void OnCrashSignal(int number, siginfo_t* info, void*) {
   pid_t nobody = 0;
-  if (!reporting_thread.compare_exchange_strong(nobody, KernelThreadId()))
+  if (!reporting_thread.compare_exchange_strong(nobody, KernelThreadId())) {
     OnSecondCrashSignal(*info);
+  }
   reported_signal = number;
   StartCrashTimer(number);
   char thread[16] = "";
