@@ -237,6 +237,7 @@ func TestOutdatedPeerURLOfOneAmongThree(t *testing.T) {
 	t.Parallel()
 	c := newClusterAt(t, plainSite, kvorums(3)).start()
 	m := c.members[2]
+	m.WaitReady() // The cluster version cannot rise while the leader cannot dial a member.
 	m.Stop()
 	m.startAt("http://" + peers.FreeAddr(t))
 	m.awaitFinding("link-down")

@@ -79,6 +79,7 @@ func newClusterAt(
 	t *testing.T, site func(int) peers.Site, programs []peers.Program, flags ...string,
 ) *cluster {
 	t.Helper()
+	peers.Tool(t, "etcdctl") // The first call builds the tools, which must not delay a timed step.
 	timing := []string{
 		fmt.Sprintf("--election-timeout=%d", electionTimeout.Milliseconds()),
 		fmt.Sprintf("--heartbeat-interval=%d", electionTimeout.Milliseconds()/10),
