@@ -45,7 +45,8 @@ func TestMemberOfForeignAuthority(t *testing.T) {
 		}
 		expectMember(t, a, c.Members[:2], "unstarted, , "+third.PeerURL+", , false")
 	}
-	if ends[etcd] != ends[ourProgram] {
+	const advice = ". Start the other members, or see docs/restore.md if none of them has data"
+	if ends[etcd] != strings.TrimSuffix(ends[ourProgram], advice) {
 		t.Errorf("the reference ends with\n%s, kvorum with\n%s", ends[etcd], ends[ourProgram])
 	}
 }

@@ -44,6 +44,31 @@ func startWithShortLog(t *testing.T) *peers.Cluster {
 		"--prefix-quota=/registry/=1GiB", "--prefix-quota-each=/registry/=40%")
 }
 
+// expectFullestChildQuotas checks that the child quotas count the largest children of the scan.
+func expectFullestChildQuotas(t *testing.T, m *peers.Server, r report) {
+	t.Helper()
+	const (
+		childLimit  = (2 << 30) * 40 / 100
+		maxReported = 16
+	)
+	var counted, scanned []int64
+	for _, quota := range r.Quotas {
+		if quota.LimitBytes == childLimit {
+			counted = append(counted, quota.UsedBytes)
+		}
+	}
+	for _, child := range r.Total.Children {
+		if child.LiveBytes > 0 {
+			scanned = append(scanned, child.LiveBytes)
+		}
+	}
+	slices.Sort(scanned)
+	slices.Reverse(scanned)
+	if !slices.Equal(counted, scanned[:min(len(scanned), maxReported)]) {
+		t.Errorf("%s: the child quotas count %v, and the scan %v", m.Name, counted, scanned)
+	}
+}
+
 // expectExact compares a member's usage with a range read, its quota, its status and its snapshot.
 func expectExact(t *testing.T, m *peers.Server) {
 	t.Helper()
@@ -53,13 +78,7 @@ func expectExact(t *testing.T, m *peers.Server) {
 	if r.Total.Keys == 0 || r.Quotas[0].UsedBytes != r.Total.LiveBytes {
 		t.Errorf("%s: the quota counts %+v, and the scan %+v", m.Name, r.Quotas, r.Total.count)
 	}
-	for _, child := range r.Total.Children {
-		if !slices.ContainsFunc(r.Quotas, func(q quotaUsage) bool {
-			return q.LimitBytes != 1<<30 && q.UsedBytes == child.LiveBytes
-		}) {
-			t.Errorf("%s: the quotas count %+v, and the scan %+v", m.Name, r.Quotas, child)
-		}
-	}
+	expectFullestChildQuotas(t, m, r)
 	peers.Eventually(t, func() string { // A follower may still be compacting.
 		live, saved := measure(t, m, "--depth=3"), measureSnapshot(t, m, "--depth=3")
 		live.Quotas, saved.Quotas = nil, nil
