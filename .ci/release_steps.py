@@ -161,10 +161,11 @@ def long_suites(root: Path) -> list[Step]:
             "./dev sim 1 --seeds 10000 --keep-going",
             "tests/sim raft wal mvcc server features",
         ),
+        # The first round finds a target that does not build, before the long round starts.
         suite(
             "fuzz",
-            f"printf '%s\\n' {' '.join(sorted(fuzz_targets))} | "
-            "xargs -P $(nproc) -I TARGET ./dev fuzz TARGET 600",
+            f"for seconds in 1 600; do printf '%s\\n' {' '.join(sorted(fuzz_targets))} | "
+            "xargs -P $(nproc) -I TARGET ./dev fuzz TARGET $seconds || exit; done",
             "tests/fuzz api cmd/kvorum/flags features mvcc net server wal",
         ),
         suite(

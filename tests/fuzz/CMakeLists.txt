@@ -56,7 +56,8 @@ kvorum_fuzz(http2_fuzz.cc
     api/wire/byte_buffer.cc
     api/wire/errors.cc
     api/wire/message_budget.cc
-    api/wire/wire.cc)
+    api/wire/wire.cc
+    server/memory_limit.cc)
 kvorum_fuzz(join_fuzz.cc DEPS kvorum_features)
 kvorum_fuzz(peer_fuzz.cc DEPS kvorum_server_peer)
 kvorum_fuzz(pem_fuzz.cc DEPS kvorum_server_tokens)
