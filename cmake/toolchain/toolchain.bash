@@ -88,8 +88,9 @@ plan_apt() { # <rows>
 
 install_planned() {
   echo "dev: installing ${to_install[*]}"
-  as_root env DEBIAN_FRONTEND=noninteractive \
-    apt-get install -y --no-install-recommends "${to_install[@]}" </dev/null
+  # Another ./dev, or the system's own upgrade, may be using apt.
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -o DPkg::Lock::Timeout=600 \
+    --no-install-recommends "${to_install[@]}" </dev/null
 }
 
 # Installs the missing packages of the rows. If apt cannot provide them, installs nothing, sets

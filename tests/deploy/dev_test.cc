@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <future>
+#include <vector>
 
 #include "tests/e2e/process.h"
 
@@ -15,6 +17,7 @@ namespace {
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
+using ::testing::UnorderedElementsAre;
 
 // By default, the system is Debian with sudo. It has no package installed, and apt offers version
 // 99 of each. The files "installed" and "offered" override that with lines of "NAME VERSION".
@@ -269,6 +272,19 @@ TEST_F(DevTest, InstallsABrowserUnlessOnlyTheConsolesUnitTestsRun) {
   EXPECT_THAT(Dev("console test unit browser"), HasSubstr(" chromium "));
   EXPECT_THAT(Dev("console test unit"), Not(HasSubstr(" chromium ")));
   EXPECT_THAT(Dev("console test unit treemap"), Not(HasSubstr(" chromium ")));
+}
+
+TEST_F(DevTest, CommandsThatRunAtTheSameTimeUnpackAPackageOnce) {
+  Write("installed", "all 99");
+  Write("offered", "etcd-server (none)");
+  Fake("bin/apt-get", R"(echo "apt-get $*" && : >nginx_1.deb && /bin/sleep 1)");
+  Fake("bin/tar", R"(mkdir -p "$3/usr/sbin" && cp "$0" "$3/$4")");
+  Fake("bin/dpkg", R"([[ $1 == --fsys-tarfile ]] || printf '%s\n' "$4" "$2" | sort -VC)");
+  auto other = std::async(std::launch::async, [&] { return Dev("console test browser"); });
+  const std::string output = Dev("console test browser");
+  EXPECT_THAT((std::vector{output, other.get()}),
+              UnorderedElementsAre(HasSubstr("apt-get download"), Not(HasSubstr("apt-get"))));
+  EXPECT_EQ(Shell("find build/nginx -type f"), "build/nginx/usr/sbin/nginx\n");
 }
 
 TEST_F(DevTest, NamesAToolThatAptDoesNotOffer) {
