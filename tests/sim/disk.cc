@@ -212,6 +212,10 @@ void Disk::SlowDown(Duration time, Duration delay) {
   slow_delay_ = delay;
 }
 
+Duration Disk::added_delay() const {
+  return scheduler_.Now() < slow_until_ ? slow_delay_ : Duration(0);
+}
+
 void Disk::Fill(Duration time) {
   ++fills_;
   was_full_ = true;
@@ -243,7 +247,7 @@ void Disk::BeforeChange(const char* operation, const std::string& path) {
 }
 
 Duration Disk::DrawLatency(Duration healthy) {
-  const Duration longest = healthy + (scheduler_.Now() < slow_until_ ? slow_delay_ : Duration(0));
+  const Duration longest = healthy + added_delay();
   return draw_.Between(longest / 4, longest);
 }
 

@@ -64,6 +64,8 @@ class Disk final : public Env, public mvcc::BackendFactory {
   // Disarms CrashAt and InjectError.
   void Disarm();
 
+  // Returns the delay of the SlowDown that is in effect, or 0.
+  Duration added_delay() const;
   // These return true if an injected error has been returned to the current process.
   bool had_error() const;
   bool had_sync_error() const;

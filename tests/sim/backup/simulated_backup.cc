@@ -17,6 +17,8 @@ using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
 constexpr Duration kLossPollInterval = 100ms;
 // A leader that cannot recognize its timeline waits this long before it starts one.
 constexpr Duration kMaxTimelineSearch = 2s;
+// The uploader waits for the WAL's writes and syncs, so such a disk alone can use up kMaxLoss.
+constexpr Duration kVerySlowDisk = 1s;
 constexpr int kRandomRestores = 5;
 
 CoveragePoint timeline_matched("backup: timeline matched");
@@ -115,7 +117,7 @@ void SimulatedBackup::WatchLoss() {
   if (accident_.has_damaged()) return;
   scheduler_.world().After(kLossPollInterval, "backup", [this] { WatchLoss(); });
   bool healthy = false;
-  for (const Node* const node : cluster_.ActiveNodes()) {
+  for (Node* const node : cluster_.ActiveNodes()) {
     if (!node->leads() || node->paused()) continue;
     if (node->revision() > last_seen_) {
       last_seen_ = node->revision();
@@ -130,6 +132,7 @@ void SimulatedBackup::WatchLoss() {
       uploader.search_time_left -= kLossPollInterval;
       continue;
     }
+    if (node->disk().added_delay() >= kVerySlowDisk) continue;
     healthy |= !unchecked_.empty() && node->applied() >= unchecked_.front().index;
   }
   if (healthy) healthy_time_ += kLossPollInterval;

@@ -3,7 +3,8 @@
 //
 //   1. A write becomes restorable within kMaxLoss. Time counts while a running leader has applied
 //      the write and its target is healthy. After a fault of the target, the leader's backoff does
-//      not count either, nor does the leader's wait to recognize its timeline.
+//      not count either, nor does the leader's wait to recognize its timeline, or a time in which
+//      its disk adds a second or more to an operation.
 //   2. A member records no gap while it has its whole Raft log.
 //   3. Restores equal the state that the cluster had, both from the objects at a random moment, as
 //      if all hosts had been lost then, and from those at the end.
