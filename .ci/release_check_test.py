@@ -179,6 +179,21 @@ class ReleaseCheckTest(unittest.TestCase):
         (self.root / f"build/former/{commit}/built").unlink()
         self.assertEqual(self.check("a"), (0, "B"))
 
+    def test_a_suite_resumes_only_an_unfinished_run_of_its_commit(self) -> None:
+        suite = (
+            "{ test -e build/s/result || echo T >>build/ran; } && touch build/s/result && "
+            "test ! -e build/broken"
+        )
+        self.steps = {"a": release_steps.resumable("build/s", "result", suite)}
+        (self.root / "build/broken").touch()
+        self.assertEqual(self.check("a"), (1, "T"))
+        self.assertEqual(self.check("a"), (1, ""))
+        self.commit()
+        self.assertEqual(self.check("a"), (1, "T"))
+        (self.root / "build/broken").unlink()
+        self.assertEqual(self.check("a"), (0, ""))
+        self.assertEqual(self.check("a"), (0, "T"))
+
     def test_records_nothing_for_a_changed_tree(self) -> None:
         self.steps["a"] += "; touch new"
         self.assertEqual(self.check(), (2, "a"))

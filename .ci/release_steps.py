@@ -59,6 +59,20 @@ def with_former_release(commit: str, command: str) -> str:
     )
 
 
+def resumable(directory: str, results: str, command: str) -> str:
+    """Returns a command that runs `command`, which skips the tests that have `results`.
+
+    That pattern is relative to `directory`. The results are deleted first, unless the last run was
+    of the same commit and did not pass.
+    """
+    unfinished = f"{directory}/unfinished"
+    return (
+        f"mkdir -p {directory} && "
+        f"{{ git rev-parse HEAD | cmp -s - {unfinished} || rm -rf {directory}/{results}; }} && "
+        f"git rev-parse HEAD >{unfinished} && {command} && rm {unfinished}"
+    )
+
+
 def compat_step(package: str) -> Step:
     name = "compat" if package == "." else "compat-" + package.replace("/", "-")
     command = f"COMPAT_SHORT=1 ./dev compat -package {package}"
@@ -123,7 +137,6 @@ def long_suites(root: Path) -> list[Step]:
     storage_packages = ["damage", "utl"]
     other_packages = sorted({*compat_packages(root)} - {*cluster_packages, *storage_packages})
     fuzz_targets = [f.name.removesuffix("_fuzz.cc") for f in root.glob("tests/fuzz/*_fuzz.cc")]
-    # The runner counts the results that it finds, so it gets a directory without any.
     side_by_side = "build/release-check/side-by-side"
     return [
         compat_suite("compat-cluster-full", cluster_packages, "raft server features"),
@@ -170,8 +183,11 @@ def long_suites(root: Path) -> list[Step]:
         ),
         suite(
             "kubernetes-side-by-side",
-            f"rm -rf {side_by_side}/*/{{results,runs}} && "
-            f"./dev compat kubernetes side-by-side -dir {side_by_side}",
+            resumable(
+                side_by_side,
+                "*/{results,runs}",
+                f"./dev compat kubernetes side-by-side -dir {side_by_side}",
+            ),
             requests, "tests/compat/kubernetes/sidebyside tests/compat/kubernetes/upstream",
         ),
         # The write rate is that of the default, 100 GB in two hours. /tmp may be a tmpfs.
