@@ -138,6 +138,7 @@ def long_suites(root: Path) -> list[Step]:
     other_packages = sorted({*compat_packages(root)} - {*cluster_packages, *storage_packages})
     fuzz_targets = [f.name.removesuffix("_fuzz.cc") for f in root.glob("tests/fuzz/*_fuzz.cc")]
     side_by_side = "build/release-check/side-by-side"
+    run_side_by_side = f"./dev compat kubernetes side-by-side -dir {side_by_side}"
     return [
         compat_suite("compat-cluster-full", cluster_packages, "raft server features"),
         compat_suite("compat-storage-full", storage_packages, storage, "cmd/kvorumutl"),
@@ -181,12 +182,15 @@ def long_suites(root: Path) -> list[Step]:
             "xargs -P $(nproc) -I TARGET ./dev fuzz TARGET $seconds || exit; done",
             "tests/fuzz api cmd/kvorum/flags features mvcc net server wal",
         ),
+        # The integration tests mostly sleep, so more of them than cores run at a time. The
+        # second command runs the other tests, and gives the verdict on all.
         suite(
             "kubernetes-side-by-side",
             resumable(
                 side_by_side,
                 "*/{results,runs}",
-                f"./dev compat kubernetes side-by-side -dir {side_by_side}",
+                f"{{ {run_side_by_side} -suite '^(integration|apiextensions)' "
+                f"-parallel $((2 * $(nproc) + 1)); {run_side_by_side}; }}",
             ),
             requests, "tests/compat/kubernetes/sidebyside tests/compat/kubernetes/upstream",
         ),
