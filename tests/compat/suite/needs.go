@@ -30,8 +30,7 @@ var needs = []need{
 		inArgs: regexp.MustCompile(`--discovery-`)},
 	{name: "config-file", what: "requires a configuration file", met: true,
 		inArgs: regexp.MustCompile(`--config-file\b`)},
-	{name: "proxy", what: "tests etcd's gRPC proxy or gateway, which are separate programs",
-		inArgs: regexp.MustCompile(`^\S+ (grpc-proxy|gateway) `)},
+	{name: "proxy", what: "tests etcd's gRPC proxy or gateway, which are separate programs"},
 	{name: "bbolt-txn", what: "panics between the steps of a bbolt transaction; kvorum writes one RocksDB batch"},
 	{name: "defrag-rename", what: "panics before a defragmented file is renamed; kvorum rewrites SST files"},
 	{name: "forced-commit", what: "panics after the commit that etcd forces to schedule a compaction; " +

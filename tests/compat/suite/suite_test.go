@@ -87,12 +87,13 @@ func TestHowServersAreStartedTellsWhatACaseNeeds(t *testing.T) {
 }
 
 func TestAServerOfAnotherNameIsThatOfEveryCase(t *testing.T) {
+	nothingIsMet(t)
 	cases, err := newCases(pkg, []string{"TestA/x", "TestA/y"},
-		"etcd grpc-proxy start --cert c.pem\netcd grpc-proxy start --cert d.pem\n")
+		"etcd --name=infra0 --cert-file c.pem\netcd --name=infra1 --cert-file d.pem\n")
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := map[string]string{"TestA/x": "proxy", "TestA/y": "proxy"}
+	want := map[string]string{"TestA/x": "tls", "TestA/y": "tls"}
 	if diff := cmp.Diff(want, reasonsOf(cases)); diff != "" {
 		t.Error(diff)
 	}
