@@ -25,6 +25,8 @@ from release_steps import Step, long_suites, release_steps
 
 # The results that --save has published.
 SAVED_RESULTS = ".ci/release-results.json"
+# The README of a suite describes it, and is no part of its subject.
+EXCEPT_READMES = ":(exclude,glob)tests/**/README.md"
 # These variables could shorten a suite, or substitute a program or the repository.
 UNWANTED_VARIABLE = re.compile(
     r"(KVORUM|ETCD|COMPAT_|DIFFERENTIAL_|GTEST_|GOFAIL_).*|.*_BIN|.*SAN_OPTIONS|GOFLAGS|RC_PARAMS"
@@ -85,7 +87,9 @@ class Repository:
     def compare(self, first: str, second: str, paths: tuple[str, ...]) -> str:
         """Returns whether the paths differ between two commits, in the words of the table."""
         try:
-            changed = self.git("diff-tree", "-r", "--name-only", first, second, "--", *paths)
+            changed = self.git(
+                "diff-tree", "-r", "--name-only", first, second, "--", *paths, EXCEPT_READMES
+            )
         except CheckError:
             return "unknown commit"
         return "changed" if changed else "unchanged"

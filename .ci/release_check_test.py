@@ -18,7 +18,7 @@ from pathlib import Path
 from release_check import main
 from release_steps import Step
 steps = [Step(*item) for item in {steps!r}.items()]
-steps.append(Step("long", "echo L >>build/ran; test ! -e build/broken", ("src",)))
+steps.append(Step("long", "echo L >>build/ran; test ! -e build/broken", ("src", "tests")))
 sys.exit(main(Path.cwd(), steps, sys.argv[1:], is_root=True))
 """
 INHERITED = ["COMPAT_SHORT", "KVORUM_BIN", "KVORUMUTL_BIN", "KUBE_APISERVER_BIN", "ETCD_3_4",
@@ -105,6 +105,14 @@ class ReleaseCheckTest(unittest.TestCase):
         self.assertEqual(self.check("--long"), (1, "L"))
         self.assertRegex(self.output, rf"\| long +\| FAILED \| {third} \| unchanged ")
         self.assertIn("1 of 1 long suites are due", self.output)
+
+    def test_the_readme_of_a_suite_does_not_make_it_due(self) -> None:
+        self.assertEqual(self.check("--long"), (0, "L"))
+        (self.root / "tests/suite").mkdir(parents=True)
+        for name, ran in ("README.md", ""), ("needs.txt", "L"):
+            (self.root / "tests/suite" / name).touch()
+            self.commit()
+            self.assertEqual(self.check("--long"), (0, ran))
 
     def test_saved_results_reach_another_clone(self) -> None:
         self.check("a", "long")
