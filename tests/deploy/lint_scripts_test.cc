@@ -45,15 +45,15 @@ TEST_F(LintScriptsTest, ChecksOnlyNewShellFiles) {
 }
 
 TEST_F(LintScriptsTest, ChecksOnlyNewPythonFiles) {
-  if (Shell("command -v mypy && command -v flake8").exit_code != 0)
-    KVORUM_MISSING_TOOL("mypy and flake8");
+  if (Shell("test -e '" KVORUM_SOURCE_DIR "/build/python-linters/installed'").exit_code != 0)
+    KVORUM_MISSING_TOOL("ruff and mypy, which ./dev lint scripts installs");
   Write("old", "#!/usr/bin/env python3\nimport os\n");
   EXPECT_EQ(Lint().exit_code, 0);
   Write("style.py", "unformatted=1\n");
   Write("new", "#!/usr/bin/env python3\ndef untyped():\n    pass\n");
   const CommandResult result = Lint();
   EXPECT_EQ(result.exit_code, 1);
-  EXPECT_THAT(result.out, HasSubstr("style.py:1:12: E225"));
+  EXPECT_THAT(result.out, HasSubstr("style.py:1:12: missing-whitespace-around-operator"));
   EXPECT_THAT(result.out, HasSubstr("no-untyped-def"));
 }
 
