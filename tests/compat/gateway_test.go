@@ -45,6 +45,22 @@ var gatewayMasks = []struct {
 	{regexp.MustCompile(`\{"ID":"[0-9]{10,}"\}`), `{"ID":"ID"}`},
 }
 
+// go127JSONErrors converts the JSON syntax errors of Go 1.26 to those of Go 1.27. kvorum has the texts
+// of etcd's releases, which are built with Go 1.26, but these tests build etcd with Go 1.27. The texts
+// are escaped as in a response body.
+var go127JSONErrors = strings.NewReplacer(
+	// Go 1.26 quotes the first byte of a character as if it were a code point.
+	`invalid character 'ï'`, `invalid character '\\ufeff'`,
+	`invalid character 'ÿ'`, `invalid character '\\xff'`,
+	`invalid character 'x' in string escape code`, "invalid escape sequence `\\\\x` in string",
+	`invalid character '\"' in \\u hexadecimal character escape`, "invalid escape sequence `\\\\u12\\\"}` in string",
+	`invalid character '[' exceeded max depth`, `exceeded max depth`,
+	`invalid character '{' exceeded max depth`, `exceeded max depth`,
+	`' in string literal`, `' in string`,
+	`' after decimal point in numeric literal`, `' in numeric literal`,
+	`' in exponent of numeric literal`, `' in numeric literal`,
+)
+
 // The original puts a space after commas, or a no-break space into messages, by a checksum of its
 // own binary.
 func normalBody(s *peers.Server, body string) string {
@@ -53,6 +69,7 @@ func normalBody(s *peers.Server, body string) string {
 	if json.Compact(&compact, []byte(body)) == nil {
 		body = compact.String()
 	}
+	body = go127JSONErrors.Replace(body)
 	body = strings.ReplaceAll(body, s.Addr, "127.0.0.1:11111")
 	for _, m := range gatewayMasks {
 		body = m.pattern.ReplaceAllString(body, m.with)
@@ -155,6 +172,7 @@ var malformedBodies = []string{
 	"{", "}", "x", `{"`, `{"a`, `{"a"`, `{"a":`, `{"a":1`, `{"a":1,}`, `{"a":1,,}`, `{a:1}`, `{'a':1}`, `{"a" 1}`, `{"a":1 "b":2}`,
 	"null", "[]", "[", "5", `"s"`, "true", "tru", "nul", "-", "01", "1.", "1e", "\x00", "\xff", `{"a":"` + "\n" + `"}`, `{"a":"\x"}`, `{"a":"\u12"}`,
 	`{"a":"` + "\xff" + `"}`, `{"a":"\ud800"}`, `{"a":"\ud800abcdef"}`, "{\"a\":[[[}", " \n\t {\"a\":tru}",
+	"1.x", "1e+x", "-x", "[1,]", "[1 2]", "\ufeff{}",
 }
 
 func TestGatewayRefusesMalformedBodiesAlike(t *testing.T) {
