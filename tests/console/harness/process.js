@@ -76,6 +76,7 @@ export class Process {
       });
     } catch (error) {
       throw new Error(`${error.message}; its output ends with:\n${this.output.slice(-3000)}`, {
+        // eslint-disable-next-line preserve-caught-error -- The message already includes `error`.
         cause: error.cause,
       });
     }

@@ -1,11 +1,16 @@
 // A reporter for node:test. It prints results in the format of `go test -v`, which
 // .ci/failures.awk reads, and ends with the line "N passed, N failed, N retried".
 
-import { basename } from "node:path";
+import { basename, resolve } from "node:path";
 import { inspect } from "node:util";
 
+// Returns true if the result is that of a whole file, which is named by its relative path.
+function isFile({ file, name }) {
+  return resolve(name) === file;
+}
+
 function testName({ file = "", name }) {
-  if (name === file) return basename(file, ".js");
+  if (isFile({ file, name })) return basename(file, ".js");
   return `${basename(file, ".js")}/${name}`.replace(/\s/g, "_");
 }
 
@@ -29,12 +34,12 @@ export default async function* report(events) {
     } else if (type === "test:fail" && data.details.error.failureType !== "subtestsFailed") {
       failed++;
       yield failureText(data);
-    } else if (type === "test:pass" && data.details.type !== "suite" && data.name !== data.file) {
-      if (!data.skip) {
+    } else if (type === "test:pass" && data.details.type !== "suite" && !isFile(data)) {
+      if (data.skip) {
+        yield `--- SKIP: ${testName(data)} (${data.skip})\n`;
+      } else {
         passed++;
         yield resultLine("PASS", data);
-      } else if (data.skip !== "test name does not match pattern") {
-        yield `--- SKIP: ${testName(data)} (${data.skip})\n`;
       }
     }
   }
