@@ -7,6 +7,7 @@
 package clients
 
 import (
+	_ "embed"
 	"os/exec"
 	"strings"
 	"testing"
@@ -15,6 +16,12 @@ import (
 )
 
 const steps = "put_and_get txn watch lease lock refusal"
+
+//go:embed python/.python-version
+var pythonVersion string
+
+// python is the interpreter that python/.python-version selects, such as "python3.15".
+var python = "python" + strings.TrimSpace(pythonVersion)
 
 // language is a folder with its programs.
 type language struct {
@@ -34,10 +41,10 @@ type tool struct {
 var languages = []language{
 	{
 		folder: "python",
-		tools: []tool{{[]string{"python3", "-c", "import ensurepip, venv"},
-			"Python 3 with venv: apt-get install python3-venv"}},
+		tools: []tool{{[]string{python, "-c", "import ensurepip, venv"},
+			python + " with venv: see https://www.python.org/downloads"}},
 		build: [][]string{
-			{"python3", "-m", "venv", "venv"},
+			{python, "-m", "venv", "--clear", "venv"},
 			{"venv/bin/pip", "install", "--quiet", "--no-compile", "--requirement=requirements.txt"},
 		},
 		programs: map[string][]string{
@@ -47,14 +54,14 @@ var languages = []language{
 	},
 	{
 		folder:   "node",
-		tools:    []tool{{[]string{"npm", "--version"}, "Node.js with npm: apt-get install npm"}},
-		build:    [][]string{{"npm", "ci", "--no-fund", "--no-audit"}},
+		tools:    []tool{{[]string{"npm", "--version"}, "Node.js 26 with npm: see https://nodejs.org"}},
+		build:    [][]string{{"npm", "ci", "--engine-strict", "--no-fund", "--no-audit"}},
 		programs: map[string][]string{"etcd3": {"node", "client.js"}},
 	},
 	{
 		folder: "rust",
 		tools: []tool{
-			{[]string{"cargo", "--version"}, "Rust with cargo: see https://rustup.rs"},
+			{[]string{"cargo", "--version"}, "Rust 1.100 with cargo: see https://rustup.rs"},
 			{[]string{"protoc", "--version"}, "protoc: apt-get install protobuf-compiler"},
 		},
 		build:    [][]string{{"cargo", "build", "--quiet", "--locked"}},
@@ -63,13 +70,13 @@ var languages = []language{
 	{
 		folder: "java",
 		tools: []tool{
-			{[]string{"javac", "--version"}, "a JDK of 11 or newer: apt-get install default-jdk-headless"},
-			{[]string{"mvn", "--version"}, "Maven: apt-get install maven"},
+			{[]string{"javac", "--version"}, "JDK 25: see https://adoptium.net"},
+			{[]string{"mvn", "--version"}, "Maven 3.10: see https://maven.apache.org"},
 		},
-		build: [][]string{{"mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies"}},
+		build: [][]string{{"mvn", "--quiet", "--batch-mode", "enforcer:enforce", "dependency:copy-dependencies"}},
 		programs: map[string][]string{
 			// The first compiler alone: the program ends before the second would pay.
-			"jetcd": {"java", "-XX:TieredStopAtLevel=1", "-cp", "target/dependency/*", "JetcdClient.java"},
+			"jetcd": {"java", "--source", "25", "-XX:TieredStopAtLevel=1", "-cp", "target/dependency/*", "JetcdClient.java"},
 		},
 	},
 }

@@ -8,7 +8,8 @@ const { Etcd3, EtcdLockFailedError, EtcdPermissionDeniedError } = require('etcd3
 
 const [address, certificates, username, password] = process.argv.slice(2);
 const client = new Etcd3({
-  hosts: `https://${address}`,
+  // @grpc/grpc-js uses the host as the TLS server name, and Node.js rejects an IP address there.
+  hosts: `https://${address.replace('127.0.0.1', 'localhost')}`,
   credentials: {
     rootCertificate: readFileSync(`${certificates}/ca.pem`),
     certChain: readFileSync(`${certificates}/client.pem`),
