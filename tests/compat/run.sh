@@ -32,14 +32,14 @@ fail() {
 }
 
 [[ -x "$(command -v go)" ]] || PATH=$PATH:/usr/local/go/bin
-[[ -x "$(command -v go)" ]] || fail "Go 1.26 or newer is required to build etcd and its tools," \
+[[ -x "$(command -v go)" ]] || fail "Go 1.27 or newer is required to build etcd and its tools," \
   "but go is not in PATH. See https://go.dev/doc/install"
 export GOTOOLCHAIN=local
-version=$(go env GOVERSION)  # go1.26.8
+version=$(go env GOVERSION)  # go1.27.5
 IFS=. read -r major minor _ <<<"${version#go}."
 minor=${minor%%[!0-9]*}
-if ((major < 1 || (major == 1 && minor < 26))); then
-  fail "Go 1.26 or newer is required, but found $version. See https://go.dev/doc/install"
+if ((major < 1 || (major == 1 && minor < 27))); then
+  fail "Go 1.27 or newer is required, but found $version. See https://go.dev/doc/install"
 fi
 [[ " $* " != *" -share "* ]] || fail "-share was removed; use -core, or -package DIR for one folder"
 [[ -x "$(command -v protoc)" ]] || fail "protoc is not in PATH; install protobuf-compiler"
@@ -151,18 +151,16 @@ kubernetes_tests() {
   local no_dwarf=-gcflags=all=-dwarf=false
   CGO_ENABLED=0 go -C "$pins" build "$no_dwarf" -ldflags=-s -o "$build/" k8s.io/kubernetes/cmd/kube-apiserver ||
     fail "cannot build kube-apiserver"
-  # The storage tests run inside the copy, with the dependencies of its go.mod. They need a newer Go
-  # than the other suites, which Go downloads from the module proxy.
-  local apiserver=k8s.io/apiserver@v0.38.0 toolchain=go1.27.0
-  GOTOOLCHAIN=$toolchain go -C / mod download $apiserver || fail "cannot download $apiserver or $toolchain"
+  # The storage tests run inside the copy, with the dependencies of its go.mod.
+  local apiserver=k8s.io/apiserver@v0.38.0
+  go -C / mod download $apiserver || fail "cannot download $apiserver"
   rm -rf "$build/apiserver"
   cp -r --no-preserve=mode "$(go env GOMODCACHE)/$apiserver" "$build/apiserver"
   rm "$build"/apiserver/pkg/storage/etcd3/testserver/*.go
   cp "$pins"/testserver/*.go "$build/apiserver/pkg/storage/etcd3/testserver/"
   echo "compat: running the storage tests of $apiserver"
   cd "$build/apiserver"
-  GOTOOLCHAIN=$toolchain CGO_ENABLED=0 go_tests "$no_dwarf" ./pkg/storage/{etcd3,cacher,storagebackend}/... \
-    ./pkg/registry/generic/registry
+  CGO_ENABLED=0 go_tests "$no_dwarf" ./pkg/storage/{etcd3,cacher,storagebackend}/... ./pkg/registry/generic/registry
   cd "$OLDPWD"
   export KUBE_APISERVER_BIN=$build/kube-apiserver
   go_tests -run TestKubeAPIServer ./kubernetes
