@@ -101,6 +101,49 @@ func TestKeyUsageAndUncheckedSignaturesAreIgnored(t *testing.T) {
 	}
 }
 
+// kvorum keeps the rules of Go 1.26 for the certificates that Go 1.27 treats differently
+// (docs/design/tls.md). It accepts each, and warns only of those that Go 1.26 rejects.
+func TestChainsOnWhichGoVersionsDiffer(t *testing.T) {
+	if peers.OriginalUnderTest(t) {
+		t.Skip("etcd is built with Go 1.27 here")
+	}
+	root, issuer, member, client := p256Entity("root"), p256Entity("issuer"), p256Entity("m"), p256Entity("client")
+	unique := entity{sequence(tlv(0x31, sequence(oid(2, 5, 4, 45), tlv(0x03, []byte{0, 1})))), client.key}
+	excluding := func(subtree []byte) []byte {
+		return newDraft(issuer, issuer).asCA().add(extNameConstraints, true, sequence(tlv(0xa1, sequence(subtree)))).sign()
+	}
+	withSAN := func(san []byte) []byte { return newDraft(client, issuer).add(extSAN, false, sequence(san)).sign() }
+	ca := newDraft(issuer, issuer).asCA().sign()
+	mappedRange := ipRange("::ffff:10.0.0.0", "ffff:ffff:ffff:ffff:ffff:ffff:ff00:0")
+	for name, c := range map[string]struct {
+		ca, leaf     []byte
+		go127Accepts bool
+	}{
+		"MappedSAN":        {ca, withSAN(ipName("::ffff:10.0.0.1")), false},
+		"MappedConstraint": {excluding(mappedRange), withSAN(dnsName("a.test")), false},
+		"SecondAtSign":     {excluding(emailName("b.test")), withSAN(emailName("a@a@a.test")), false},
+		"BitStringInName":  {ca, newDraft(unique, issuer).sign(), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			err := verifyInGo(chainCase{trusted: [][]byte{c.ca}, presented: [][]byte{c.leaf}})
+			if (err == nil) != c.go127Accepts {
+				t.Errorf("Go's verdict has changed: %v", err)
+			}
+			trusted := [][]byte{newDraft(root, root).asCA().sign(), c.ca}
+			site := writePKI(t, member.key, trusted, [][]byte{loopbackLeaf(member, root).sign()}).site()
+			s, config := peers.StartKvorumAt(t, site), site.ClientTLS()
+			config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+				return &tls.Certificate{Certificate: [][]byte{c.leaf}, PrivateKey: client.key}, nil
+			}
+			mustGet(t, s.URL()+"/version", config)
+			s.Stop()
+			if warned := s.Logged("accepted a certificate that etcd would reject") > 0; warned != c.go127Accepts {
+				t.Errorf("kvorum warned: %t, want %t", warned, c.go127Accepts)
+			}
+		})
+	}
+}
+
 // A chain that only OpenSSL's rules accept keeps working, and the member and --check-config warn.
 func TestToleratedChainIsNamed(t *testing.T) {
 	if peers.OriginalUnderTest(t) {
