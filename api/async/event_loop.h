@@ -77,8 +77,7 @@ enum class Progress { kPending, kDone, kFailed };
 //
 //   co_await Operation([&](Tag* tag) { return stream.Read(&message, tag); })
 //
-// The operation must complete on the thread that started it. The lambda may capture only by
-// reference.
+// The operation must complete on the thread that started it.
 template <typename Start>
 class Operation final : public Tag {
  public:

@@ -3,16 +3,12 @@
 //
 //   Task<T>   Lazy. It runs when awaited, on the awaiter's thread, and yields a T, which may be
 //             void. The Task object owns the coroutine frame.
-//   Detached  Eager. It runs up to its first suspension when called, and destroys itself when it
-//             ends. Whatever it refers to must outlive it (see EventLoop::Hold).
+//   Detached  Eager. It runs up to its first suspension at the end of the full expression that
+//             calls it, and destroys itself when it ends. Discard the call's result. Whatever the
+//             coroutine refers to must outlive it (see EventLoop::Hold).
 //
-// Follow these rules, because g++ 12.2 miscompiles the alternatives. tests/tidy checks them.
-//   1. Do not use co_await inside a condition. Write `const bool ok = co_await ...; if (ok)`.
-//   2. Do not put a temporary of an aggregate type, or a lambda that captures by value, in the full
-//      expression of a co_await. Name it first. Classes with a declared constructor are fine.
-//   3. Do not co_await a call that returns a reference, because the awaiter is copied into the
-//      frame. Awaiters are small classes, returned by value, that point to what they wait for.
-//   4. Do not make a lambda with captures a coroutine, because the captures are destroyed first.
+// Do not make a lambda with captures a coroutine, because the captures are destroyed with the
+// closure, before the coroutine ends. tests/tidy checks that.
 //
 // An exception that escapes a coroutine terminates the process.
 
@@ -79,14 +75,27 @@ struct Task<T>::promise_type : TaskResult<T> {
   std::coroutine_handle<> awaiter;
 };
 
-struct Detached {
+// The destructor starts the body, so that the call has returned before the body can move to another
+// thread. GCC keeps a non-atomic reference count in the frame, which both of them decrement.
+class Detached {
+ public:
   struct promise_type {
-    Detached get_return_object() { return {}; }
-    std::suspend_never initial_suspend() noexcept { return {}; }
+    Detached get_return_object() {
+      return Detached(std::coroutine_handle<promise_type>::from_promise(*this));
+    }
+    std::suspend_always initial_suspend() noexcept { return {}; }
     std::suspend_never final_suspend() noexcept { return {}; }
     void return_void() {}
     void unhandled_exception() { std::terminate(); }
   };
+
+  Detached(const Detached&) = delete;
+  Detached& operator=(const Detached&) = delete;
+  ~Detached() { handle_.resume(); }
+
+ private:
+  explicit Detached(std::coroutine_handle<> handle) : handle_(handle) {}
+  std::coroutine_handle<> handle_;
 };
 
 }  // namespace kvorum::api

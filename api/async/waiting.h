@@ -26,7 +26,7 @@ class WaitFor final : public W {
  public:
   explicit WaitFor(Executor& executor);
 
-  // `start` passes this waiter to the server. It may capture only by reference.
+  // `start` passes this waiter to the server.
   template <typename Start>
   auto Until(Start start) {
     return Awaiter<Start>(this, start);

@@ -77,12 +77,14 @@ kvorum_test(api_transport_test PROGRAM api_tests
 kvorum_test(api_threads_test
   SOURCES
     async/event_loop_test.cc
+    async/task_test.cc
     listener/handshake_queue_test.cc
     listener/port_mux_test.cc
     main/event_loops_test.cc
     transport/grpc_connection_test.cc
   DEPS kvorum_api kvorum_testing
   LABELS unit threads)
+kvorum_allow_own_types(api_threads_test)
 
 # This program must not link kvorum_features.
 kvorum_test(featureless_member_test

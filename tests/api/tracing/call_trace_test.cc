@@ -93,7 +93,9 @@ TEST_F(CallTraceTest, OnlyServerFaultsAreErrors) {
 
 TEST_F(CallTraceTest, StreamSpansAreExportedBeforeTheStreamCloses) {
   const auto trace = Begin(/*is_stream=*/true);
-  { const OpenSpan span = OpenLeaseRenewal(trace.get(), 7); }
+  {
+    const OpenSpan span = OpenLeaseRenewal(trace.get(), 7);
+  }
   ASSERT_EQ(sink_.batches.size(), 1u);
   EXPECT_EQ(AttributesOf(sink_.batches[0].spans.at(0))["id"], Span::Value(int64_t{7}));
   trace->End(grpc::Status::OK, {});
