@@ -1,12 +1,27 @@
 # The top-level build of kvorum. Each folder is a static library, whose DEPS follow the layers in
 # ARCHITECTURE.md, "Folders". A call into a higher layer fails to link, and tests/tidy checks
 # includes.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(kvorum VERSION 0.5.0 LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+# Clang builds only the fuzz targets. The arm64 release is cross-compiled, and the newest cross
+# compiler for it is GCC 15 (docs/design/building.md).
+set(oldest_compiler 16)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set(oldest_compiler 22)
+elseif(CMAKE_CROSSCOMPILING AND CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+  set(oldest_compiler 15.2)
+endif()
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS oldest_compiler)
+  message(FATAL_ERROR "kvorum requires GCC 16 or later, but ${CMAKE_CXX_COMPILER} is "
+    "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. Build with ./dev, which can install "
+    "the compiler, or name one in CC and CXX and configure with --fresh.")
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # The project has none, and the scan doubles the build's steps.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
 set(BUILD_SHARED_LIBS OFF)
@@ -16,6 +31,7 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 
 set(KVORUM_TOOLCHAIN system CACHE STRING "The source of the libraries: apt, conda or system")
+set(KVORUM_GCC_DIR "" CACHE STRING "The directory of the GCC that ./dev has chosen")
 if(NOT KVORUM_TOOLCHAIN STREQUAL "system")
   include(cmake/toolchain/own_libraries.cmake)
 endif()
@@ -35,6 +51,10 @@ endif()
 add_compile_definitions(BOOST_DISABLE_ASSERTS)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_compile_options(-Wthread-safety)
+  if(KVORUM_GCC_DIR)  # Clang would otherwise use the C++ library of Debian's older GCC.
+    add_compile_options(--gcc-install-dir=${KVORUM_GCC_DIR})
+    add_link_options(--gcc-install-dir=${KVORUM_GCC_DIR} LINKER:-rpath,${KVORUM_GCC_DIR})
+  endif()
 else()
   # By default, g++ starts garbage collection at 128 MiB, which costs an eighth of the compile time
   # and frees little. This setting does not affect the generated code.
@@ -55,10 +75,6 @@ if(KVORUM_SANITIZE)
     add_compile_options(-fno-sanitize-recover=undefined
       -fno-sanitize=null,alignment,object-size,vptr)
   endif()
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # g++ 12 reports false positives in inlined std::string code once sanitizers instrument it.
-    add_compile_options(-Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-restrict)
-  endif()
 endif()
 find_program(KVORUM_MOLD mold)
 if(KVORUM_MOLD)
@@ -73,6 +89,11 @@ if(NOT Protobuf_FOUND)
 endif()
 find_package(gRPC CONFIG REQUIRED)
 find_package(absl CONFIG REQUIRED)
+# Debian 12's Abseil includes <ciso646>, which has a #warning. The macro is that header's include
+# guard, so every other #warning still appears.
+if(absl_VERSION VERSION_LESS 20240116)
+  add_compile_definitions(_GLIBCXX_CISO646)
+endif()
 # The libraries' headers keep their assertions if possible. A recent Abseil that was built without
 # them links only with code that omits them too. CHECK does not depend on NDEBUG.
 include(CheckCXXSourceCompiles)
@@ -87,10 +108,6 @@ endif()
 # This release deprecates functions of absl::Mutex whose replacements Debian's versions lack.
 if(absl_VERSION VERSION_GREATER_EQUAL 20250814)
   add_compile_options(-Wno-deprecated-declarations)
-endif()
-# Repairs a build directory in which version 0.2 cached a library name where RocksDB expects a path.
-if(ZSTD_LIBRARIES STREQUAL "zstd")
-  unset(ZSTD_LIBRARIES CACHE)
 endif()
 find_package(RocksDB CONFIG REQUIRED)
 find_package(nlohmann_json CONFIG REQUIRED)

@@ -1,6 +1,7 @@
 #pragma once
 // Shared byte strings, and the encoding of fixed-width integers.
 
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <memory>
@@ -34,7 +35,7 @@ class SharedBytes {
 
 // Big-endian integers, as used in the keys of etcd's buckets.
 inline void AppendBigEndian64(std::string* out, uint64_t v) {
-  const uint64_t be = __builtin_bswap64(v);
+  const uint64_t be = std::byteswap(v);
   out->append(reinterpret_cast<const char*>(&be), sizeof(be));
 }
 inline std::string BigEndian64(uint64_t v) {
@@ -46,7 +47,7 @@ inline std::string BigEndian64(uint64_t v) {
 inline uint64_t ReadBigEndian64(std::string_view bytes) {
   uint64_t be;
   std::memcpy(&be, bytes.data(), sizeof(be));
-  return __builtin_bswap64(be);
+  return std::byteswap(be);
 }
 // Little-endian integers, as used in WAL frames and bbolt pages.
 inline void AppendLittleEndian64(std::string* out, uint64_t v) {

@@ -32,7 +32,7 @@ function(kvorum_headers set)
   set(folders $<TARGET_PROPERTY:${set},INCLUDE_DIRECTORIES>)
   add_custom_command(OUTPUT ${sum}
     COMMAND ${CMAKE_CXX_COMPILER} -std=c++${CMAKE_CXX_STANDARD} -isystem generated
-      "$<$<BOOL:${folders}>:-I$<JOIN:${folders},;-I>>" -E -P -dD
+      "$<$<BOOL:${folders}>:-I$<JOIN:${folders},;-I>>" -E -P -dD -w
       -MD -MF ${sum}.d -MT ${sum} -o ${sum} ${source}
     DEPENDS ${source} kvorum_generated
     DEPFILE ${sum}.d

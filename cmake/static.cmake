@@ -9,10 +9,22 @@ file(GLOB abseil_archives ${abseil_directory}/libabsl_*.a)
 if(NOT abseil_archives)  # Only Debian has the static form of every library.
   return()
 endif()
+# Debian's unwinder takes no lock, so a signal handler may call it. That of conda-forge's GCC was
+# built for a glibc without _dl_find_object, and takes one.
+file(GLOB unwinders /usr/lib/gcc/${CMAKE_LIBRARY_ARCHITECTURE}/*/libgcc_eh.a)
+list(SORT unwinders COMPARE NATURAL)
+list(POP_BACK unwinders unwinder)
+# conda-forge's C++ library refers to these functions weakly, so the linker could leave them null.
+set(weak_references
+  pthread_cond_broadcast pthread_cond_destroy pthread_cond_signal pthread_cond_wait pthread_detach
+  pthread_getspecific pthread_join pthread_key_create pthread_key_delete pthread_mutex_lock
+  pthread_mutex_unlock pthread_once pthread_rwlock_rdlock pthread_rwlock_unlock
+  pthread_rwlock_wrlock pthread_setspecific sched_yield __cxa_thread_atexit_impl)
+list(TRANSFORM weak_references PREPEND LINKER:--undefined=)
 set(system_archives
   rocksdb gflags snappy bz2 lz4 zstd
   grpc++ grpc gpr upb address_sorting re2 cares protobuf ${abseil_archives}
-  expat nghttp2 yaml ssl crypto crypt z profiler atomic)
+  expat nghttp2 yaml ssl crypto crypt z profiler atomic ${unwinder})
 
 # Sets `variable` to the project's own archives that `target` links, directly or indirectly. Linking
 # them as targets would also link the shared libraries that they depend on.
@@ -38,7 +50,7 @@ function(kvorum_own_archives variable target)
 endfunction()
 
 add_custom_target(static)
-# Otherwise CMake 3.27 and later pass their own --dependency-file, which overrides the one below.
+# Otherwise CMake passes its own --dependency-file, which overrides the one below.
 set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)
 
 # kvorum_static_program(<program> [<library to link first>...]) adds the target <program>_static.
@@ -53,7 +65,7 @@ function(kvorum_static_program program)
     -Wl,--start-group ${ARGN} ${own_archives} ${system_archives} -Wl,--end-group)
   # Without PIE, libgcc's unwinder takes a lock, which is not safe in a signal handler.
   # deploy/release/collect-programs reads the list of inputs to find the libraries.
-  target_link_options(${target} PRIVATE -static-pie
+  target_link_options(${target} PRIVATE -static-pie ${weak_references}
     LINKER:--dependency-file=${directory}/${program}.inputs)
   add_dependencies(static ${target})
 endfunction()

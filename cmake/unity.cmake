@@ -40,7 +40,7 @@ endfunction()
 
 # Coroutines need tail calls to keep the stack flat.
 set(KVORUM_COLD_OPTIONS -O1 -foptimize-sibling-calls)
-# On x86, -O2 of g++ 14 implies two options without which it rejects the precompiled headers.
+# On x86, -O2 implies two options without which g++ rejects the precompiled headers.
 include(CheckCXXCompilerFlag)
 check_cxx_compiler_flag(-munroll-only-small-loops KVORUM_HAS_UNROLL_ONLY_SMALL_LOOPS)
 if(KVORUM_HAS_UNROLL_ONLY_SMALL_LOOPS)

@@ -5,6 +5,7 @@
 
 toolchain_files=cmake/toolchain
 conda_prefix=$PWD/build/toolchain
+. cmake/toolchain/build_tools.bash
 
 # Prints the rows of packages.txt that belong to the groups, without the first column.
 package_rows() { # <group>...
@@ -70,9 +71,10 @@ first_sufficient() { # <versions> <alternatives> <oldest version>
 plan_apt() { # <rows>
   local alternatives oldest name names installed offered='' has_queried=false
   to_install=() not_offered=()
-  mapfile -t names < <(cut -d ' ' -f 1 <<<"$1" | tr , '\n')
+  mapfile -t names < <(cut -d ' ' -f 1 <<<"$1" | tr , '\n' | grep -vx -- -)
   installed=$(installed_versions "${names[@]}")
   while read -r alternatives oldest _; do
+    if [[ $alternatives == - ]]; then continue; fi
     if first_sufficient "$installed" "$alternatives" "${oldest:=-}" >/dev/null; then continue; fi
     $has_queried || offered=$(offered_versions "${names[@]}")
     has_queried=true
@@ -126,10 +128,11 @@ install_packages() { # <package>...
 
 # ---- conda-forge ----
 
-# Installs packages in the private toolchain, whose file "installed" lists those of earlier calls.
-# That file begins with the toolchain's path, because an environment cannot be moved.
-install_with_conda() { # <package>...
-  local record=$conda_prefix/installed action=create installed=() program
+# Installs packages in the environment $conda_prefix, whose file "installed" lists those of earlier
+# calls. That file begins with the environment's path, because conda cannot update a moved one.
+install_with_conda() { # <reason> <package>...
+  local reason=$1 record=$conda_prefix/installed action=create installed=() program
+  shift
   if [[ -e $record ]]; then mapfile -t installed <"$record"; fi
   if [[ ${installed[0]:-} == "$conda_prefix" ]]; then
     action=install
@@ -139,10 +142,10 @@ install_with_conda() { # <package>...
   fi
   program=$(type -P micromamba mamba conda | head -n 1) || true
   if [[ -z $program ]]; then
-    echo "dev: $apt_obstacle, so the compiler and libraries must come from conda-forge." >&2
+    echo "dev: $reason. conda-forge has what is missing." >&2
     die "install micromamba, mamba or conda, put it in the PATH, and run this command again."
   fi
-  echo "dev: $apt_obstacle. Installing from conda-forge in $conda_prefix: $*"
+  echo "dev: $reason. Installing from conda-forge in $conda_prefix: $*"
   if [[ $action == create ]]; then rm -rf "$conda_prefix"; fi
   "$program" "$action" --yes --quiet --prefix "$conda_prefix" \
     --override-channels --channel conda-forge "$@" </dev/null ||
@@ -174,7 +177,7 @@ provide_with_conda() { # <rows>
   mkdir -p build
   {
     flock 9
-    install_with_conda "${packages[@]}"
+    install_with_conda "$apt_obstacle" "${packages[@]}"
     if [[ $1 == *nodejs* ]]; then install_console_libraries; fi
   } 9>"$conda_prefix.lock"
 }
@@ -199,6 +202,7 @@ use_toolchain() { # <group>...
     *) die "KVORUM_TOOLCHAIN must be auto, apt, conda or system, not '$toolchain'" ;;
   esac
   if [[ $toolchain == conda ]]; then provide_with_conda "$rows"; fi
+  if [[ $toolchain == apt && " $* " == *' programs '* ]]; then provide_build_tools; fi
 }
 
 # Adds a group to the chosen toolchain. Unlike use_toolchain, it keeps that toolchain if apt cannot
@@ -240,20 +244,32 @@ in_toolchain() ( # <command>...
   PATH=${kept#:} exec "$@"
 )
 
+# Prints the path of the program that in_toolchain would run.
+toolchain_program() { # <name>
+  in_toolchain bash -c "type -P $1"
+}
+
+# Prints the directory of the compiler's own headers and libraries, whose path has its version.
+gcc_directory() {
+  local compiler=${CXX:-c++}
+  if [[ $toolchain == conda ]]; then compiler=$conda_prefix/bin/g++; fi
+  dirname "$(in_toolchain "$compiler" -print-libgcc-file-name)"
+}
+
 # Sets $toolchain_options to the arguments with which CMake configures a build directory. A cache
-# from another toolchain is discarded, because it has the paths of that toolchain's libraries.
+# from another toolchain or compiler is discarded, because CMake would keep using the former one.
 choose_cmake_options() { # <build directory>
-  local prefix='' configured
-  toolchain_options=("-DKVORUM_TOOLCHAIN=$toolchain")
+  local compiler='' configured
+  if [[ $toolchain != system ]]; then compiler=$(gcc_directory); fi
+  toolchain_options=("-DKVORUM_TOOLCHAIN=$toolchain" "-DKVORUM_GCC_DIR=$compiler")
   if [[ $toolchain == conda ]]; then
-    prefix=$conda_prefix
     toolchain_options+=("-DKVORUM_CONDA_PREFIX=$conda_prefix")
     toolchain_options+=(--toolchain "$PWD/$toolchain_files/conda.cmake")
   fi
   [[ -e $1/CMakeCache.txt ]] || return 0
-  configured=$(sed -n 's/^KVORUM_\(CONDA_PREFIX\|TOOLCHAIN\):[A-Z]*=//p' "$1/CMakeCache.txt")
-  if [[ $(tr -d '\n' <<<"${configured:-system}") != "$prefix$toolchain" ]]; then
-    echo "dev: discarding the settings of $1, which was not configured for the toolchain $toolchain." \
+  configured=$(sed -n 's/^KVORUM_\(GCC_DIR\|TOOLCHAIN\):[A-Z]*=//p' "$1/CMakeCache.txt")
+  if [[ $(tr -d '\n' <<<"${configured:-system}") != "$compiler$toolchain" ]]; then
+    echo "dev: discarding the settings of $1, which has another compiler or other libraries." \
       "KVORUM_TOOLCHAIN=system keeps a configuration that you have made with CMake."
     toolchain_options+=(--fresh)
   fi

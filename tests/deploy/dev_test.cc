@@ -19,16 +19,17 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::UnorderedElementsAre;
 
-// By default, the system is Debian with sudo. It has no package installed, and apt offers version
-// 99 of each. The files "installed" and "offered" override that with lines of "NAME VERSION".
+// By default, the system is Debian with sudo, and has a sufficient GCC and CMake in the PATH. It
+// has no package installed, and apt offers version 99 of each. The files "installed" and "offered"
+// override that with lines of "NAME VERSION".
 class DevTest : public ::testing::Test {
  protected:
   DevTest() {
     std::filesystem::copy_file(KVORUM_SOURCE_DIR "/dev", dir_.path() + "/dev");
     std::filesystem::create_directory_symlink(KVORUM_SOURCE_DIR "/cmake", dir_.path() + "/cmake");
     // The PATH of ./dev has only these programs of the host.
-    EXPECT_EQ(Shell("mkdir bin && ln -s $(type -P bash cat cmp cp cut dirname env flock grep head "
-                    "mkdir mv nproc rm sed sort tr) bin"),
+    EXPECT_EQ(Shell("mkdir bin && ln -s $(type -P bash cat chmod cmp cp cut dirname env flock grep "
+                    "head ln mkdir mv nproc printenv rm sed sort tr) bin"),
               "");
     Write("os-release", "ID=debian");
     Write("installed", "");
@@ -44,7 +45,8 @@ class DevTest : public ::testing::Test {
         printf '%s:\n  Installed: (none)\n  Candidate: %s\n' "$name" "${version:-1:99}"
       done)");
     Fake("bin/apt-get", R"(echo "apt-get $* ")");
-    Fake("bin/cmake", R"(echo "cmake $*")");
+    FakeGcc("bin/c++", "16.1.0");
+    FakeCMake("4.4.0");
     Fake("bin/npm", R"(echo "npm $*")");
     Fake("bin/sleep", "exit 1");  // Ends the wait for the server before its first connection.
   }
@@ -57,6 +59,21 @@ class DevTest : public ::testing::Test {
   void Fake(const std::string& name, const std::string& script) const {
     Write(name, "#!/usr/bin/env bash\n" + script);
     std::filesystem::permissions(dir_.path() + "/" + name, std::filesystem::perms::owner_all);
+  }
+  void FakeGcc(const std::string& name, const std::string& version) const {
+    Fake(name, "version=" + version + R"(
+        if [[ $1 == -dumpfullversion ]]; then echo $version; else echo /gcc/$version/a.a; fi)");
+  }
+  void FakeCMake(const std::string& version,
+                 const std::string& script = R"(echo "cmake $* with $CC and $CXX")") const {
+    Fake("bin/cmake",
+         "if [[ $1 == --version ]]; then echo cmake version " + version + "; exit; fi\n" + script);
+  }
+  // Creates environments with a CMake and a GCC that print their arguments.
+  void FakeCondaWithTools() const {
+    Fake("tool", R"(echo "private ${0##*/} $* with $CXX")");
+    Fake("bin/micromamba", R"(echo "micromamba $* " && mkdir -p "$5"/{bin,lib}
+        for name in cmake ctest "$HOSTTYPE-conda-linux-gnu-g++"; do cp tool "$5/bin/$name"; done)");
   }
   void FakeConda(const std::string& name) const {
     Fake("bin/" + name, R"(echo "${0##*/} $* " && mkdir -p build/toolchain)");
@@ -110,10 +127,44 @@ TEST_F(DevTest, UsesCondaForgeIfSudoIsRefused) {
 }
 
 TEST_F(DevTest, UsesCondaForgeIfAptOffersOnlyAnOldVersion) {
-  Write("offered", "cmake 3.22.1-1ubuntu1");
+  Write("offered", "librocksdb-dev 6.11.4-3");
   FakeConda("mamba");
-  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("apt does not offer cmake 3.25"),
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("apt does not offer librocksdb-dev 7.8"),
                                   HasSubstr("mamba create"), Not(HasSubstr("apt-get install"))));
+}
+
+TEST_F(DevTest, PrefersASufficientGccInThePath) {
+  FakeCondaWithTools();
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("/bin/cc and "), Not(HasSubstr("micromamba"))));
+
+  FakeGcc("bin/c++", "12.2.0");
+  FakeGcc("bin/g++-16", "16.2.0");
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("/bin/gcc-16 and "), HasSubstr("/bin/g++-16\n"),
+                                  Not(HasSubstr("micromamba"))));
+  EXPECT_THAT(Dev("build", "CXX=c++"), HasSubstr(" and c++\n"));
+}
+
+TEST_F(DevTest, TakesOnlyAMissingGccOrCMakeFromCondaForge) {
+  FakeCondaWithTools();
+  FakeGcc("bin/c++", "15.2.0");
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr(" librocksdb-dev "), HasSubstr(" gxx_impl_linux-"),
+                                  HasSubstr("-linux-gnu-g++\n"), Not(HasSubstr(" rocksdb=")),
+                                  Not(HasSubstr(" cmake="))));
+  EXPECT_THAT(Shell("mv build/gcc-* moved && $PWD/moved/bin/*-g++ a.cc"),
+              AllOf(HasSubstr("/moved/specs --sysroot=/ "), HasSubstr(" a.cc ")));
+
+  FakeGcc("bin/c++", "17.1.0");
+  FakeCMake("3.25.1");
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr(" cmake=4.4 "), HasSubstr("private cmake --build"),
+                                  Not(HasSubstr("gxx"))));
+  EXPECT_THAT(Dev("build"),
+              AllOf(HasSubstr("private cmake --build"), Not(HasSubstr("micromamba"))));
+}
+
+TEST_F(DevTest, NamesTheRequiredToolsIfCondaIsMissing) {
+  EXPECT_EQ(Shell("rm bin/c++"), "");
+  EXPECT_THAT(Dev("up"), AllOf(HasSubstr("requires GCC 16 and CMake 4.4"),
+                               HasSubstr("install micromamba"), Not(HasSubstr("cmake --preset"))));
 }
 
 TEST_F(DevTest, SaysInTwoLinesWhatToInstallOnAnotherSystem) {
@@ -133,8 +184,8 @@ TEST_F(DevTest, KeepsThePrivateToolchainAndAddsWhatIsMissing) {
               AllOf(HasSubstr("conda create"), HasSubstr("--fresh"), Not(HasSubstr("gtest"))));
 
   Write("build/release/CMakeCache.txt",
-        "KVORUM_CONDA_PREFIX:UNINITIALIZED=" + Shell("echo -n $(pwd -P)") +
-            "/build/toolchain\nKVORUM_TOOLCHAIN:STRING=conda");
+        "KVORUM_GCC_DIR:STRING=/gcc/16.2.0\nKVORUM_TOOLCHAIN:STRING=conda");
+  FakeGcc("build/toolchain/bin/g++", "16.2.0");
   EXPECT_THAT(Dev("build"), AllOf(HasSubstr("conda install"), HasSubstr(" gtest="),
                                   Not(HasSubstr("--fresh")), Not(HasSubstr("npm ci"))));
   EXPECT_THAT(Dev("up"), AllOf(HasSubstr("conda.cmake"), Not(HasSubstr("conda install"))));
@@ -147,7 +198,8 @@ TEST_F(DevTest, KeepsThePrivateToolchainAndAddsWhatIsMissing) {
 TEST_F(DevTest, HidesAnActiveCondaEnvironmentUnlessTheToolchainIsSystem) {
   Write("env/conda-meta/history", "");
   Fake("env/bin/cmake", "echo the environment has built it");
-  Fake("bin/cmake", R"(echo "<${CXX:-} ${CXXFLAGS:-} ${CMAKE_PREFIX_PATH:-} $LDFLAGS>")");
+  FakeCMake("4.4.0",
+            R"(echo "<${CXX//*\/bin\/c++} ${CXXFLAGS:-} ${CMAKE_PREFIX_PATH:-} $LDFLAGS>")");
   FakeConda("micromamba");
   const std::string active =
       "PATH=$PWD/env/bin/:$PWD/bin CXX=x86_64-conda-linux-gnu-c++ CXXFLAGS=-I$PWD/env/include "
@@ -167,7 +219,7 @@ TEST_F(DevTest, HidesAnActiveCondaEnvironmentUnlessTheToolchainIsSystem) {
 
 TEST_F(DevTest, CMakeIgnoresOtherPrefixes) {
   Write("other/lib/cmake/decoy/decoyConfig.cmake", "");
-  Write("project/CMakeLists.txt", R"(cmake_minimum_required(VERSION 3.25)
+  Write("project/CMakeLists.txt", R"(cmake_minimum_required(VERSION 4.4)
       project(probe NONE)
       find_package(decoy CONFIG QUIET)
       message(STATUS "by default: ${decoy_FOUND}")
@@ -182,11 +234,14 @@ TEST_F(DevTest, CMakeIgnoresOtherPrefixes) {
   }
 }
 
-TEST_F(DevTest, DiscardsTheCacheOfAnotherToolchain) {
+TEST_F(DevTest, DiscardsTheCacheOfAnotherToolchainOrCompiler) {
   Write("build/release/CMakeCache.txt", "KVORUM_TOOLCHAIN:STRING=system");
   EXPECT_THAT(Dev("build"), HasSubstr("--fresh"));
-  Write("build/release/CMakeCache.txt", "KVORUM_TOOLCHAIN:STRING=apt");
+  Write("build/release/CMakeCache.txt",
+        "KVORUM_GCC_DIR:STRING=/gcc/16.1.0\nKVORUM_TOOLCHAIN:STRING=apt");
   EXPECT_THAT(Dev("build"), AllOf(HasSubstr("-DKVORUM_TOOLCHAIN=apt"), Not(HasSubstr("--fresh"))));
+  FakeGcc("bin/c++", "16.2.0");
+  EXPECT_THAT(Dev("build"), HasSubstr("--fresh"));
 }
 
 TEST_F(DevTest, BuildsWithoutEtcdctl) {
@@ -246,7 +301,8 @@ TEST_F(DevTest, TestBuildsOnlyTheSelectedTests) {
   Write("installed", "all 99");
   Fake("bin/ctest", R"(echo "ctest $*"
       [[ $* == *-LE* ]] || printf '  Test   #7: a_test\n  Test #12: b_test\n')");
-  EXPECT_THAT(Dev("test"), AllOf(HasSubstr("--target a_test b_test\n"), HasSubstr("-L quick\n")));
+  EXPECT_THAT(Dev("test"),
+              AllOf(HasSubstr("--target a_test b_test with "), HasSubstr("-L quick\n")));
   EXPECT_THAT(Dev("test --preset tsan"), HasSubstr("-L threads\n"));
   EXPECT_THAT(Dev("test --preset asan --all"), HasSubstr("-L unit\n"));
 
@@ -288,8 +344,8 @@ TEST_F(DevTest, CommandsThatRunAtTheSameTimeUnpackAPackageOnce) {
 }
 
 TEST_F(DevTest, NamesAToolThatAptDoesNotOffer) {
-  Write("offered", "clang-format-14 (none)");
-  EXPECT_THAT(Dev("fmt"), AllOf(HasSubstr("apt does not offer clang-format-14"),
+  Write("offered", "clang-format-22 (none)");
+  EXPECT_THAT(Dev("fmt"), AllOf(HasSubstr("apt does not offer clang-format-22"),
                                 Not(HasSubstr("apt-get install"))));
 }
 

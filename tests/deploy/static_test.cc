@@ -115,6 +115,17 @@ TEST_F(StaticProgramTest, RunsJemallocWithoutExecutableStacks) {
   EXPECT_EQ(RunCommand({"grep", "-c", " rwx", process + "/maps"}).out, "0\n");
 }
 
+TEST_F(StaticProgramTest, HasEveryThreadFunctionAndAnUnwinderWithoutLocks) {
+  for (const std::string program : {"/kvorum", "/kvorumctl", "/kvorumutl"}) {
+    const std::string path = root_.path() + program;
+    const CommandResult missing = RunCommand(
+        {"sh", "-c", "nm --undefined-only $0 | grep -E ' (pthread_|__cxa_thread_)'", path});
+    EXPECT_EQ(missing.out + missing.err, "");
+    EXPECT_THAT(RunCommand({"objdump", "--disassemble=_Unwind_Find_FDE", path}).out,
+                ::testing::HasSubstr("_dl_find_object"));
+  }
+}
+
 TEST_F(StaticProgramTest, CrashReportHasFunctionNames) {
   ASSERT_TRUE(Start("127.0.0.1")) << server_->output();
   ASSERT_TRUE(server_->SignalIdleMainThread(SIGABRT));

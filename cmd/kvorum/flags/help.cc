@@ -77,7 +77,7 @@ std::string FlagListText() {
 
 std::string VersionText() {
   return std::string("etcd Version: ") + server::kServerVersion + "\nGit SHA: " + kKvorumCommit +
-         " (this is kvorum)" + "\nGo Version: none (C++20)\nGo OS/Arch: linux/" + GoArch() +
+         " (this is kvorum)" + "\nGo Version: none (C++23)\nGo OS/Arch: linux/" + GoArch() +
          "\nkvorum Version: " + kKvorumVersion + "\n";
 }
 
