@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -174,10 +175,14 @@ class ReleaseCheckTest(unittest.TestCase):
 
     def test_a_former_release_is_rebuilt_unless_its_build_is_intact(self) -> None:
         (self.root / "dev").write_text(
-            '#!/bin/sh\necho B >>build/ran; cd "$(dirname "$0")"; mkdir -p build/release\n'
+            '#!/bin/sh\n[ "$CXX" = /usr/bin/g++ ] && echo B >>build/ran\n'
+            'cd "$(dirname "$0")"; mkdir -p build/release\n'
             "cp /bin/true build/release/kvorum\n"
         )
         (self.root / "dev").chmod(0o755)
+        (self.root / ".ci").mkdir(exist_ok=True)
+        shutil.copy(Path(__file__).with_name("former-dev"), self.root / ".ci")
+        (self.root / "CMakeLists.txt").write_text("set(CMAKE_CXX_STANDARD 20)\n")
         commit = self.commit()
         self.steps = {"a": release_steps.with_former_release(commit, "$KVORUM_FORMER_BIN")}
         self.assertEqual(self.check("a"), (0, "B"))

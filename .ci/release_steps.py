@@ -50,7 +50,7 @@ def with_former_release(commit: str, command: str) -> str:
     is_usable = f"sha256sum --check --status {tree}/built && {server} --version"
     build = (
         f"rm -rf {tree} && mkdir {tree} && git archive {commit} | tar -x -C {tree} && "
-        f"KVORUM_WERROR= {tree}/dev build --target kvorum && sha256sum {server} >{tree}/built"
+        f".ci/former-dev {tree} build --target kvorum && sha256sum {server} >{tree}/built"
     )
     return (
         f"mkdir -p build/former && "
@@ -94,8 +94,8 @@ def release_steps(root: Path) -> list[Step]:
         Step("tests", "KVORUM_ALL_STEPS=1 ./dev test --all"),
         Step(
             "failpoint-crashes",
-            "./dev build --preset failpoints --target kvorum failpoint_crash_test && "
-            "KVORUM_ALL_STEPS=1 ctest --preset failpoints -R failpoint_crash_test",
+            "./dev build --preset failpoints --target kvorum && "
+            "KVORUM_ALL_STEPS=1 ./dev test --preset failpoints -R failpoint_crash_test",
         ),
         Step("console", "./dev console test"),
         Step("asan", "./dev test --preset asan --all"),
