@@ -26,7 +26,7 @@ void SetFatalHandlerForTest(std::function<void(std::string_view msg)> handler) {
   TestHandler() = std::move(handler);
 }
 
-void Fatal(std::string_view msg, log::Fields fields, const log::Location& where) {
+void Fatal(std::string_view msg, log::Fields fields, std::source_location where) {
   if (MustStayUp() && MustStayUp()()) {
     log::Write(log::Level::kError, msg, fields, where);
     for (;;) pause();

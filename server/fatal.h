@@ -6,6 +6,7 @@
 //   Fatal("failed to sync the raft log", {{"error", status}});
 
 #include <functional>
+#include <source_location>
 #include <string_view>
 
 #include "base/log/log.h"
@@ -15,7 +16,7 @@ namespace kvorum::server {
 // Logs `msg` at level fatal and exits with code 1. As in a crash, no further data is
 // written and no response is sent, but there is no core dump. Thread-safe.
 [[noreturn]] void Fatal(std::string_view msg, log::Fields fields,
-                        const log::Location& where = log::Location::Current());
+                        std::source_location where = std::source_location::current());
 
 // Makes Fatal call `must_stay_up` first, which may block. If that returns true, Fatal logs an error
 // and suspends the calling thread forever instead of exiting, so that the other threads can serve a

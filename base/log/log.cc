@@ -55,7 +55,7 @@ class Logger final : public spdlog::logger {
 
   // Unlike log(), this accepts a logger name, so that one logger serves all names.
   void Write(std::string_view name, Level level, std::string payload, std::span<void* const> stack,
-             const Location& where) {
+             std::source_location where) {
     // The caller of a fatal line waits anyway, and its symbols must not depend on a timeout.
     if (buffered_ && level == Level::kError) {
       const spdlog::details::log_msg message = MakeMessage(name, level, payload, where);
@@ -195,12 +195,12 @@ void WriteCrash(const Crash& crash) {
   logger->WriteCrashLine(FormatCrash(logger->format(), crash, buffer));
 }
 
-void Write(Level level, std::string_view msg, Fields fields, const Location& where) {
+void Write(Level level, std::string_view msg, Fields fields, std::source_location where) {
   WriteNamed("", level, msg, fields, where);
 }
 
 void WriteNamed(std::string_view name, Level level, std::string_view msg, Fields fields,
-                const Location& where) {
+                std::source_location where) {
   if (line_receiver != nullptr) return line_receiver(level, msg, fields);
   if (!CurrentSampler().Admit(static_cast<int>(level), msg, SystemClock().Now())) return;
   const std::shared_ptr<Logger> logger = CurrentLogger().load();

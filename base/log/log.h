@@ -11,6 +11,7 @@
 
 #include <atomic>
 #include <initializer_list>
+#include <source_location>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -76,24 +77,13 @@ struct Options {
 // cannot be opened, returns an error and keeps the old logger.
 Status Configure(const Options& options);
 
-// The source location of a log call. As a default argument, Current() yields the caller's location.
-// It replaces std::source_location, whose libstdc++ version needs clang 16 or later.
-struct Location {
-  static constexpr Location Current(const char* file = __builtin_FILE(),
-                                    uint_least32_t line = __builtin_LINE()) {
-    return {file, line};
-  }
-  const char* file;
-  uint_least32_t line;
-};
-
 // Logs one line, with a `stacktrace` field at level error and above. Levels panic and fatal do not
 // terminate the process; the caller must do that.
 void Write(Level level, std::string_view msg, Fields fields,
-           const Location& where = Location::Current());
+           std::source_location where = std::source_location::current());
 // Like Write, but adds a logger name, such as "raft", between ts and caller.
 void WriteNamed(std::string_view logger, Level level, std::string_view msg, Fields fields,
-                const Location& where = Location::Current());
+                std::source_location where = std::source_location::current());
 
 extern std::atomic<int> g_level;
 inline bool Enabled(Level level) {

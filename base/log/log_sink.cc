@@ -84,10 +84,11 @@ std::unique_ptr<spdlog::formatter> NewFormatter(LineFormat format) {
 }
 
 spdlog::details::log_msg MakeMessage(std::string_view logger, Level level, std::string_view payload,
-                                     const Location& where) {
+                                     std::source_location where) {
   const size_t index = std::min(static_cast<size_t>(level), std::size(kSpdlogLevels) - 1);
-  return {SystemClock().WallNow(), spdlog::source_loc(where.file, static_cast<int>(where.line), ""),
-          logger, kSpdlogLevels[index], payload};
+  return {SystemClock().WallNow(),
+          spdlog::source_loc(where.file_name(), static_cast<int>(where.line()), ""), logger,
+          kSpdlogLevels[index], payload};
 }
 
 void ReportLostLine(std::string_view cause) {

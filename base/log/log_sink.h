@@ -10,6 +10,7 @@
 
 #include <memory>
 #include <mutex>
+#include <source_location>
 #include <string>
 #include <string_view>
 
@@ -48,7 +49,7 @@ std::unique_ptr<spdlog::formatter> NewFormatter(LineFormat format);
 // Returns a message stamped with the current time. It refers to `logger` and `payload` without
 // copying them. Levels dpanic, panic and fatal all become spdlog's critical level.
 spdlog::details::log_msg MakeMessage(std::string_view logger, Level level, std::string_view payload,
-                                     const Location& where = Location::Current());
+                                     std::source_location where = std::source_location::current());
 
 // Counts a line that could not be written, and reports `cause` on standard error at most once a
 // second.

@@ -27,9 +27,10 @@ std::string TimeText(WallTime time) {
 }  // namespace
 
 void ConsoleLog::Write(std::string_view level, std::string_view message, log::Fields fields,
-                       const log::Location& where) {
-  out_ << TimeText(clock_.WallNow()) << "\t" << level << "\t" << log::Caller(where.file, where.line)
-       << "\t" << EscapeControls(MaskUrlCredentials(message));
+                       std::source_location where) {
+  out_ << TimeText(clock_.WallNow()) << "\t" << level << "\t"
+       << log::Caller(where.file_name(), where.line()) << "\t"
+       << EscapeControls(MaskUrlCredentials(message));
   if (fields.size() > 0) out_ << "\t" << log::FormatFields(fields);
   out_ << "\n";
 }

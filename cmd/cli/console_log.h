@@ -5,6 +5,7 @@
 //   2026-11-21T18:56:03Z<TAB>info<TAB>commands/restore.cc:90<TAB>added member<TAB>{"id": "a"}
 
 #include <ostream>
+#include <source_location>
 #include <string>
 #include <string_view>
 
@@ -19,21 +20,21 @@ class ConsoleLog {
   ConsoleLog(std::ostream& out, const Clock& clock) : out_(out), clock_(clock) {}
 
   void Info(std::string_view message, log::Fields fields = {},
-            const log::Location& where = log::Location::Current()) {
+            std::source_location where = std::source_location::current()) {
     Write("info", message, fields, where);
   }
   void Warn(std::string_view message, log::Fields fields = {},
-            const log::Location& where = log::Location::Current()) {
+            std::source_location where = std::source_location::current()) {
     Write("warn", message, fields, where);
   }
   void Error(std::string_view message, log::Fields fields = {},
-             const log::Location& where = log::Location::Current()) {
+             std::source_location where = std::source_location::current()) {
     Write("error", message, fields, where);
   }
 
  private:
   void Write(std::string_view level, std::string_view message, log::Fields fields,
-             const log::Location& where);
+             std::source_location where);
 
   std::ostream& out_;
   const Clock& clock_;

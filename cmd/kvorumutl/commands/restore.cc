@@ -118,7 +118,8 @@ class Restorer {
 
   Status CheckDirectories();
   cli::ConsoleLog& Log();
-  void LogStep(std::string_view message, const log::Location& where = log::Location::Current());
+  void LogStep(std::string_view message,
+               std::source_location where = std::source_location::current());
   Status OpenSnapshot();
   Status Write(const Source& source);
   StatusOr<DatabaseChange> PlanChange(const SourceFacts& facts);
@@ -159,7 +160,7 @@ cli::ConsoleLog& Restorer::Log() {
   return log_;
 }
 
-void Restorer::LogStep(std::string_view message, const log::Location& where) {
+void Restorer::LogStep(std::string_view message, std::source_location where) {
   Log().Info(message,
              {{"path", options_.snapshot},
               {"wal-dir", options_.wal_dir},
