@@ -22,8 +22,7 @@ std::string Words(const SourceFile& file) {
     return words;
   }
   words = CommentView(file.text);
-  std::replace_if(
-      words.begin(), words.end(), [](char c) { return c == '/' || c == '*'; }, ' ');
+  std::replace_if(words.begin(), words.end(), [](char c) { return c == '/' || c == '*'; }, ' ');
   return words;
 }
 

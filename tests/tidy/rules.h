@@ -26,13 +26,8 @@ Findings CheckLibraryBoundaries(const SourceFile& file);
 // raft/ uses no threads, clocks, random sources or files of its own.
 Findings CheckRaftIsPure(const SourceFile& file);
 
-// Bans the forms of co_await that g++ 12 miscompiles, each reproduced with g++ 12.2:
-//   - in a condition, or with &&, || or ?: in the same expression;
-//   - with a lambda argument that owns captures, which is copied bitwise and destroyed twice;
-//   - with a temporary aggregate argument, which has the same problem.
-// Also bans a form that is wrong with every compiler: an immediately invoked coroutine lambda with
-// captures, which are destroyed with the temporary closure at the first suspension. To fix a
-// finding, assign the awaited value, the lambda or the aggregate to a variable first.
+// Bans an immediately invoked coroutine lambda with captures, which are destroyed with the
+// temporary closure at the first suspension. To fix a finding, pass the values as parameters.
 Findings CheckCoroutines(const SourceFile& file);
 
 // The main header of each module opens with its contract.

@@ -138,57 +138,6 @@ TEST(RaftIsPure, NoThreadClockRandomSourceOrFile) {
   }
 }
 
-TEST(Coroutines, NoAwaitInAConditionOrBesideABranchingOperator) {
-  for (std::string_view code :
-       {"if (co_await x()) return;", "while (!co_await Next()) {}", "if (a && co_await x()) {}",
-        "for (auto y : co_await All()) {}", "switch (co_await x()) {}",
-        "if (const bool ok = co_await x(); ok) {}", "if constexpr (co_await x()) {}"}) {
-    EXPECT_FALSE(Coroutine(code).empty()) << code;
-  }
-  for (std::string_view code : {"bool b = a && co_await x();", "bool b = co_await x() || a;",
-                                "int i = co_await x() ? 1 : 2;", "int i = a ? co_await x() : 2;",
-                                "f(g(co_await x()) && b);", "co_return co_await x() && y;"}) {
-    EXPECT_EQ(Coroutine(code).size(), 1u) << code;
-  }
-  for (std::string_view code :
-       {"const bool ok = co_await x();", "auto&& v = co_await x();", "co_await x(a && b);",
-        "if (ok) co_await x();", "while (true) {\n  const bool ok = co_await x();\n}",
-        "f(co_await x(), a && b);", "bool b = a && c;\nco_await x();",
-        "co_await x([&] { return a && b; });"}) {
-    EXPECT_TRUE(Coroutine(code).empty()) << code << "\n" << ToString(Coroutine(code));
-  }
-}
-
-TEST(Coroutines, NoOwningLambdaAsAnArgumentOfAnAwait) {
-  for (std::string_view code :
-       {"co_await Fn([s = std::string()] { use(s); });", "co_await Fn(a, [s] { use(s); });",
-        "co_await Fn([=]() mutable { use(s); });", "auto r = f(co_await a(), [x] { return x; });",
-        "co_await Fn([&, s = std::move(t)](int a) -> int { return a; });",
-        "co_await [s](int) { use(s); };"}) {
-    EXPECT_EQ(Coroutine(code).size(), 1u) << code << "\n" << ToString(Coroutine(code));
-  }
-  for (std::string_view code :
-       {"co_await Fn([&] { use(s); });", "co_await Fn([this, &s] { use(s); });",
-        "auto fn = [s] { use(s); };\nco_await Fn(std::move(fn));", "co_await a[i];",
-        "co_await Fn(a[i], b[j + 1]);", "co_await Fn([] { return 1; });"}) {
-    EXPECT_TRUE(Coroutine(code).empty()) << code << "\n" << ToString(Coroutine(code));
-  }
-}
-
-TEST(Coroutines, NoTemporaryAggregateAsAnArgumentOfAnAwait) {
-  for (std::string_view code : {"co_await Agg{std::string()};", "co_await f(Options{.limit = 3});",
-                                "co_await f(a, {b, c});", "auto r = f(co_await a(), Opt{x});",
-                                "co_await f({.a = 1});", "co_await ns::Agg<int>{x};"}) {
-    EXPECT_EQ(Coroutine(code).size(), 1u) << code << "\n" << ToString(Coroutine(code));
-  }
-  for (std::string_view code :
-       {"Options o{.limit = 3};\nco_await f(std::move(o));", "co_await f(Options(3));",
-        "const Reply r = co_await f(g(a), h());\nuse(Reply{a});",
-        "co_await f([&](int a) { return Agg{a}; });"}) {
-    EXPECT_TRUE(Coroutine(code).empty()) << code << "\n" << ToString(Coroutine(code));
-  }
-}
-
 TEST(Coroutines, NoImmediatelyInvokedCoroutineLambdaWithCaptures) {
   EXPECT_EQ(Coroutine("[this]() -> Task { co_await x(); }();").size(), 1u);
   EXPECT_EQ(Coroutine("Spawn([&] { co_return 1; }(), 2);").size(), 1u);

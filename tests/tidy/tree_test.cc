@@ -90,7 +90,7 @@ TEST(TidyTest, LargeLibrariesAreUsedOnlyInTheirFolders) {
 
 TEST(TidyTest, RaftHasNoThreadClockRandomSourceOrFile) { EXPECT_CLEAN(CheckAll(CheckRaftIsPure)); }
 
-TEST(TidyTest, CoroutinesAvoidKnownCompilerBugs) { EXPECT_CLEAN(CheckAll(CheckCoroutines)); }
+TEST(TidyTest, CoroutinesOutliveNoCaptures) { EXPECT_CLEAN(CheckAll(CheckCoroutines)); }
 
 TEST(TidyTest, MainHeadersOpenWithTheirContract) { EXPECT_CLEAN(CheckAll(CheckContract)); }
 
