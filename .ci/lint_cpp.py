@@ -11,6 +11,7 @@ batch are therefore linted as one translation unit.
 """
 
 import argparse
+import functools
 import hashlib
 import json
 import os
@@ -42,7 +43,8 @@ TOKEN = re.compile(r"""
 SUPPRESSION = re.compile(r"NOLINT\w*(?:\(.*?\))?")
 PROJECT_INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 DROPPED_FLAG = re.compile(
-    r"-Werror|-Winvalid-pch|-fpch-instantiate-templates|-fclang-abi-compat=.*")
+    r"-Werror|-Winvalid-pch|-munroll-only-small-loops|"
+    r"-fpch-instantiate-templates|-fclang-abi-compat=.*")
 DIAGNOSTIC = re.compile(r"^(?:(\S+):\d+:\d+: )?(?:warning|error): .*\[([\w.,-]+)\]$", re.MULTILINE)
 
 
@@ -101,13 +103,21 @@ class Batch:
     needed: set[str] = field(default_factory=set)
 
 
+@functools.cache
+def gcc_directory(compiler: str) -> Path:
+    """Returns the directory through which clang finds the C++ library of that compiler."""
+    library = subprocess.check_output([compiler, "-print-libgcc-file-name"], text=True)
+    return Path(library.strip()).parent
+
+
 def clang_flags(command: str) -> list[str]:
-    """Returns the flags of a g++ or clang++ command that clang-tidy 14 can use.
+    """Returns the flags of a g++ or clang++ command that clang-tidy can use.
 
     It omits the input, the output and the precompiled header.
     """
     flags = []
-    words = iter(shlex.split(command)[1:])
+    words = iter(shlex.split(command))
+    compiler = next(words)
     for word in words:
         if word in ("-c", "-o", "-include"):
             next(words)
@@ -122,12 +132,12 @@ def clang_flags(command: str) -> list[str]:
             flags.append(word)
     # -Wreserved-identifier replaces the much slower check bugprone-reserved-identifier.
     return flags + ["-Wno-unknown-warning-option", "-Qunused-arguments", "-Wthread-safety",
-                    "-Wreserved-identifier"]
+                    "-Wreserved-identifier", f"--gcc-install-dir={gcc_directory(compiler)}"]
 
 
 def nearest(path: str, candidates: Iterable[str]) -> str:
-    """Returns the candidate that shares the longest prefix with `path`."""
-    return max(sorted(candidates), key=lambda other: len(os.path.commonprefix([path, other])))
+    """Returns the candidate that shares the most folders with `path`."""
+    return max(sorted(candidates), key=lambda other: len(os.path.commonpath([path, other])))
 
 
 def find_includers(header: str, includes: dict[str, list[str]]) -> set[str]:
@@ -171,7 +181,7 @@ def run_clang_tidy(batch: Batch) -> subprocess.CompletedProcess[str]:
     with tempfile.NamedTemporaryFile("w", suffix=".cc") as unit:
         unit.writelines(f'#include "{path}"  // NOLINT\n' for path in paths)
         unit.flush()
-        command = ["clang-tidy-14", "--quiet", f"--config-file={CONFIG}", unit.name, "--"]
+        command = ["clang-tidy-22", "--quiet", f"--config-file={CONFIG}", unit.name, "--"]
         return subprocess.run(command + batch.flags, capture_output=True, text=True,
                               errors="replace", check=False)
 

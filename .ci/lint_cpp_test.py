@@ -63,7 +63,7 @@ class ClangFlagsTest(unittest.TestCase):
             self.assertEqual(flags, kept.split() + lint_cpp.clang_flags("c++"))
 
 
-@unittest.skipUnless(shutil.which("clang-tidy-14"), "clang-tidy-14 is not installed")
+@unittest.skipUnless(shutil.which("clang-tidy-22"), "clang-tidy-22 is not installed")
 class LintTest(unittest.TestCase):
     def setUp(self) -> None:
         directory = tempfile.TemporaryDirectory()

@@ -18,14 +18,14 @@ namespace kvorum::raft {
 class RaftCore;
 class RaftLog;
 
-enum class [[nodiscard]] ProposeResult : uint8_t{
-    kOk,               // Appended locally or forwarded to the leader. It may still be lost.
-    kNoLeader,         // No leader is known.
-    kTransferring,     // A leadership transfer is in progress. Retry with the new leader.
-    kNotMember,        // This leader has been removed from the configuration.
-    kUncommittedFull,  // Config::max_uncommitted_bytes would be exceeded.
-    kNotForwarded,     // This follower has Config::disable_proposal_forwarding set.
-    kInvalid,          // There are no entries, or a configuration change cannot be applied.
+enum class [[nodiscard]] ProposeResult : uint8_t {
+  kOk,               // Appended locally or forwarded to the leader. It may still be lost.
+  kNoLeader,         // No leader is known.
+  kTransferring,     // A leadership transfer is in progress. Retry with the new leader.
+  kNotMember,        // This leader has been removed from the configuration.
+  kUncommittedFull,  // Config::max_uncommitted_bytes would be exceeded.
+  kNotForwarded,     // This follower has Config::disable_proposal_forwarding set.
+  kInvalid,          // There are no entries, or a configuration change cannot be applied.
 };
 
 // Evidence of data loss: according to `leader`, this member has acknowledged entries up to

@@ -57,8 +57,7 @@ struct Buffer::Shared {
   void Write(spdlog::details::log_msg message, std::span<void* const> stack = {}) const {
     try {
       std::string payload(message.payload.data(), message.payload.size());
-      AppendStack(
-          format, stack, [this](void* frame) { return Describe(frame); }, &payload);
+      AppendStack(format, stack, [this](void* frame) { return Describe(frame); }, &payload);
       message.payload = payload;
       output->log(message);
     } catch (const std::exception& exception) {

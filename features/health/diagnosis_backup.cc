@@ -16,7 +16,7 @@ constexpr int64_t kMaxBackupTimeAheadMilliseconds = 3'600'000;
 
 // Groups the members by a text in their backup state, and omits those in which it is empty.
 std::map<std::string, std::vector<MemberId>> MembersByBackupText(const ClusterView& view,
-                                                                 std::string BackupState::*field) {
+                                                                 std::string BackupState::* field) {
   std::map<std::string, std::vector<MemberId>> groups;
   for (const Member& member : view.members) {
     if (!member.state || !member.state->backup) continue;

@@ -57,9 +57,8 @@ class ChainVerifier : public grpc::experimental::ExternalCertificateVerifier {
   bool Verify(TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)>,
               grpc::Status* result) override {
     grpc::Status name_check;
-    const bool name_matches = host_names_.Verify(
-                                  request, [](const grpc::Status&) {}, &name_check) &&
-                              name_check.ok();
+    const bool name_matches =
+        host_names_.Verify(request, [](const grpc::Status&) {}, &name_check) && name_check.ok();
     const std::string target(request->target_name().data(), request->target_name().size());
     const std::string host = SplitHostPort(target).value_or(HostPort{.host = target}).host;
     const grpc::string_ref chain = request->peer_cert_full_chain();

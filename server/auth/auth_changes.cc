@@ -47,8 +47,8 @@ bool DecodePasswordHash(const std::string& text, std::string* hash) {
 std::optional<int> FindPermissionToUpdate(const authpb::Role& role,
                                           const authpb::Permission& granted) {
   const auto& permissions = role.keypermission();
-  const auto first = std::ranges::lower_bound(
-      permissions, granted.key(), {}, [](const auto& p) -> auto& { return p.key(); });
+  const auto first = std::ranges::lower_bound(permissions, granted.key(), {},
+                                              [](const auto& p) -> auto& { return p.key(); });
   if (first == permissions.end() || first->key() != granted.key() ||
       first->range_end() != granted.range_end()) {
     return std::nullopt;

@@ -122,7 +122,7 @@ bool AuthStore::IsReadRevoked(const std::string& username, std::string_view key,
          Error::kPermissionDenied;
 }
 
-Error AuthStore::May(const AuthInfo& user, Access Permitted::*what, std::string_view key,
+Error AuthStore::May(const AuthInfo& user, Access Permitted::* what, std::string_view key,
                      std::string_view end) const {
   if (!enabled()) return Error::kOk;
   if (user.revision == 0) return Error::kUserEmpty;
@@ -134,7 +134,7 @@ Error AuthStore::May(const AuthInfo& user, Access Permitted::*what, std::string_
   return FillCacheAndDecide(user.username, what, key, end);
 }
 
-std::optional<Error> AuthStore::Decide(const std::string& username, Access Permitted::*what,
+std::optional<Error> AuthStore::Decide(const std::string& username, Access Permitted::* what,
                                        std::string_view key, std::string_view end) const {
   const auto user = users_.find(username);
   if (user == users_.end()) return Error::kPermissionDenied;
@@ -148,7 +148,7 @@ std::optional<Error> AuthStore::Decide(const std::string& username, Access Permi
   return access.tree->PermitsReversed(key, end) ? Error::kOk : Error::kPermissionDenied;
 }
 
-Error AuthStore::FillCacheAndDecide(const std::string& username, Access Permitted::*what,
+Error AuthStore::FillCacheAndDecide(const std::string& username, Access Permitted::* what,
                                     std::string_view key, std::string_view end) const {
   ShardedWriterLock lock(&mutex_);
   if (const auto user = users_.find(username); user != users_.end()) {

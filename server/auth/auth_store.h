@@ -145,13 +145,13 @@ class AuthStore {
   // Returns true if the user was deleted or got a new password after `user.revision`, or may have.
   bool PredatesPassword(const AuthInfo& user) const;
 
-  Error May(const AuthInfo& user, Access Permitted::*what, std::string_view key,
+  Error May(const AuthInfo& user, Access Permitted::* what, std::string_view key,
             std::string_view end) const;
   // Returns nullopt if the decision needs permissions that are not cached yet.
-  std::optional<Error> Decide(const std::string& username, Access Permitted::*what,
+  std::optional<Error> Decide(const std::string& username, Access Permitted::* what,
                               std::string_view key, std::string_view end) const
       ABSL_SHARED_LOCKS_REQUIRED(mutex_);
-  Error FillCacheAndDecide(const std::string& username, Access Permitted::*what,
+  Error FillCacheAndDecide(const std::string& username, Access Permitted::* what,
                            std::string_view key, std::string_view end) const;
   Permitted& PermittedTo(const std::string& username, const authpb::User& user) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

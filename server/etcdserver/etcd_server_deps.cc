@@ -50,9 +50,7 @@ PeerView::Deps EtcdServer::PeerViewDeps() {
       .source = deps_.peers,
       .members = [this] { return state_->membership().Members(); },
       .raft =
-          [this] {
-            return PeerView::RaftState{raft_.term(), raft_.leader(), raft_.committed()};
-          },
+          [this] { return PeerView::RaftState{raft_.term(), raft_.leader(), raft_.committed()}; },
       .on_step = [this] { extensions_.OnPeerViewStep(); },
       .is_corrupt = [this](MemberId id) { return state_->alarms().Has(id, etcdserverpb::CORRUPT); },
       .rank = [this](const PeerFacts& voter) { return extensions_.RankSuccessor(voter); }};

@@ -12,7 +12,7 @@ namespace {
 
 struct ResourceTraits {
   const char* subject;
-  std::optional<Duration> peer::Report::*figure;
+  std::optional<Duration> peer::Report::* figure;
   Duration threshold;
   const char* text;
 };

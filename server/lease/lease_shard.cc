@@ -358,7 +358,7 @@ void LeaseShard::ScheduleCheckpoint(Entry& entry, TimePoint now) {
 void LeaseShard::DropStaleEntries() {
   const size_t entries_max = 2 * leases_.size() + kStaleEntriesMax;
   const auto rebuild = [&](ExpiryQueue& queue,
-                           TimePoint Entry::*time) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+                           TimePoint Entry::* time) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (queue.size() <= entries_max) return;
     std::vector<ExpiryQueue::Entry> entries;
     entries.reserve(leases_.size());

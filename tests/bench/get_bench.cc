@@ -111,7 +111,7 @@ RoundTimes RunInProcesses(GetPath& path) {
   return times;
 }
 
-double GetsPerSecond(const RoundTimes& times, double WorkerTimes::*seconds) {
+double GetsPerSecond(const RoundTimes& times, double WorkerTimes::* seconds) {
   double rate = 0;
   for (const WorkerTimes& worker : times) rate += kGetsPerWorker / (worker.*seconds);
   return rate;
@@ -124,7 +124,7 @@ void GetsOnTwoThreads(benchmark::State& state) {
   for (auto _ : state) {
     const RoundTimes threads = RunOnThreads(path);
     const RoundTimes processes = RunInProcesses(path);
-    const auto ratio = [&](double WorkerTimes::*seconds) {
+    const auto ratio = [&](double WorkerTimes::* seconds) {
       return GetsPerSecond(threads, seconds) / GetsPerSecond(processes, seconds);
     };
     state.counters["gets_per_second"] = GetsPerSecond(threads, &WorkerTimes::wall_seconds);

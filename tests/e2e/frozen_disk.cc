@@ -14,8 +14,8 @@
 namespace kvorum::e2e {
 
 FrozenDisk::FrozenDisk(const std::string& mount_point) {
-  struct stat own {};
-  struct stat parent {};
+  struct stat own{};
+  struct stat parent{};
   const int directory = open(mount_point.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory < 0 || fstat(directory, &own) != 0 || fstatat(directory, "..", &parent, 0) != 0 ||
       own.st_dev == parent.st_dev) {

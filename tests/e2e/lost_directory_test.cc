@@ -35,9 +35,8 @@ constexpr std::chrono::seconds kStaysUp(15);
 void PutKeys(const std::string& endpoint, int count = kKeys) {
   Client client(endpoint);
   for (int i = 0; i < count; ++i) {
-    ASSERT_TRUE(Comes([&] {
-      return client.Write({{"key" + std::to_string(i), {"v"}}}).has_value();
-    }));
+    ASSERT_TRUE(
+        Comes([&] { return client.Write({{"key" + std::to_string(i), {"v"}}}).has_value(); }));
   }
 }
 

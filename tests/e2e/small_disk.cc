@@ -64,7 +64,7 @@ SmallDisk::~SmallDisk() {
 }
 
 uint64_t SmallDisk::FreeBytes() const {
-  struct statvfs disk {};
+  struct statvfs disk{};
   EXPECT_EQ(statvfs(path_.c_str(), &disk), 0);
   return disk.f_bavail * disk.f_frsize;
 }

@@ -110,8 +110,7 @@ class FailingDisk : public Env {
         const size_t unit = bytes.size() % kBlockBytes == 0 ? kBlockBytes : 1;  // For direct I/O.
         file_->WriteAt(offset, bytes.substr(0, bytes.size() / 2 / unit * unit)).IgnoreError();
       };
-      return owner_.Call(
-          "write", path_, [&] { return file_->WriteAt(offset, bytes); }, write_half);
+      return owner_.Call("write", path_, [&] { return file_->WriteAt(offset, bytes); }, write_half);
     }
     Status WriteAt(uint64_t offset, std::span<const std::string_view> chunks) override {
       return owner_.Call("write", path_, [&] { return file_->WriteAt(offset, chunks); });

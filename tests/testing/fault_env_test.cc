@@ -144,7 +144,9 @@ TEST_F(FaultEnvTest, TruncatedAndRegrownFileSyncsItsCurrentContents) {
 
 TEST_F(FaultEnvTest, OpeningWithTruncateIsAnOrdinaryTruncation) {
   DurableFile("old")->Close().IgnoreError();
-  { const auto file = Open("f", OpenMode::kTruncate); }
+  {
+    const auto file = Open("f", OpenMode::kTruncate);
+  }
   EXPECT_EQ(Get("f"), "");
   env_.Crash();
   EXPECT_EQ(Get("f"), "old");
@@ -231,8 +233,12 @@ TEST_F(FaultEnvTest, UnsyncedRenameIsUndone) {
 }
 
 TEST_F(FaultEnvTest, UnsyncedReplacementIsUndoneForBothFiles) {
-  { const auto file = DurableFile("old", "target"); }
-  { const auto file = DurableFile("new", "temporary"); }
+  {
+    const auto file = DurableFile("old", "target");
+  }
+  {
+    const auto file = DurableFile("new", "temporary");
+  }
   ASSERT_OK(env_.Rename("temporary", "target"));
   EXPECT_EQ(Get("target"), "new");
   env_.Crash();
@@ -241,8 +247,12 @@ TEST_F(FaultEnvTest, UnsyncedReplacementIsUndoneForBothFiles) {
 }
 
 TEST_F(FaultEnvTest, RenameSurvivesOnceItsDirectoryIsSynced) {
-  { const auto file = DurableFile("old", "target"); }
-  { const auto file = DurableFile("new", "temporary"); }
+  {
+    const auto file = DurableFile("old", "target");
+  }
+  {
+    const auto file = DurableFile("new", "temporary");
+  }
   ASSERT_OK(env_.Rename("temporary", "target"));
   ASSERT_OK(env_.SyncDir("/"));
   env_.Crash();
@@ -251,7 +261,9 @@ TEST_F(FaultEnvTest, RenameSurvivesOnceItsDirectoryIsSynced) {
 }
 
 TEST_F(FaultEnvTest, RenameSyncedButNotTheContentsGivesAnEmptyFile) {
-  { const auto file = DurableFile("old", "target"); }
+  {
+    const auto file = DurableFile("old", "target");
+  }
   const auto file = Open("temporary", OpenMode::kCreateNew);
   ASSERT_OK(file->WriteAt(0, "new"));
   ASSERT_OK(env_.Rename("temporary", "target"));

@@ -17,8 +17,8 @@ struct FeatureGate {
 
   std::string_view name;
   Stage stage;
-  bool server::Config::*field = nullptr;  // Null if the member does not read the gate.
-  std::string_view old_flag;              // The equivalent flag of etcd 3.6, if there is one.
+  bool server::Config::* field = nullptr;  // Null if the member does not read the gate.
+  std::string_view old_flag;               // The equivalent flag of etcd 3.6, if there is one.
 };
 
 std::span<const FeatureGate> AllFeatureGates();

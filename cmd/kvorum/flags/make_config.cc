@@ -41,7 +41,7 @@ void CapDurations(Settings& settings) {
 }
 
 template <typename T>
-void ZeroMeansDefault(server::Config& config, T server::Config::*field) {
+void ZeroMeansDefault(server::Config& config, T server::Config::* field) {
   if (config.*field == T(0)) config.*field = DefaultConfig().*field;
 }
 

@@ -66,7 +66,7 @@ void Progress::SetProblems(const BackupProblems& problems) {
     absl::MutexLock lock(&mutex_);
     before = std::exchange(problems_, problems);
   }
-  const auto is_new = [&](std::string BackupProblems::*field) {
+  const auto is_new = [&](std::string BackupProblems::* field) {
     return !(problems.*field).empty() && problems.*field != before.*field;
   };
   if (is_new(&BackupProblems::key)) {

@@ -121,7 +121,7 @@ std::string NetworkText(std::string_view subtree) {
 // excluded.
 template <typename Matches>
 std::string CheckSubtrees(std::string_view type, const std::string& name,
-                          std::vector<std::string> GeneralNames::*list,
+                          std::vector<std::string> GeneralNames::* list,
                           const NameConstraints& constraints, Matches matches) {
   const std::vector<std::string>& permitted = constraints.permitted.*list;
   const auto permits = [&](const std::string& subtree) { return matches(subtree, false); };

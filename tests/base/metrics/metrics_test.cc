@@ -102,9 +102,7 @@ TEST(RegistryTest, RunsCollectorsAtEachScrape) {
   int scrapes = 0;
   const std::vector<Collector> collectors = {
       [&](Samples* samples) { samples->AddGauge("z", "Scrapes.", ++scrapes); },
-      [&](Samples* samples) {
-        samples->AddCounter("a", "Const.", 0.5, {{"k", "v"}});
-      }};
+      [&](Samples* samples) { samples->AddCounter("a", "Const.", 0.5, {{"k", "v"}}); }};
   registry.Text(collectors);
   EXPECT_EQ(registry.Text(collectors),
             "# HELP a Const.\n# TYPE a counter\na{k=\"v\"} 0.5\n"

@@ -46,7 +46,9 @@ TEST(WakeupBatchTest, DestructorWakesPendingTargets) {
 TEST(WakeupBatchTest, DefersNothingWithoutABatch) {
   CountingTarget target;
   EXPECT_FALSE(WakeupBatch::Add(&target));
-  { WakeupBatch batch; }
+  {
+    WakeupBatch batch;
+  }
   EXPECT_FALSE(WakeupBatch::Add(&target));
   WakeupBatch batch;
   std::thread([&] { EXPECT_FALSE(WakeupBatch::Add(&target)); }).join();

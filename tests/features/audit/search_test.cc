@@ -13,8 +13,7 @@ class AuditSearchTest : public LogFixture {
   // Returns the revisions in the next response, and advances the cursor.
   std::vector<int64_t> Next(bool expired = false) {
     response_.Clear();
-    EXPECT_OK(SearchLog(
-        env_, options_, {}, request_, [expired] { return expired; }, &response_));
+    EXPECT_OK(SearchLog(env_, options_, {}, request_, [expired] { return expired; }, &response_));
     request_.set_cursor(response_.next_cursor());
     std::vector<int64_t> revisions;
     for (const AuditChange& change : response_.changes()) revisions.push_back(change.revision());

@@ -44,8 +44,7 @@ class CorruptionHandlerTest : public StoreTest {
   }
   static void WaitForReport() {
     absl::MutexLock lock(&mutex_);
-    mutex_.Await(absl::Condition(
-        +[](std::string* text) { return !text->empty(); }, &report_));
+    mutex_.Await(absl::Condition(+[](std::string* text) { return !text->empty(); }, &report_));
   }
   void ScanIgnoringErrors() {
     for (auto it = store_->backend().NewFullIterator(); it->Valid();) it->Next();

@@ -52,10 +52,7 @@ class PeerViewTest : public ::testing::Test, public PeerSource {
                   .conditions = &conditions_,
                   .source = this,
                   .members = [this] { return members_; },
-                  .raft =
-                      [this] {
-                        return PeerView::RaftState{term_, leader_, commit_};
-                      },
+                  .raft = [this] { return PeerView::RaftState{term_, leader_, commit_}; },
                   .on_step = [] {}}};
 };
 

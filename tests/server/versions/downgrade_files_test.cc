@@ -358,9 +358,7 @@ TEST_F(DowngradeFilesTest, SlowExportsArePacedAndDoNotDelayAStop) {
                         .wal = &state.wal_progress(),
                         .snapshots = &snapshots,
                         .conditions = &conditions,
-                        .applied = [&] {
-                          return raft::EntryId{Term(2), Applied()};
-                        }});
+                        .applied = [&] { return raft::EntryId{Term(2), Applied()}; }});
   clock.tick = std::chrono::seconds(1);
   int steps = 0;
   bool reported = false;

@@ -32,8 +32,7 @@ class RenewalReceiverTest : public testing::Test {
   ~RenewalReceiverTest() override { io_.Stop(); }
 
   // A second response to one batch throws. `then` runs before the receiver's timer can fire.
-  http::Reply Serve(
-      const std::vector<LeaseId>& ids, const std::function<void()>& then = [] {}) {
+  http::Reply Serve(const std::vector<LeaseId>& ids, const std::function<void()>& then = [] {}) {
     const auto reply = std::make_shared<std::promise<http::Reply>>();
     io_.loop().PostAndWait([&] {
       receiver_.Serve(ids, [reply](http::Reply sent) { reply->set_value(std::move(sent)); });
