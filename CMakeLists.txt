@@ -15,7 +15,7 @@ endif()
 if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS oldest_compiler)
   message(FATAL_ERROR "kvorum requires GCC 16 or later, but ${CMAKE_CXX_COMPILER} is "
     "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. Build with ./dev, which can install "
-    "the compiler, or name one in CC and CXX and configure with --fresh.")
+    "the compiler, or set CC and CXX and configure with --fresh.")
 endif()
 
 set(CMAKE_CXX_STANDARD 23)
@@ -68,6 +68,9 @@ if(KVORUM_SANITIZE)
   add_link_options(-fsanitize=${KVORUM_SANITIZE})
   if(KVORUM_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-Wno-tsan)  # atomic_thread_fence in third-party headers
+  endif()
+  if(KVORUM_SANITIZE MATCHES "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    add_compile_options(-Wno-maybe-uninitialized)  # false positives in instrumented code of Boost
   endif()
   if(KVORUM_SANITIZE MATCHES "undefined")
     # These four checks make compilation 2.6 times slower and add the least value, because

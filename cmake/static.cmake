@@ -9,11 +9,13 @@ file(GLOB abseil_archives ${abseil_directory}/libabsl_*.a)
 if(NOT abseil_archives)  # Only Debian has the static form of every library.
   return()
 endif()
-# Debian's unwinder takes no lock, so a signal handler may call it. That of conda-forge's GCC was
-# built for a glibc without _dl_find_object, and takes one.
+# Debian's unwinder takes no lock, so a signal handler may call it. The unwinder of conda-forge's
+# GCC was built for a glibc without _dl_find_object, and takes a lock. That GCC may be the one in
+# the PATH, so the dynamically linked server gets Debian's unwinder too.
 file(GLOB unwinders /usr/lib/gcc/${CMAKE_LIBRARY_ARCHITECTURE}/*/libgcc_eh.a)
 list(SORT unwinders COMPARE NATURAL)
 list(POP_BACK unwinders unwinder)
+target_link_libraries(kvorum PRIVATE ${unwinder})
 # conda-forge's C++ library refers to these functions weakly, so the linker could leave them null.
 set(weak_references
   pthread_cond_broadcast pthread_cond_destroy pthread_cond_signal pthread_cond_wait pthread_detach

@@ -16,11 +16,12 @@ is_at_least() { # <version> <oldest version>
 
 # Installs a GCC that compiles for the machine with Debian's C library, as bin/MACHINE-linux-gnu-g++.
 install_gcc() { # <directory> <machine> <reason>
-  local conda_prefix=$1/conda triplet=$2-linux-gnu version program
+  local conda_prefix=$1/conda triplet=$2-linux-gnu version program wrapper
   version=$(pinned_version gxx)
   if [[ $2 == aarch64 && $HOSTTYPE != aarch64 ]]; then version=15.2; fi # The newest cross compiler.
   install_with_conda "$3" "gxx_impl_linux-${2/x86_64/64}=$version"
-  [[ $conda_prefix/installed -nt $1/bin/$triplet-g++ ]] || return 0
+  wrapper=$1/bin/$triplet-g++
+  if [[ $wrapper -nt $conda_prefix/installed && $wrapper -nt ${BASH_SOURCE[0]} ]]; then return; fi
   mkdir -p "$1"/{bin,lib}
   # The package's specs add the whole environment to the RPATH, even in a static PIE, which then
   # crashes. Ours add only the C++ library and the sanitizers.
@@ -28,13 +29,14 @@ install_gcc() { # <directory> <machine> <reason>
   printf '%s\n' '*link:' '+ %{!static:%{!static-pie:-rpath %:getenv(KVORUM_GCC /lib)}}' >"$1/specs"
   ln --symbolic --relative --force -t "$1/lib" "$conda_prefix"/lib/lib{stdc++,asan,tsan,ubsan}.so.?
   for program in gcc g++; do
-    cat >"$1/bin/$triplet-$program" <<END
+    cat >"$wrapper.new" <<END
 #!/bin/sh
 export KVORUM_GCC="\${0%/bin/*}"
 exec "\$KVORUM_GCC/conda/bin/$2-conda-linux-gnu-$program" -specs="\$KVORUM_GCC/specs" --sysroot=/ \\
   -idirafter /usr/include/$triplet -B/usr/lib/$triplet "\$@"
 END
-    chmod +x "$1/bin/$triplet-$program"
+    chmod +x "$wrapper.new"
+    mv "$wrapper.new" "$1/bin/$triplet-$program"
   done
 }
 
@@ -77,7 +79,8 @@ provide_build_tools() {
       fi
       name=${compiler##*/}
       name=${name/g++/gcc}
-      export CXX=$compiler CC=${compiler%/*}/${name/c++/cc}
+      export CXX=$compiler
+      in_toolchain printenv CC | grep -q . || export CC=${compiler%/*}/${name/c++/cc}
     fi
     if ! has_cmake; then
       install_cmake "$PWD/build/cmake" "$reason, and the PATH has no such CMake"

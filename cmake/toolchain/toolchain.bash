@@ -142,7 +142,7 @@ install_with_conda() { # <reason> <package>...
   fi
   program=$(type -P micromamba mamba conda | head -n 1) || true
   if [[ -z $program ]]; then
-    echo "dev: $reason. conda-forge has what is missing." >&2
+    echo "dev: $reason. conda-forge has the missing packages." >&2
     die "install micromamba, mamba or conda, put it in the PATH, and run this command again."
   fi
   echo "dev: $reason. Installing from conda-forge in $conda_prefix: $*"
@@ -251,9 +251,13 @@ toolchain_program() { # <name>
 
 # Prints the directory of the compiler's own headers and libraries, whose path has its version.
 gcc_directory() {
-  local compiler=${CXX:-c++}
-  if [[ $toolchain == conda ]]; then compiler=$conda_prefix/bin/g++; fi
-  dirname "$(in_toolchain "$compiler" -print-libgcc-file-name)"
+  local compiler=("${CXX:-c++}") library
+  # As in CMake, CXX may also be a command with arguments.
+  [[ -x ${compiler[0]} ]] || read -ra compiler <<<"${compiler[0]}"
+  if [[ $toolchain == conda ]]; then compiler=("$conda_prefix/bin/g++"); fi
+  library=$(in_toolchain "${compiler[@]}" -print-libgcc-file-name) ||
+    die "cannot run the compiler ${compiler[*]}"
+  dirname "$library"
 }
 
 # Sets $toolchain_options to the arguments with which CMake configures a build directory. A cache

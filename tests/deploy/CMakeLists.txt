@@ -24,7 +24,7 @@ if(TARGET manual)
   add_dependencies(install_test manual)
 endif()
 if(TARGET static)
-  add_dependencies(static_test static)
+  add_dependencies(static_test static kvorum)
 endif()
 
 foreach(test lint_cpp_test release_check_test)

@@ -75,8 +75,9 @@ class DevTest : public ::testing::Test {
     Fake("bin/micromamba", R"(echo "micromamba $* " && mkdir -p "$5"/{bin,lib}
         for name in cmake ctest "$HOSTTYPE-conda-linux-gnu-g++"; do cp tool "$5/bin/$name"; done)");
   }
-  void FakeConda(const std::string& name) const {
-    Fake("bin/" + name, R"(echo "${0##*/} $* " && mkdir -p build/toolchain)");
+  void FakeConda(const std::string& name, const std::string& condition = "true") const {
+    Fake("bin/" + name, condition + R"( && echo "${0##*/} $* " && mkdir -p build/toolchain/bin &&
+        cp bin/c++ build/toolchain/bin/g++)");
   }
   // Returns all output of the script.
   std::string Shell(const std::string& script) const {
@@ -141,7 +142,10 @@ TEST_F(DevTest, PrefersASufficientGccInThePath) {
   FakeGcc("bin/g++-16", "16.2.0");
   EXPECT_THAT(Dev("build"), AllOf(HasSubstr("/bin/gcc-16 and "), HasSubstr("/bin/g++-16\n"),
                                   Not(HasSubstr("micromamba"))));
-  EXPECT_THAT(Dev("build", "CXX=c++"), HasSubstr(" and c++\n"));
+  EXPECT_THAT(Dev("build", "CXX='env c++'"),
+              AllOf(HasSubstr("=/gcc/12.2.0 "), HasSubstr(" and env c++\n")));
+  EXPECT_THAT(Dev("build", "CXX=typo"),
+              AllOf(HasSubstr("cannot run the compiler typo"), Not(HasSubstr("cmake --preset"))));
 }
 
 TEST_F(DevTest, TakesOnlyAMissingGccOrCMakeFromCondaForge) {
@@ -150,6 +154,9 @@ TEST_F(DevTest, TakesOnlyAMissingGccOrCMakeFromCondaForge) {
   EXPECT_THAT(Dev("build"), AllOf(HasSubstr(" librocksdb-dev "), HasSubstr(" gxx_impl_linux-"),
                                   HasSubstr("-linux-gnu-g++\n"), Not(HasSubstr(" rocksdb=")),
                                   Not(HasSubstr(" cmake="))));
+  EXPECT_EQ(Shell("for old in build/gcc-*/bin/*; do : >$old && touch -d 2000-01-01 $old; done"),
+            "");
+  EXPECT_THAT(Dev("build"), Not(HasSubstr("micromamba")));  // It only rewrites the wrappers.
   EXPECT_THAT(Shell("mv build/gcc-* moved && $PWD/moved/bin/*-g++ a.cc"),
               AllOf(HasSubstr("/moved/specs --sysroot=/ "), HasSubstr(" a.cc ")));
 
@@ -184,8 +191,7 @@ TEST_F(DevTest, KeepsThePrivateToolchainAndAddsWhatIsMissing) {
               AllOf(HasSubstr("conda create"), HasSubstr("--fresh"), Not(HasSubstr("gtest"))));
 
   Write("build/release/CMakeCache.txt",
-        "KVORUM_GCC_DIR:STRING=/gcc/16.2.0\nKVORUM_TOOLCHAIN:STRING=conda");
-  FakeGcc("build/toolchain/bin/g++", "16.2.0");
+        "KVORUM_GCC_DIR:STRING=/gcc/16.1.0\nKVORUM_TOOLCHAIN:STRING=conda");
   EXPECT_THAT(Dev("build"), AllOf(HasSubstr("conda install"), HasSubstr(" gtest="),
                                   Not(HasSubstr("--fresh")), Not(HasSubstr("npm ci"))));
   EXPECT_THAT(Dev("up"), AllOf(HasSubstr("conda.cmake"), Not(HasSubstr("conda install"))));
@@ -250,7 +256,7 @@ TEST_F(DevTest, BuildsWithoutEtcdctl) {
   EXPECT_THAT(Dev("build"), AllOf(builds, HasSubstr("-DKVORUM_TOOLCHAIN=apt")));
 
   Write("os-release", "ID=rhel");
-  Fake("bin/micromamba", "[[ $* != *etcd=* ]] && mkdir -p build/toolchain");
+  FakeConda("micromamba", "[[ $* != *etcd=* ]]");
   EXPECT_THAT(Dev("build"), builds);
   EXPECT_THAT(Dev("demo"), builds);
 }

@@ -121,8 +121,11 @@ TEST_F(StaticProgramTest, HasEveryThreadFunctionAndAnUnwinderWithoutLocks) {
     const CommandResult missing = RunCommand(
         {"sh", "-c", "nm --undefined-only $0 | grep -E ' (pthread_|__cxa_thread_)'", path});
     EXPECT_EQ(missing.out + missing.err, "");
-    EXPECT_THAT(RunCommand({"objdump", "--disassemble=_Unwind_Find_FDE", path}).out,
-                ::testing::HasSubstr("_dl_find_object"));
+  }
+  for (const char* server : {KVORUM_BINARY_DIR "/static/kvorum", KVORUM_BINARY_DIR "/kvorum"}) {
+    EXPECT_THAT(RunCommand({"objdump", "--disassemble=_Unwind_Find_FDE", server}).out,
+                ::testing::HasSubstr("_dl_find_object"))
+        << server;
   }
 }
 
