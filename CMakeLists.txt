@@ -82,6 +82,10 @@ endif()
 find_program(KVORUM_MOLD mold)
 if(KVORUM_MOLD)
   add_link_options(-fuse-ld=mold)
+  # mold 2.37 to 2.40 cannot parse the linker script with which GCC 16 adds libatomic.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
+    add_link_options(-fno-link-libatomic)
+  endif()
 endif()
 
 find_package(Threads REQUIRED)
