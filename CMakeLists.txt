@@ -14,8 +14,8 @@ elseif(CMAKE_CROSSCOMPILING AND CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
 endif()
 if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS oldest_compiler)
   message(FATAL_ERROR "kvorum requires GCC 16 or later, but ${CMAKE_CXX_COMPILER} is "
-    "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. Build with ./dev, which can install "
-    "the compiler, or set CC and CXX and configure with --fresh.")
+    "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. Unset CXX and build with ./dev, "
+    "which can install the compiler, or set CC and CXX to GCC 16 and configure with --fresh.")
 endif()
 
 set(CMAKE_CXX_STANDARD 23)

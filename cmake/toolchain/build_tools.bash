@@ -24,14 +24,16 @@ install_gcc() { # <directory> <machine> <reason>
   if [[ $wrapper -nt $conda_prefix/installed && $wrapper -nt ${BASH_SOURCE[0]} ]]; then return; fi
   mkdir -p "$1"/{bin,lib}
   # The package's specs add the whole environment to the RPATH, even in a static PIE, which then
-  # crashes. Ours add only the C++ library and the sanitizers.
+  # crashes. Ours add only the C++ library and the sanitizers. Programs therefore load Debian's older
+  # libgcc_s, whose unwinder takes no lock, and get its other functions from the static libgcc.
   rm -f "$conda_prefix"/lib/gcc/*/*/specs
-  printf '%s\n' '*link:' '+ %{!static:%{!static-pie:-rpath %:getenv(KVORUM_GCC /lib)}}' >"$1/specs"
+  printf '%s\n' '%rename libgcc default_libgcc' '' '*libgcc:' '-lgcc %(default_libgcc)' '' \
+    '*link:' '+ %{!static:%{!static-pie:-rpath %:getenv(KVORUM_GCC /lib)}}' >"$1/specs"
   ln --symbolic --relative --force -t "$1/lib" "$conda_prefix"/lib/lib{stdc++,asan,tsan,ubsan}.so.?
   for program in gcc g++; do
     cat >"$wrapper.new" <<END
 #!/bin/sh
-export KVORUM_GCC="\${0%/bin/*}"
+KVORUM_GCC=\$(CDPATH= cd "\${0%/*}/.." && pwd) && export KVORUM_GCC
 exec "\$KVORUM_GCC/conda/bin/$2-conda-linux-gnu-$program" -specs="\$KVORUM_GCC/specs" --sysroot=/ \\
   -idirafter /usr/include/$triplet -B/usr/lib/$triplet "\$@"
 END
@@ -74,7 +76,7 @@ provide_build_tools() {
     flock 9
     if ! in_toolchain printenv CXX | grep -q .; then
       if ! compiler=$(find_gcc); then
-        install_gcc "$gcc" "$HOSTTYPE" "$reason, and the PATH has no such GCC"
+        install_gcc "$gcc" "$HOSTTYPE" "$reason, but the PATH has no such GCC"
         compiler=$gcc/bin/$HOSTTYPE-linux-gnu-g++
       fi
       name=${compiler##*/}
@@ -83,7 +85,7 @@ provide_build_tools() {
       in_toolchain printenv CC | grep -q . || export CC=${compiler%/*}/${name/c++/cc}
     fi
     if ! has_cmake; then
-      install_cmake "$PWD/build/cmake" "$reason, and the PATH has no such CMake"
+      install_cmake "$PWD/build/cmake" "$reason, but the PATH has no such CMake"
       PATH=$PWD/build/cmake/bin:$PATH
     fi
   } 9>build/tools.lock

@@ -5,6 +5,10 @@ set(CMAKE_FIND_USE_SYSTEM_ENVIRONMENT_PATH OFF)
 set(CMAKE_FIND_USE_PACKAGE_ROOT_PATH OFF)
 set(CMAKE_FIND_USE_PACKAGE_REGISTRY OFF)
 set(CMAKE_FIND_USE_CMAKE_ENVIRONMENT_PATH OFF)
+# CMake also searches its own prefix, which has other libraries if CMake comes from conda-forge.
+if(KVORUM_TOOLCHAIN STREQUAL "apt")
+  set(CMAKE_SYSTEM_PREFIX_PATH /usr/local /usr /)
+endif()
 # pkg_check_modules and the module for OpenSSL do not follow these settings.
 unset(ENV{OPENSSL_ROOT_DIR})
 unset(ENV{CMAKE_PREFIX_PATH})

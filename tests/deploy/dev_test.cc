@@ -240,6 +240,19 @@ TEST_F(DevTest, CMakeIgnoresOtherPrefixes) {
   }
 }
 
+TEST_F(DevTest, CMakeIgnoresItsOwnPrefixBesideDebiansLibraries) {
+  Write("other/lib/cmake/decoy/decoyConfig.cmake", "");
+  Write("project/CMakeLists.txt", R"(cmake_minimum_required(VERSION 4.4)
+      project(probe NONE)
+      list(APPEND CMAKE_SYSTEM_PREFIX_PATH ${CMAKE_SOURCE_DIR}/../other)  # As CMake adds its own.
+      include(../cmake/toolchain/own_libraries.cmake)
+      find_package(decoy CONFIG QUIET)
+      message(STATUS "found: ${decoy_FOUND}"))");
+  const std::string configure = "cmake --fresh -G Ninja -S project -B out -DKVORUM_TOOLCHAIN=";
+  EXPECT_THAT(Shell(configure + "conda"), HasSubstr("found: 1"));
+  EXPECT_THAT(Shell(configure + "apt"), HasSubstr("found: 0"));
+}
+
 TEST_F(DevTest, DiscardsTheCacheOfAnotherToolchainOrCompiler) {
   Write("build/release/CMakeCache.txt", "KVORUM_TOOLCHAIN:STRING=system");
   EXPECT_THAT(Dev("build"), HasSubstr("--fresh"));
