@@ -78,6 +78,31 @@ class CheckConfigTest : public ::testing::Test {
   const std::string missing_ = files_.path() + "/missing";
 };
 
+TEST_F(CheckConfigTest, NoDirectoryIsCreatedWithACommentOrWhitespaceInItsName) {
+  for (const std::string flag : {"--data-dir", "--wal-dir"}) {
+    for (const std::string stray : {"  # note", "#note", "/ # see a/b", " ; note", "\r", " "}) {
+      const Args args = {flag + "=" + data_ + stray, "--auto-tls", "--peer-auto-tls"};
+      ExpectInvalid(args, "for " + flag + ", because its name");
+      const CommandResult start = RunCommand(Command(args));
+      EXPECT_EQ(start.exit_code, 1);
+      EXPECT_THAT(start.err, HasSubstr("create the directory first"));
+    }
+  }
+  ExpectInvalid({"--data-dir=", "--name=m1 "}, "refusing to create \"m1 .etcd\"");
+  EXPECT_TRUE(std::filesystem::is_empty(output_.path()));
+}
+
+TEST_F(CheckConfigTest, AnExistingDirectoryMayHaveAnyName) {
+  const std::string existing = files_.path() + "/c# ";
+  std::filesystem::create_directory(existing);
+  for (const std::string& path : {existing, existing + "/new data"}) {
+    EXPECT_THAT(ExpectValid({"--data-dir=" + path}), HasSubstr("--data-dir contains #"));
+    Process server(Command({"--data-dir=" + path}), Args{});
+    EXPECT_TRUE(server.WaitForOutput("ready to serve client requests", std::chrono::seconds(120)))
+        << server.output();
+  }
+}
+
 TEST_F(CheckConfigTest, CreatesNoFile) {
   ExpectValid({"--auto-tls", "--peer-auto-tls", "--listen-client-urls=" + LoopbackUrl("https"),
                "--listen-peer-urls=" + LoopbackUrl("https"),

@@ -22,6 +22,7 @@ kvorum_library(kvorum_flags COLD
     passwords.cc
     prefix_quota_flag.cc
     removed_flags.cc
+    stray_text.cc
     url_checks.cc
     validate.cc
     yaml.cc

@@ -17,6 +17,7 @@
 #include "base/strings.h"
 #include "cmd/kvorum/flags/audit_options.h"
 #include "cmd/kvorum/flags/prefix_quota_flag.h"
+#include "cmd/kvorum/flags/stray_text.h"
 #include "features/audit/destination.h"
 
 namespace kvorum::flags {
@@ -233,6 +234,30 @@ void DoubtRepetitions(const FlagValues& values, health::Doubts* doubts) {
   }
 }
 
+// The value is not quoted, because it may be a secret.
+void DoubtStrayText(const FlagValues& values, health::Doubts* doubts) {
+  for (const Flag& flag : values.flags) {
+    // The parsers of these values skip whitespace, and reject comments.
+    if (flag.field.key_type == KeyType::kQuotas ||
+        &flag == &values.FlagOf(&values.log_rotation_json)) {
+      continue;
+    }
+    if (!flag.is_set || flag.name.empty() ||
+        std::ranges::contains(*doubts, flag.name, &health::Doubt::flag)) {
+      continue;
+    }
+    std::string text = flag.field.Text();
+    const bool has_comment = text.contains(" #") || text.contains("\t#");
+    const bool is_password =
+        flag.traits.secret == Secret::kAll || flag.traits.secret == Secret::kAfterColon;
+    if (is_password && !has_comment) std::ranges::replace(text, '#', '_');
+    const std::string_view stray = DescribeStrayText(text);
+    if (stray.empty()) continue;
+    AddDoubt(flag, StrCat(" ", stray, ". That text is a part of the value."),
+             /*ineffective=*/flag.traits.protects && has_comment, doubts);
+  }
+}
+
 void DoubtRetention(const FlagValues& values, health::Doubts* doubts) {
   const std::string& retention = values.config.auto_compaction_retention;
   const Duration duration = ParseGoDuration(retention).value_or(Duration::zero());
@@ -259,6 +284,7 @@ void DoubtValues(const FlagValues& values, health::Doubts* doubts) {
                     ". In the configuration file, a number without a unit means nanoseconds."),
              false, doubts);
   }
+  DoubtStrayText(values, doubts);  // It skips the flags for which the rules above give a cause.
 }
 
 void DoubtSettingsBesideFile(FlagValues* flags, const std::vector<std::string>& environment,

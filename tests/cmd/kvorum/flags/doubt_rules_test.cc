@@ -63,6 +63,23 @@ TEST_F(OwnSettingsTest, DoubtsAQuotaForEachChildThatMissesItsAim) {
             "[/r/ 3000][/r/pods/ 2000][each /r/ 1000]");
 }
 
+TEST_F(OwnSettingsTest, DoubtsACommentOrWhitespaceInAnySetting) {
+  EXPECT_EQ(Read({}, {"ETCD_INITIAL_CLUSTER_TOKEN=prod  # note"}),
+            "?--initial-cluster-token contains #, which may begin a comment. That text is a part "
+            "of the value.");
+  EXPECT_THAT(Read({}, {"ETCD_DATA_DIR=/d#note"}), HasSubstr("?--data-dir contains #"));
+  EXPECT_THAT(Read({}, {"ETCD_WAL_DIR=/w ; note"}), HasSubstr("?--wal-dir contains ;"));
+  EXPECT_THAT(Read({}, {"ETCD_HOST_WHITELIST=a,b\r"}), HasSubstr("?--host-whitelist contains a"));
+  EXPECT_THAT(Read({FileFlag("data-dir: '/d '")}), HasSubstr("?--data-dir ends with whitespace"));
+  EXPECT_THAT(Read({"--audit-log=/a.log", "--audit-log-read-prefixes=/secrets/\t#note"}),
+              HasSubstr("!--audit-log-read-prefixes "));
+
+  EXPECT_EQ(Read({"--data-dir=/my data/a;b", FileFlag("data-dir: /d  # note\r\n")}), "");
+  EXPECT_EQ(Read({"--data-dir=/my data/a;b", "--discovery-password=p#ss"}), "");
+  EXPECT_THAT(Read({"--discovery-password=secret # note"}),
+              ::testing::AllOf(HasSubstr("contains #"), ::testing::Not(HasSubstr("secret"))));
+}
+
 TEST_F(OwnSettingsTest, QuotasMayBeAListAMappingOrLines) {
   for (const char* value : {"/a/=1kB, /b/ = 2 KiB", "[/a/=1kB, /b/=2Ki]", "{/a/: 1000, /b/: 2KiB}",
                             "|\n  /a/=1kB\n  /b/=2KiB\n", "|-\r\n  /a/=1kB,\r\n  /b/=2KiB\r\n"}) {
