@@ -33,7 +33,6 @@
 #include "cmd/kvorum/features.h"
 #include "cmd/kvorum/flags/flags.h"
 #include "cmd/kvorum/flags/passwords.h"
-#include "cmd/kvorum/flags/stray_text.h"
 #include "cmd/kvorum/guard_directories.h"
 #include "cmd/kvorum/init_daemon.h"
 #include "cmd/kvorum/memory_lock.h"
@@ -155,7 +154,6 @@ Status CheckConfig(server::Config config, const flags::Outcome& flags) {
     // This is not an error, because a service usually has other limits than a shell.
     LOG_WARN("a server with the limits of this process cannot start", {"error", locked});
   }
-  RETURN_IF_ERROR(flags::CheckNewDirectoryNames(config));
   RETURN_IF_ERROR(PreparePeerTls(&config, tls::IfMissing::kSkip));
   RETURN_IF_ERROR(PrepareClientTls(&config, tls::IfMissing::kSkip));
   if (const Status peers = server::peer::Transport::Check(config, *ProxiesOf(flags)); !peers.ok()) {
@@ -247,8 +245,7 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
                     const std::vector<std::string>& args, StopSignals& signals,
                     RecoveryRestart& restart) {
   const server::discovery::Options& discovery = flags.discovery;
-  // These come first, because automatic TLS writes to the data directory.
-  RETURN_IF_ERROR(flags::CheckNewDirectoryNames(config));
+  // This comes first, because automatic TLS writes to the data directory.
   RETURN_IF_ERROR(server::CheckClusterExists(config, PosixEnv()));
   RETURN_IF_ERROR(PreparePeerTls(&config));
   RETURN_IF_ERROR(PrepareClientTls(&config));

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/strings.h"
 #include "tests/e2e/process.h"
 #include "tests/testing/certificates.h"
 
@@ -80,15 +81,17 @@ class CheckConfigTest : public ::testing::Test {
 
 TEST_F(CheckConfigTest, NoDirectoryIsCreatedWithACommentOrWhitespaceInItsName) {
   for (const std::string flag : {"--data-dir", "--wal-dir"}) {
-    for (const std::string stray : {"  # note", "#note", "/ # see a/b", " ; note", "\r", " "}) {
-      const Args args = {flag + "=" + data_ + stray, "--auto-tls", "--peer-auto-tls"};
+    for (const std::string stray :
+         {"  # note", "#note", "/ # see a/b", " ;note", "\r", " ", "\u00a0"}) {
+      const Args args = {StrCat(flag, "=", data_, stray), "--auto-tls",
+                         StrCat("--log-outputs=stderr,", data_, stray, "/log")};
       ExpectInvalid(args, "for " + flag + ", because its name");
       const CommandResult start = RunCommand(Command(args));
       EXPECT_EQ(start.exit_code, 1);
       EXPECT_THAT(start.err, HasSubstr("create the directory first"));
     }
   }
-  ExpectInvalid({"--data-dir=", "--name=m1 "}, "refusing to create \"m1 .etcd\"");
+  ExpectInvalid({"--data-dir=", "--name=m1 "}, "m1 .etcd");
   EXPECT_TRUE(std::filesystem::is_empty(output_.path()));
 }
 

@@ -236,25 +236,38 @@ void DoubtRepetitions(const FlagValues& values, health::Doubts* doubts) {
 
 // The value is not quoted, because it may be a secret.
 void DoubtStrayText(const FlagValues& values, health::Doubts* doubts) {
+  const auto is = [&values](const Flag& flag, const auto&... fields) {
+    return (... || (&flag == &values.FlagOf(&fields)));
+  };
+  const server::Config& config = values.config;
   for (const Flag& flag : values.flags) {
-    // The parsers of these values skip whitespace, and reject comments.
-    if (flag.field.key_type == KeyType::kQuotas ||
-        &flag == &values.FlagOf(&values.log_rotation_json)) {
-      continue;
-    }
     if (!flag.is_set || flag.name.empty() ||
         std::ranges::contains(*doubts, flag.name, &health::Doubt::flag)) {
       continue;
     }
     std::string text = flag.field.Text();
+    if (flag.field.key_type == KeyType::kQuotas ||
+        is(flag, config.initial_cluster, values.log_rotation_json)) {
+      // The parsers of these values skip line ends.
+      std::erase(text, '\r');
+      absl::StripTrailingAsciiWhitespace(&text);
+    }
+    // Keys and passwords may contain #, so only one after whitespace is taken for a comment.
     const bool has_comment = text.contains(" #") || text.contains("\t#");
     const bool is_password =
         flag.traits.secret == Secret::kAll || flag.traits.secret == Secret::kAfterColon;
     if (is_password && !has_comment) std::ranges::replace(text, '#', '_');
     const std::string_view stray = DescribeStrayText(text);
     if (stray.empty()) continue;
-    AddDoubt(flag, StrCat(" ", stray, ". That text is a part of the value."),
-             /*ineffective=*/flag.traits.protects && has_comment, doubts);
+    const bool names_directory = is(flag, config.data_dir, config.wal_dir) ||
+                                 (is(flag, config.name) && !values.FlagOf(&config.data_dir).is_set);
+    AddDoubt(
+        flag,
+        StrCat(" ", stray, ". That text is part of the value.",
+               names_directory ? " If the member's data is in a directory of that name, stop "
+                                 "the member and rename the directory before you correct the value."
+                               : ""),
+        /*ineffective=*/flag.traits.protects && has_comment, doubts);
   }
 }
 

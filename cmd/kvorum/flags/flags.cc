@@ -15,6 +15,7 @@
 #include "cmd/kvorum/flags/make_config.h"
 #include "cmd/kvorum/flags/passwords.h"
 #include "cmd/kvorum/flags/removed_flags.h"
+#include "cmd/kvorum/flags/stray_text.h"
 
 namespace kvorum::flags {
 namespace {
@@ -229,7 +230,9 @@ Outcome Parse(const std::vector<std::string>& args) {
   };
   write(outcome.early_lines);
   if (outcome.log) {
-    status.Update(check ? log::CheckOutputs(*outcome.log) : log::Install(*outcome.log));
+    // This comes first, because a log file may be in the data directory, and would create it.
+    if (outcome.config) status.Update(CheckNewDirectoryNames(*outcome.config));
+    if (status.ok()) status = check ? log::CheckOutputs(*outcome.log) : log::Install(*outcome.log);
     if (!status.ok()) {
       outcome.config.reset();
       outcome.lines.clear();

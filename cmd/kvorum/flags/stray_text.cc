@@ -1,7 +1,5 @@
 #include "cmd/kvorum/flags/stray_text.h"
 
-#include <absl/strings/ascii.h>
-
 #include <filesystem>
 #include <string>
 #include <system_error>
@@ -36,10 +34,14 @@ Status CheckNewDirectory(std::string_view flag, const std::string& path) {
 
 std::string_view DescribeStrayText(std::string_view value) {
   if (value.contains('#')) return "contains #, which may begin a comment";
-  if (value.contains(" ; ") || value.contains("\t; "))
-    return "contains ;, which may begin a comment";
+  for (const std::string_view comment : {" ;", "\t;", "; "}) {
+    if (value.contains(comment)) return "contains ;, which may begin a comment";
+  }
   if (value.contains('\r')) return "contains a carriage return";
-  if (!value.empty() && absl::ascii_isspace(value.back())) return "ends with whitespace";
+  // The last four are the no-break, zero-width and ideographic spaces of pasted text.
+  for (const std::string_view space : {" ", "\t", "\n", "\u00a0", "\u202f", "\u200b", "\u3000"}) {
+    if (value.ends_with(space)) return "ends with whitespace";
+  }
   return "";
 }
 

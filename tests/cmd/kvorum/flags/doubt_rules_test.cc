@@ -65,10 +65,13 @@ TEST_F(OwnSettingsTest, DoubtsAQuotaForEachChildThatMissesItsAim) {
 
 TEST_F(OwnSettingsTest, DoubtsACommentOrWhitespaceInAnySetting) {
   EXPECT_EQ(Read({}, {"ETCD_INITIAL_CLUSTER_TOKEN=prod  # note"}),
-            "?--initial-cluster-token contains #, which may begin a comment. That text is a part "
+            "?--initial-cluster-token contains #, which may begin a comment. That text is part "
             "of the value.");
   EXPECT_THAT(Read({}, {"ETCD_DATA_DIR=/d#note"}), HasSubstr("?--data-dir contains #"));
-  EXPECT_THAT(Read({}, {"ETCD_WAL_DIR=/w ; note"}), HasSubstr("?--wal-dir contains ;"));
+  EXPECT_THAT(Read({}, {"ETCD_WAL_DIR=/w ;note"}), HasSubstr("?--wal-dir contains ;"));
+  EXPECT_THAT(Read({}, {"ETCD_NAME=m1\u00a0"}), HasSubstr("rename the directory"));
+  EXPECT_THAT(Read({"--prefix-quota=/a/=1GB,#/b/=2GB"}), HasSubstr("?--prefix-quota contains #"));
+  EXPECT_EQ(Read({FileFlag("initial-cluster: >\n  default=http://localhost:2380\n")}), "");
   EXPECT_THAT(Read({}, {"ETCD_HOST_WHITELIST=a,b\r"}), HasSubstr("?--host-whitelist contains a"));
   EXPECT_THAT(Read({FileFlag("data-dir: '/d '")}), HasSubstr("?--data-dir ends with whitespace"));
   EXPECT_THAT(Read({"--audit-log=/a.log", "--audit-log-read-prefixes=/secrets/\t#note"}),
