@@ -251,12 +251,12 @@ toolchain_program() { # <name>
 
 # Prints the directory of the compiler's own headers and libraries, whose path has its version.
 gcc_directory() {
-  local compiler=("${CXX:-c++}") library
+  local words=("${CXX:-c++}") library
   # As in CMake, CXX may also be a command with arguments.
-  [[ -x ${compiler[0]} ]] || read -ra compiler <<<"${compiler[0]}"
-  if [[ $toolchain == conda ]]; then compiler=("$conda_prefix/bin/g++"); fi
-  library=$(in_toolchain "${compiler[@]}" -print-libgcc-file-name) ||
-    die "cannot run the compiler ${compiler[*]}"
+  [[ -x ${words[0]} ]] || read -ra words <<<"${words[0]}"
+  if [[ $toolchain == conda ]]; then words=("$conda_prefix/bin/g++"); fi
+  library=$(in_toolchain "${words[@]}" -print-libgcc-file-name) ||
+    die "cannot run the compiler ${words[*]}"
   dirname "$library"
 }
 
