@@ -15,6 +15,7 @@ ROBUSTNESS_PACKAGE = "suite/robustness"
 FORMER_RELEASE_TESTS = {
     "cluster": "TestRollingUpgradeAndBack",
     "differential": "TestMixed",
+    "runbooks": "TestProductionUpgradeAndRollback",
 }
 
 

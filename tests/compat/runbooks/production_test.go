@@ -158,7 +158,17 @@ func recoveryCommand(t *testing.T, name string) string {
 	return regexp.MustCompile("kvorumutl "+name+" [^`]*").FindString(productionPage(t)) + " --yes"
 }
 
-// setUpProduction pastes the page's three steps, and changes only the address of S3.
+// writeBundles pastes the page's first step with further options, and changes only the address of S3.
+func writeBundles(t *testing.T, shell *operatorShell, options string) {
+	t.Helper()
+	blocks := productionBlocks(t, "1. Write the bundles")
+	shell.run(blocks[0])
+	shell.run("cat >credentials <<END\n" + blocks[1] + "END\n" + strings.NewReplacer(
+		"https://s3.example.com", "http://10.0.0.5:9000", "kvorum-deploy bundle", "kvorum-deploy bundle "+options,
+	).Replace(blocks[2]))
+}
+
+// setUpProduction pastes the page's three steps.
 func setUpProduction(t *testing.T) (*machines.Machines, *operatorShell) {
 	t.Helper()
 	m := newProductionHosts(t)
@@ -169,9 +179,7 @@ func setUpProduction(t *testing.T) (*machines.Machines, *operatorShell) {
 	if lines := strings.Count(strings.Join(bundle, "")+install+status, "\n"); lines > 25 {
 		t.Errorf("the page needs %d lines up to a healthy status", lines)
 	}
-	shell.run(bundle[0])
-	shell.run("cat >credentials <<END\n" + bundle[1] + "END\n" +
-		strings.Replace(bundle[2], "https://s3.example.com", "http://10.0.0.5:9000", 1))
+	writeBundles(t, shell, "")
 
 	// Without --new-cluster, the members wait. A restart before the bootstrap keeps the permission.
 	shell.expect(strings.Replace(install, " --new-cluster", "", 1), "Started m3")
