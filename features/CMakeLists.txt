@@ -52,7 +52,9 @@ kvorum_library(kvorum_features
     join/service/replacement_status.cc
     join/service/service.cc
     join/service/service_drain.cc
+    join/service/service_stop.cc
     join/service/settings.cc
+    join/service/stop.cc
     leadership/attach.cc
     leadership/starvation_policy.cc
     leadership/transfer_policy.cc

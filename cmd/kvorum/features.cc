@@ -24,6 +24,7 @@
 #include "features/join/newcomer/waiting_port.h"
 #include "features/join/service/members_service.h"
 #include "features/join/service/open_member.h"
+#include "features/join/service/service.h"
 #include "features/join/service/settings.h"
 #include "features/leadership/attach.h"
 #include "features/lease_keys/lease_keys_service.h"
@@ -248,6 +249,13 @@ void Features::OnServing() {
     request->Say("The cluster serves. Other hosts join by themselves; check `kvorumctl status`.");
     request->Finish(absl::OkStatus());
   }
+}
+
+void Features::OnStopSignal() {
+  if (join_service_ == nullptr) return;
+  // The stop itself follows the delay, and keeps the unit's usual timeout.
+  constexpr Duration kStopTimeout = std::chrono::seconds(90);
+  join_service_->AwaitSafeStop([&] { ExtendStopTimeout(join::kMaxStopDelay + kStopTimeout); });
 }
 
 void Features::OnStopped() { upgrade_guard_->RecordStop(); }

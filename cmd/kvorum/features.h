@@ -61,8 +61,10 @@ class Features {
       const std::function<void(recovery::ConfirmedRecovery)>& on_confirmed);
   // The value of FrontEndOptions::extend.
   void Register(api::Registry& registry);
-  // These follow FrontEnd::Start and precede FrontEnd::Shutdown.
+  // These follow FrontEnd::Start and precede FrontEnd::Shutdown. OnStopSignal blocks while
+  // --auto-join-replace-after delays the stop.
   void OnServing();
+  void OnStopSignal();
   void OnStopping() { relay_.Stop(); }
   // One of these is called after the member has stopped: OnRemoved if the cluster has removed it.
   // If RestartsAfterRemoval, the next start then finds out whether the member may join again.

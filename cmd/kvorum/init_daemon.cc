@@ -12,13 +12,17 @@
 #include <string_view>
 
 #include "base/log/log.h"
+#include "base/strings.h"
 
 namespace kvorum {
 namespace {
 
-// Sends `state` to the socket at `path`, in which a leading '@' selects the abstract namespace.
+// Sends `state` to $NOTIFY_SOCKET, if that is set. A leading '@' selects the abstract namespace.
 // Returns 0 or an errno value. The protocol is described in sd_notify(3).
-int SendToInitDaemon(std::string_view path, std::string_view state) {
+int SendToInitDaemon(std::string_view state) {
+  const char* const variable = std::getenv("NOTIFY_SOCKET");
+  if (variable == nullptr || *variable == '\0') return 0;
+  const std::string_view path = variable;
   sockaddr_un address = {.sun_family = AF_UNIX};
   if (path.size() >= sizeof(address.sun_path)) return ENAMETOOLONG;
   path.copy(address.sun_path, path.size());
@@ -37,13 +41,19 @@ int SendToInitDaemon(std::string_view path, std::string_view state) {
 
 void NotifyInitDaemon() {
   LOG_INFO("notifying init daemon");
-  const char* const path = std::getenv("NOTIFY_SOCKET");
-  const int error = path == nullptr || *path == '\0' ? 0 : SendToInitDaemon(path, "READY=1");
+  const int error = SendToInitDaemon("READY=1");
   if (error != 0) {
     LOG_ERROR("failed to notify systemd for readiness", {"error", std::strerror(error)});
     return;
   }
   LOG_INFO("successfully notified init daemon");
+}
+
+void ExtendStopTimeout(Duration timeout) {
+  const int error =
+      SendToInitDaemon(StrCat("EXTEND_TIMEOUT_USEC=", timeout / std::chrono::microseconds(1)));
+  if (error == 0) return;
+  LOG_WARN("failed to extend systemd's stop timeout", {"error", std::strerror(error)});
 }
 
 }  // namespace kvorum

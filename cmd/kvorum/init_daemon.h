@@ -1,5 +1,7 @@
 #pragma once
-// Readiness notification for systemd units with Type=notify.
+// Notifications for systemd units with Type=notify.
+
+#include "base/clock.h"
 
 namespace kvorum {
 
@@ -7,5 +9,9 @@ namespace kvorum {
 // failure to reach systemd is logged and otherwise ignored.
 // Follows etcd server/etcdmain/etcd.go notifySystemd.
 void NotifyInitDaemon();
+
+// Makes systemd wait for the exit until `timeout` from now, if TimeoutStopSec would expire earlier.
+// It does nothing without $NOTIFY_SOCKET, and logs a failure.
+void ExtendStopTimeout(Duration timeout);
 
 }  // namespace kvorum

@@ -235,6 +235,7 @@ StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, Feature
   if (signal != 0) {
     LOG_INFO("received signal; shutting down",
              {"signal", signal == SIGINT ? "interrupt" : "terminated"});
+    features.OnStopSignal();
   }
   return signal;
 }

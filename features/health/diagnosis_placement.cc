@@ -35,7 +35,7 @@ void DiagnoseDeadVoters(const ClusterView& view, const ReplacementState& state,
   if (state.dead_voters.empty()) return;
   const std::string dead =
       StrCat("The leader has not reached ", MembersText(view, state.dead_voters),
-             " for --auto-join-replace-after");
+             " for so long that a replacement is due");
   const std::set<std::string> rejected = RejectedNewcomers(view);
   if (state.successor != MemberId()) {
     findings->push_back(

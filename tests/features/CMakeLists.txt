@@ -15,6 +15,7 @@ kvorum_test(join_test PROGRAM features_tests
     join/service/replacement_status_test.cc
     join/service/replacement_test.cc
     join/service/settings_test.cc
+    join/service/stop_test.cc
   DEPS kvorum_features kvorum_testing
   SLOW_CASES
     JoinerTest.*AfterACrashAtAnyPoint

@@ -158,7 +158,8 @@ Json JsonOfState(const State& state) {
           {"replaying", state.replaying},
           {"cluster_exists", state.cluster_exists},
           {"size", state.size},
-          {"replaced", std::move(replaced)}};
+          {"replaced", std::move(replaced)},
+          {"stopping", state.stopping}};
 }
 
 // The sender's ID and URLs may enter the Raft log, where invalid ones would crash an etcd member.
@@ -174,7 +175,8 @@ State ReadState(const FieldReader& in) {
               .replaying = in.OptionalBool("replaying"),
               .cluster_exists = in.OptionalBool("cluster_exists"),
               .size = in.OptionalNumber("size"),
-              .replaced = in.OptionalIds("replaced")};
+              .replaced = in.OptionalIds("replaced"),
+              .stopping = in.OptionalBool("stopping")};
   // Raft reserves 0 and the two highest IDs.
   if (state.id == MemberId(0) || state.id.value() >= std::numeric_limits<uint64_t>::max() - 1) {
     in.Fail("id");
@@ -218,7 +220,8 @@ std::string Encode(const Request& request) {
              {"former", request.former.value()},
              {"max_learners", static_cast<uint64_t>(request.max_learners)},
              {"server_version", request.server_version},
-             {"obstacle", request.obstacle}});
+             {"obstacle", request.obstacle},
+             {"waits_to_stop", request.waits_to_stop}});
   if (const std::optional<DrainRequest>& drain = request.drain) {
     json["drain"] = {{"member", drain->member},
                      {"user", drain->user},
@@ -258,7 +261,8 @@ StatusOr<Request> ParseRequest(std::string_view json) {
                   .cluster = ClusterId(in.Number("cluster")),
                   .former = MemberId(in.Number("former")),
                   .max_learners = static_cast<int64_t>(in.Number("max_learners")),
-                  .server_version = in.Text("server_version")};
+                  .server_version = in.Text("server_version"),
+                  .waits_to_stop = in.OptionalBool("waits_to_stop")};
   if (parsed.contains("obstacle")) request.obstacle = in.Text("obstacle");
   if (parsed.contains("drain")) {
     const FieldReader drain = in.Object("drain");

@@ -45,6 +45,7 @@ struct State {
   bool cluster_exists = false;     // In kEmpty and kPrepared: it has --cluster-exists.
   uint64_t size = 0;               // --auto-join-size.
   std::vector<MemberId> replaced;  // In kRunning: see replaced_members.h.
+  bool stopping = false;           // In kRunning: no other voter may rely on it (service/stop.h).
 
   friend bool operator==(const State&, const State&) = default;
 };
@@ -79,6 +80,7 @@ struct Request {
   // Earlier releases neither send nor read these.
   std::string obstacle;  // Why the sender could not take a free place, if it knows a reason.
   std::optional<DrainRequest> drain;
+  bool waits_to_stop = false;  // The sender delays its stop until a stopped voter is replaced.
 };
 
 // The reasons for which a member waits.

@@ -34,6 +34,10 @@ FollowerHealth::History FollowerHealth::Of(MemberId id) const {
   return found == followers_.end() ? History() : found->second;
 }
 
+Duration FollowerHealth::SilentTime(MemberId id) const {
+  return std::max<int64_t>(SilentSamples(id) - 1, 0) * timeout_ / kSamplesPerTimeout;
+}
+
 bool FollowerHealth::IsSilent(MemberId id) const { return SilentSamples(id) >= kSilentSamples; }
 
 bool FollowerHealth::IsHealthy(MemberId id) const { return Of(id).last.responds(); }

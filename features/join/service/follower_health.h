@@ -31,6 +31,8 @@ class FollowerHealth {
 
   // Returns the number of latest samples in which the member was neither connected nor responding.
   int64_t SilentSamples(MemberId id) const { return Of(id).silent_samples; }
+  // Returns the least time that those samples span.
+  Duration SilentTime(MemberId id) const;
   // Returns true if the member has been silent for kSilentTimeouts.
   bool IsSilent(MemberId id) const;
   // Returns true if the member was connected and responding in the last sample.

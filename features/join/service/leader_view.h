@@ -21,7 +21,8 @@ struct LeaderView {
   int64_t dead_samples = 0;  // Options::replace_after in samples of `health`; 0 is never.
   // How long a new learner may take to start, because it first waits for dead peers to time out.
   int64_t startup_samples = 0;
-  MemberId draining;  // The voter that a client is draining (drain.h), or 0.
+  MemberId draining;       // The voter that a client is draining (drain.h), or 0.
+  MemberId waits_to_stop;  // A voter that has recently delayed its stop (stop.h), or 0.
 };
 
 // Returns the IDs of the voters in ascending order.

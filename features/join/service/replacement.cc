@@ -9,6 +9,10 @@
 namespace kvorum::join {
 
 bool IsDead(const LeaderView& view, MemberId id) {
+  // A voter that has stopped since its last request no longer waits.
+  const bool stop_waits =
+      view.waits_to_stop == view.self || view.health.IsHealthy(view.waits_to_stop);
+  if (view.dead_samples > 0 && stop_waits && view.health.IsSilent(id)) return true;
   return view.dead_samples > 0 && view.health.SilentSamples(id) >= view.dead_samples;
 }
 

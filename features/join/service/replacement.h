@@ -14,7 +14,8 @@
 
 namespace kvorum::join {
 
-// Returns true if the member has been silent for --auto-join-replace-after.
+// Returns true if the member has been silent for --auto-join-replace-after. While a voter waits to
+// stop (stop.h), the minimum of that flag applies instead.
 bool IsDead(const LeaderView& view, MemberId id);
 // Returns the dead voters, the longest silent first.
 std::vector<MemberId> DeadVoters(const LeaderView& view);

@@ -48,7 +48,7 @@ void ReplacementStatus::Update(const LeaderView& view) {
     if (std::ranges::find(before, id) != before.end()) continue;
     LOG_WARN("auto-join considers a voter dead; a newcomer may replace it",
              {"member-id", HexId(id)}, {"member-name", view.table.members.at(id).name},
-             {"unreachable-for", options_.replace_after});
+             {"unreachable-for", view.health.SilentTime(id)});
   }
   for (const MemberId id : before) {
     if (view.table.members.contains(id) && view.health.IsHealthy(id)) {
@@ -64,6 +64,7 @@ void ReplacementStatus::OnRequest(const Request& request) {
   if (newcomers_.size() >= kMaxCountedNewcomers && !newcomers_.contains(sender.id)) return;
   Newcomer& newcomer = newcomers_[sender.id];
   newcomer.seen = clock_.Now();
+  newcomer.peer_urls = sender.peer_urls;
   newcomer.obstacle = NamedObstacle(sender, request.obstacle);
 }
 
@@ -99,6 +100,15 @@ std::string ReplacementStatus::LackOfSpares() const {
   const std::vector<std::string> rejections = Rejections();
   return rejections.empty() ? "no spare is waiting; start a new host first"
                             : "no newcomer can join: " + rejections.front();
+}
+
+std::set<std::string> ReplacementStatus::NewcomerUrls() const {
+  std::set<std::string> urls;
+  absl::MutexLock lock(&mutex_);
+  for (const auto& [id, newcomer] : newcomers_) {
+    urls.insert(newcomer.peer_urls.begin(), newcomer.peer_urls.end());
+  }
+  return urls;
 }
 
 void ReplacementStatus::CollectMetrics(metrics::Samples* samples) const {

@@ -8,6 +8,7 @@
 #include <absl/synchronization/mutex.h>
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,8 @@ class ReplacementStatus final : public server::Extension {
   void OnResponse(const Request& request, const Verdict& verdict);
   // Returns why no spare can take over, or an empty string if one can.
   std::string LackOfSpares() const;
+  // Returns the peer URLs of the newcomers that have recently sent a request, on any member.
+  std::set<std::string> NewcomerUrls() const;
 
   void CollectMetrics(metrics::Samples* samples) const override;
   void Describe(kvorumpb::DescribeResponse* response) const override;
@@ -41,6 +44,7 @@ class ReplacementStatus final : public server::Extension {
  private:
   struct Newcomer {
     TimePoint seen;
+    std::vector<std::string> peer_urls;
     std::string obstacle;  // As the newcomer reports it, after its name.
     // The last response of this member as the leader.
     TimePoint answered;

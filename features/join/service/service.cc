@@ -78,6 +78,7 @@ Service::Service(Deps deps)
       token_digest_(HexSha256(config_.initial_cluster_token)),
       initial_last_index_(deps_.raft->node().GetBasicStatus().last_index),
       initial_commit_(deps_.raft->node().committed()),
+      startup_samples_(SamplesOf(MaxJoinerSilence(config_), config_)),
       has_data_(deps_.has_data),
       replaying_(deps_.raft->node().applied() < initial_commit_) {
   for (const char* const change : {"add", "remove", "promote"}) ChangesTotal(change);
@@ -98,7 +99,8 @@ State Service::OwnState() const {
           .members = deps_.membership->Members(),
           .replaying = replaying,
           .size = deps_.options.size,
-          .replaced = deps_.replaced->ids()};
+          .replaced = deps_.replaced->ids(),
+          .stopping = stopping_};
 }
 
 LeaderView Service::View() const {
@@ -109,10 +111,11 @@ LeaderView Service::View() const {
                   .table = deps_.membership->Table(),
                   .size = deps_.options.size,
                   .dead_samples = SamplesOf(deps_.options.replace_after, config_),
-                  .startup_samples = SamplesOf(MaxJoinerSilence(config_), config_)};
+                  .startup_samples = startup_samples_};
   absl::MutexLock lock(&mutex_);
   view.health = health_;
   if (view.table.members.contains(draining_)) view.draining = draining_;
+  view.waits_to_stop = waits_to_stop_;
   return view;
 }
 
@@ -122,7 +125,9 @@ void Service::OnRequest(const std::string& bytes, const JoinPort::Done& respond)
   const StatusOr<Request> request = ParseRequest(bytes);
   if (!request.ok()) return respond(request.status());
   if (request->sender.phase == Phase::kEmpty) empty_peer_seen_ = true;
-  if (request->drain && request->sender.cluster == deps_.server->cluster_id()) {
+  const bool same_cluster = request->sender.cluster == deps_.server->cluster_id();
+  if (request->waits_to_stop && same_cluster) NoteDelayedStop(request->sender.id);
+  if (request->drain && same_cluster) {
     return LeadDrain(*request->drain, [this, respond](DrainState state) {
       respond(Encode(Response{.sender = OwnState(), .drain = std::move(state)}));
     });
@@ -292,6 +297,7 @@ void Service::TakeSample(const raft::RawNode& node) {
   absl::MutexLock lock(&mutex_);
   health_.Add(sample);
   if (--draining_samples_ <= 0 || node.role() != raft::Role::kLeader) draining_ = MemberId(0);
+  if (--waits_to_stop_samples_ <= 0) waits_to_stop_ = MemberId(0);
 }
 
 void Service::PollLearners(const LeaderView& view) {

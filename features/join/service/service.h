@@ -8,7 +8,7 @@
 // no user, because the peer port has authorized the request. It keeps no state of a join: the
 // joiner repeats its request until it sees the result.
 //
-// Thread-safe. It is a job of the `timers` thread, and never blocks.
+// Thread-safe. It is a job of the `timers` thread. Only AwaitSafeStop blocks.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -17,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -37,6 +38,8 @@ namespace kvorum::join {
 // The message with which a member exits whose cluster has never elected a leader.
 inline constexpr std::string_view kBootstrapStalled =
     "auto-join could not complete the bootstrap; exiting so that the next start can repeat it";
+
+inline constexpr Duration kMaxStopDelay = std::chrono::minutes(10);
 
 enum class ChangeKind {
   kAddLearner,
@@ -74,6 +77,11 @@ class Service final : public server::Job {
   using DrainDone = std::function<void(DrainState)>;
   void Drain(const DrainRequest& drain, const DrainDone& done);
 
+  // Blocks while the stop of this member would cost the quorum and a spare may still prevent that,
+  // for at most about kMaxStopDelay. Calls `on_delay` once if it has to wait. The member must keep
+  // running during the call, and stop after it.
+  void AwaitSafeStop(const std::function<void()>& on_delay);
+
  private:
   using Reply = std::function<void(Verdict)>;
 
@@ -87,6 +95,11 @@ class Service final : public server::Job {
 
   void LeadDrain(const DrainRequest& drain, const DrainDone& done);
   void StepDrain(const DrainRequest& drain, const DrainDone& done, raft::RawNode& node);
+
+  // Surveys the connected voters and `urls`, and waits for the responses.
+  Responses SurveyVotersAnd(std::set<std::string> urls, bool waits_to_stop);
+  // Sets LeaderView::waits_to_stop, which expires unless it is set again.
+  void NoteDelayedStop(MemberId voter);
 
   void TakeSample(const raft::RawNode& node);
   void PollLearners(const LeaderView& view);
@@ -103,10 +116,12 @@ class Service final : public server::Job {
   const std::string token_digest_;
   const Index initial_last_index_;
   const Index initial_commit_;
+  const int64_t startup_samples_;  // See LeaderView.
   std::atomic<bool> has_data_;
   std::atomic<bool> replaying_;
   std::atomic<bool> changing_ = false;
   std::atomic<bool> sampling_ = false;
+  std::atomic<bool> stopping_ = false;         // See State::stopping.
   std::atomic<size_t> failed_forwards_ = 0;    // Selects one of the leader's URLs.
   std::atomic<bool> empty_peer_seen_ = false;  // Since the last Step.
   int steps_without_data_ = 0;                 // Used only by Step, as is the next.
@@ -117,6 +132,8 @@ class Service final : public server::Job {
   FollowerHealth health_ ABSL_GUARDED_BY(mutex_);
   MemberId draining_ ABSL_GUARDED_BY(mutex_);
   int64_t draining_samples_ ABSL_GUARDED_BY(mutex_) = 0;  // Until `draining_` expires.
+  MemberId waits_to_stop_ ABSL_GUARDED_BY(mutex_);
+  int64_t waits_to_stop_samples_ ABSL_GUARDED_BY(mutex_) = 0;  // Until `waits_to_stop_` expires.
 };
 
 }  // namespace kvorum::join

@@ -23,6 +23,7 @@ const (
 // records the acknowledgements.
 type load struct {
 	t       *testing.T
+	ctx     context.Context // It ends when the load is stopped.
 	stop    context.CancelFunc
 	writers sync.WaitGroup
 
@@ -37,7 +38,7 @@ type acknowledgement struct {
 
 func startLoad(t *testing.T, members ...*member) *load {
 	ctx, stop := context.WithCancel(t.Context())
-	l := &load{t: t, stop: stop, acknowledged: map[string]acknowledgement{}}
+	l := &load{t: t, ctx: ctx, stop: stop, acknowledged: map[string]acknowledgement{}}
 	t.Cleanup(l.writers.Wait)
 	for _, m := range members {
 		l.writers.Go(func() { l.write(ctx, m) })

@@ -22,7 +22,8 @@ TEST(JoinMessagesTest, KeepEveryField) {
                     .replaying = true,
                     .cluster_exists = true,
                     .size = 5,
-                    .replaced = {MemberId(7), MemberId(~uint64_t{0})}};
+                    .replaced = {MemberId(7), MemberId(~uint64_t{0})},
+                    .stopping = true};
   const Verdict verdict{Verdict::Kind::kAssigned, StartedMember(3), Reason::kRefused, "detail"};
   ASSERT_OK_AND_ASSIGN(const Response response,
                        ParseResponse(Encode(Response{state, true, {}, verdict})));
@@ -38,7 +39,9 @@ TEST(JoinMessagesTest, KeepEveryField) {
   request.max_learners = -1;
   request.obstacle = "obstacle";
   request.drain = {.member = "m2", .user = "root", .certificate_name = "cn", .address = "host:1"};
+  request.waits_to_stop = true;
   ASSERT_OK_AND_ASSIGN(const Request parsed, ParseRequest(Encode(request)));
+  EXPECT_TRUE(parsed.waits_to_stop);
   EXPECT_EQ(Encode(parsed), Encode(request));
 }
 
@@ -48,9 +51,11 @@ TEST(JoinMessagesTest, AcceptTheStateOfAnEarlierRelease) {
   ASSERT_EQ(absl::StrReplaceAll({{"\"cluster_exists\":false,", ""},
                                  {",\"replaying\":false", ""},
                                  {",\"replaced\":[]", ""},
-                                 {",\"size\":0", ""}},
+                                 {",\"size\":0", ""},
+                                 {",\"stopping\":false", ""},
+                                 {",\"waits_to_stop\":false", ""}},
                                 &json),
-            4);
+            6);
   ASSERT_OK_AND_ASSIGN(const Request parsed, ParseRequest(json));
   EXPECT_EQ(parsed.sender, request.sender);
 }

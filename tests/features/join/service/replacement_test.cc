@@ -61,6 +61,25 @@ TEST_F(ReplacementTest, NewcomersWaitUntilAVoterHasBeenSilentWithoutABreak) {
   EXPECT_EQ(ReasonFor(request), "cluster_full");
 }
 
+TEST_F(ReplacementTest, TheShortestWaitAppliesWhileAVoterWaitsToStop) {
+  const Request request = Newcomer(4);
+  view_.waits_to_stop = MemberId(2);
+  Observe(&view_, FollowerHealth::kSilentTimeouts, {3});
+  EXPECT_EQ(ReasonFor(request), "cluster_full") << "a restart may take this long";
+  Observe(&view_, 1, {3});
+  for (const MemberId waiting : {view_.self, MemberId(2)}) {
+    view_.waits_to_stop = waiting;
+    EXPECT_EQ(Admit(request, view_).action, Action::kAdd);
+  }
+  for (const MemberId gone : {MemberId(0), MemberId(3)}) {
+    view_.waits_to_stop = gone;
+    EXPECT_EQ(ReasonFor(request), "cluster_full");
+  }
+  view_.waits_to_stop = MemberId(2);
+  view_.dead_samples = 0;
+  EXPECT_EQ(ReasonFor(request), "cluster_full");
+}
+
 TEST_F(ReplacementTest, ANewcomerWithoutALearnerSlotIsNoSpare) {
   Reset(4, 3);
   view_.table.members[MemberId(4)].is_learner = true;
