@@ -43,6 +43,7 @@ constexpr int64_t kRevisionMax = int64_t{1} << 62;
 struct SourceFacts {
   Revision latest;                  // The highest revision; needed for a bump or a warning.
   std::vector<std::string> alarms;  // The keys of the alarm records; needed only to clear them.
+  FormerMembers members;            // Needed only for a warning.
 
   Status NoteRevision(std::string_view row_key) {
     const std::optional<mvcc::RowKey> key = mvcc::ParseRowKey(row_key);
@@ -52,12 +53,14 @@ struct SourceFacts {
   }
 };
 
-Status VisitKeys(const bolt::Reader& reader, mvcc::Bucket bucket,
-                 const std::function<Status(std::string_view key)>& visit) {
+constexpr mvcc::Bucket kMemberBuckets[] = {mvcc::Bucket::kMembers, mvcc::Bucket::kMembersRemoved};
+
+Status VisitRecords(const bolt::Reader& reader, mvcc::Bucket bucket,
+                    const std::function<Status(bolt::Cursor& record)>& visit) {
   const bolt::BucketInfo* const info = reader.FindBucket(BucketName(bucket));
   if (info == nullptr) return absl::OkStatus();
   bolt::Cursor row = reader.NewCursor(*info);
-  for (row.SeekToFirst(); row.Valid(); row.Next()) RETURN_IF_ERROR(visit(row.key()));
+  for (row.SeekToFirst(); row.Valid(); row.Next()) RETURN_IF_ERROR(visit(row));
   return row.status();
 }
 
@@ -65,14 +68,22 @@ StatusOr<SourceFacts> ReadFacts(File& snapshot, const RestoreOptions& options, b
   ASSIGN_OR_RETURN(const bolt::Reader reader, bolt::Reader::Open(snapshot));
   SourceFacts facts;
   if (options.clear_alarms) {
-    RETURN_IF_ERROR(VisitKeys(reader, mvcc::Bucket::kAlarm, [&facts](std::string_view key) {
-      facts.alarms.emplace_back(key);
+    RETURN_IF_ERROR(VisitRecords(reader, mvcc::Bucket::kAlarm, [&facts](bolt::Cursor& record) {
+      facts.alarms.emplace_back(record.key());
       return absl::OkStatus();
     }));
   }
+  for (const mvcc::Bucket bucket : kMemberBuckets) {
+    // The restore replaces these records, so their damage must not fail it.
+    VisitRecords(reader, bucket, [&facts](bolt::Cursor& record) {
+      facts.members.emplace(record.key(), record.value());
+      return absl::OkStatus();
+    }).IgnoreError();
+  }
   if (options.bump_revision > 0 || find_latest) {
-    RETURN_IF_ERROR(VisitKeys(reader, mvcc::Bucket::kKey,
-                              [&facts](std::string_view key) { return facts.NoteRevision(key); }));
+    RETURN_IF_ERROR(VisitRecords(reader, mvcc::Bucket::kKey, [&facts](bolt::Cursor& record) {
+      return facts.NoteRevision(record.key());
+    }));
   }
   return facts;
 }
@@ -83,6 +94,9 @@ StatusOr<SourceFacts> ReadFacts(const mvcc::Store& store) {
   const std::unique_ptr<mvcc::Iterator> rows = store.NewTwoPassIterator();
   for (; rows->Valid(); rows->Next()) {
     if (rows->bucket() == mvcc::Bucket::kAlarm) facts.alarms.emplace_back(rows->key());
+    if (std::ranges::contains(kMemberBuckets, rows->bucket())) {
+      facts.members.emplace(rows->key(), rows->value());
+    }
     if (rows->bucket() == mvcc::Bucket::kKey) RETURN_IF_ERROR(facts.NoteRevision(rows->key()));
   }
   RETURN_IF_ERROR(rows->status());
@@ -220,6 +234,15 @@ StatusOr<DatabaseChange> Restorer::PlanChange(const SourceFacts& facts) {
     for (const std::string& alarm : facts.alarms) {
       *context_.err << "Warning: " << backup::ClearedAlarmWarning(alarm) << "\n";
     }
+  }
+  // The snapshot's term is no evidence to the contrary, because the cluster may have continued.
+  if (options_.warn_of_same_id &&
+      RepeatsClusterId(cluster_, options_.cluster.initial_cluster_token, facts.members)) {
+    *context_.err << "Warning: this restore repeats the former cluster ID, "
+                  << HexId(cluster_.cluster)
+                  << ", but its Raft term begins again at 1. A running Patroni rejects such a "
+                     "cluster as stale. Restore every member with a new --initial-cluster-token, "
+                     "or restart those clients.\n";
   }
   if (options_.bump_revision > 0) RETURN_IF_ERROR(PlanBump(facts.latest, &change));
   return change;

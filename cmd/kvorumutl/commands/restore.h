@@ -34,8 +34,9 @@ struct RestoreOptions {
   std::string wal_dir;
   ClusterFlags cluster;
   bool skip_hash_check = false;
-  bool clear_alarms = false;  // etcdutl keeps them, although they name the former members.
-  bool warn_of_age = false;   // Prints the revision of a file without a hash.
+  bool clear_alarms = false;    // etcdutl keeps them, although they name the former members.
+  bool warn_of_age = false;     // Prints the revision of a file without a hash.
+  bool warn_of_same_id = true;  // Warns if the restore repeats the former cluster ID.
   uint64_t initial_memory_map_size = 0;  // Only logged; it has no effect.
   // If nonzero, the revision is increased by this amount, and all earlier revisions are marked as
   // compacted.

@@ -15,6 +15,7 @@ cli::Ending RunRestore(const cli::Invocation& invocation, const cli::CommandCont
   options->snapshot = invocation.args[0];
   options->clear_alarms = extended;
   options->warn_of_age = extended;
+  options->warn_of_same_id = extended;
   options->skip_hash_check = invocation.flags.Bool("skip-hash-check");
   options->initial_memory_map_size = invocation.flags.Uint("initial-memory-map-size");
   const Status restored = Restore(*options, context);

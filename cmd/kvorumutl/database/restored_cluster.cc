@@ -2,6 +2,7 @@
 
 #include <absl/strings/str_split.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -76,6 +77,18 @@ StatusOr<RestoredCluster> PlanRestoredCluster(const ClusterFlags& flags, const C
   restored.snapshot.set_data(server::V2StoreJson(membership));
   restored.member_rows = {.clear = true, .rows = std::move(batch.rows)};
   return restored;
+}
+
+bool RepeatsClusterId(const RestoredCluster& restored, const std::string& token,
+                      FormerMembers former) {
+  for (const server::MemberInfo& member : restored.members) {
+    if (former.erase(HexId(member.id)) == 0) return false;
+  }
+  // Only the ID of a founder follows from its URLs and the token.
+  return std::ranges::none_of(former, [&token](const auto& record) {
+    const StatusOr<server::MemberInfo> member = server::ParseMemberJson(record.second);
+    return member.ok() && member->id == server::ComputeMemberId(member->peer_urls, token);
+  });
 }
 
 }  // namespace kvorum::utl

@@ -67,6 +67,32 @@ TEST_F(RestoreTest, ClearsAlarmsExceptUnderTheNameEtcdutl) {
   EXPECT_EQ(Restored().at("alarm"), saved["alarm"]);
 }
 
+TEST_F(RestoreTest, WarnsIfItRepeatsTheClusterId) {
+  const auto record = [](const std::string& url, std::optional<WallTime> added = std::nullopt) {
+    const MemberId id = server::ComputeMemberId({url}, "old", added);
+    return std::pair(HexId(id), server::EncodeMemberJson({.id = id, .peer_urls = {url}}));
+  };
+  // The founders were a, b and c. The member c was replaced at its address.
+  Buckets saved = SmallDatabase();
+  saved["members"] = {record("http://a:1"), record("http://b:1"), record("http://c:1", WallTime())};
+  saved["members_removed"] = {{record("http://c:1").first, "removed"}};
+  Save(WithSum(*WriteImage(saved)));
+  const auto warns = [this](const std::string& token, const std::string& others) {
+    EXPECT_OK(env_.RemoveAll("/r"));
+    EXPECT_EQ(
+        RunOurs({"snapshot", "restore", "/saved", "--data-dir=/r", "--name=a",
+                 "--initial-advertise-peer-urls=http://a:1", "--initial-cluster-token=" + token,
+                 "--initial-cluster=a=http://a:1" + others}),
+        0)
+        << err();
+    return err().contains("repeats the former cluster ID");
+  };
+  EXPECT_TRUE(warns("old", ",b=http://b:1,c=http://c:1"));
+  EXPECT_FALSE(warns("new", ",b=http://b:1,c=http://c:1"));
+  EXPECT_FALSE(warns("old", ",b=http://b:1,d=http://d:1"));
+  EXPECT_FALSE(warns("old", ""));
+}
+
 TEST_F(RestoreTest, AValueThatIsDamagedBeforeTheFirstStartIsRefused) {
   Save(WithSum(*WriteImage({{"key", {KeyRow(5, "a")}}, {"zoo", {{"lion", "roars"}}}})));
   ASSERT_EQ(Run(kRestore), 0) << err();
