@@ -98,6 +98,9 @@ struct Config {
   bool cluster_exists = false;
   // See server/bootstrap/force_new_cluster.h. Has no effect on a member without a WAL.
   bool force_new_cluster = false;
+  // If positive, a force_new_cluster that removes members also raises the revision by this amount,
+  // and marks the earlier revisions as compacted.
+  uint64_t force_new_cluster_bump_revision = 0;
   // If set, main runs the member on an Env from NewUnsyncedEnv.
   bool unsafe_no_fsync = false;
 

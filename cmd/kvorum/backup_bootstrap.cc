@@ -84,6 +84,30 @@ Status CheckMayHaveRevision(backup::ObjectStore& store, const std::string& timel
                                       " is not restorable; see `kvorumutl backup list URL`"));
 }
 
+// Returns a lower bound of the highest revision in any timeline.
+StatusOr<int64_t> HighestBackedUpRevision(backup::ObjectStore& store) {
+  Revision highest;
+  ASSIGN_OR_RETURN(const auto timelines, backup::ListTimelines(store));
+  for (const std::string& timeline : timelines) {
+    ASSIGN_OR_RETURN(const auto bases, backup::ListBases(store, timeline));
+    ASSIGN_OR_RETURN(const auto newest,
+                     backup::ListNewestSegments(store, timeline, Index(0), /*limit=*/1));
+    if (!bases.empty()) highest = std::max(highest, bases.back().revision);
+    if (!newest.empty()) highest = std::max(highest, newest.back().revision);
+  }
+  return std::min(highest.value(), kMaxBumpedRevision);
+}
+
+// Returns the amount by which `restored` is raised. An earlier recovery may already have used the
+// revisions after one default bump, so that bump is repeated until it clears every timeline by
+// half of its amount. Whole multiples let the founders agree while another timeline grows.
+StatusOr<int64_t> BumpAmount(backup::ObjectStore& store, int64_t restored, int64_t requested) {
+  if (requested != backup::kDefaultRevisionBump) return requested;
+  ASSIGN_OR_RETURN(const int64_t highest, HighestBackedUpRevision(store));
+  const int64_t lost = std::max<int64_t>(highest - restored, 0);
+  return ((lost + requested / 2) / requested + 1) * requested;
+}
+
 std::string ProgressText(const backup::RestoreProgress& progress) {
   using Phase = backup::RestoreProgress::Phase;
   const std::string amount =
@@ -175,10 +199,12 @@ StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
   file.origin =
       StrCat("timeline ", timeline_, " at entry ", restored.index.value(), ", revision ", revision);
   if (options_.bump_revision == 0) return file;
-  if (options_.bump_revision > kMaxBumpedRevision - revision) {
+  ASSIGN_OR_RETURN(const int64_t bump,
+                   BumpAmount(*target_.store, revision, options_.bump_revision));
+  if (bump > kMaxBumpedRevision - revision) {
     return absl::InvalidArgumentError("the revision bump would exceed the maximum revision");
   }
-  file.bump_to = Revision(revision + options_.bump_revision);
+  file.bump_to = Revision(revision + bump);
   StrAppend(&file.origin, " bumped to ", file.bump_to->value());
   return file;
 }

@@ -124,8 +124,10 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::OpenMember(
     const server::Config& config, const server::Dependencies& deps,
     const std::function<void()>& release_ports) {
   // The initial corruption check runs after the WAL is rewritten and before backup::Attach. It may
-  // fail or wait for the lost members, and the next start may lack --force-new-cluster.
-  if (config.force_new_cluster && config.initial_corrupt_check &&
+  // fail or wait for the lost members, and the next start may lack --force-new-cluster. A bump
+  // must never continue the old timeline either, whose retention would delete the earlier history.
+  if (config.force_new_cluster &&
+      (config.initial_corrupt_check || config.force_new_cluster_bump_revision > 0) &&
       server::HasMember(config, *deps.env)) {
     backup::LeaveTimeline(*deps.env, server::DataPaths::Of(config), backup_target_ != nullptr);
   }

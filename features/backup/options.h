@@ -9,6 +9,10 @@
 
 namespace kvorum::backup {
 
+// The amount by which a recovery raises the revision, so that no revision of a lost write is used
+// again. It covers eleven days of lost writes at 1,000 writes/s.
+inline constexpr int64_t kDefaultRevisionBump = 1'000'000'000;
+
 // When the members upload and delete objects. Only the first two fields have flags; tests lower the
 // others.
 struct Schedule {
@@ -37,9 +41,10 @@ struct Options {
     static constexpr char kLatestTimeline[] = "latest";
 
     Mode mode = Mode::kRefuse;
-    std::string timeline;       // Empty for the only timeline.
-    int64_t revision = 0;       // 0 for the end of the timeline.
-    int64_t bump_revision = 0;  // If positive, earlier revisions are also marked as compacted.
+    std::string timeline;  // Empty for the only timeline.
+    int64_t revision = 0;  // 0 for the end of the timeline.
+    // If positive, earlier revisions are also marked as compacted.
+    int64_t bump_revision = kDefaultRevisionBump;
   };
 
   std::string url;       // Empty if there is no continuous backup.

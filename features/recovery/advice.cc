@@ -36,8 +36,9 @@ std::string HowToRestore(const server::Config& config, const server::MemberInfo&
   // The data directory itself may be a mount point, so only its contents move.
   const std::string data = AsPathWord(server::DataPaths::Of(config).data);
   const std::string aside = StrCat(data, "/before-recovery-", timeline);
+  // The two restore commands have different defaults, so the amount is always spelled out.
   const std::string bump =
-      bump_revision == 0 ? "" : StrCat(" --bump-revision ", bump_revision, " --mark-compacted");
+      StrCat(" --bump-revision ", bump_revision, bump_revision == 0 ? "" : " --mark-compacted");
   std::string move = StrCat("  mkdir ", aside, " &&\n  mv ", data, "/member ", aside, "/");
   const std::string wal = config.wal_dir.empty() ? "" : AsPathWord(config.wal_dir);
   if (!wal.empty()) {

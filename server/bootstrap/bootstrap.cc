@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "server/bootstrap/applied_snapshot.h"
 #include "server/bootstrap/force_new_cluster.h"
+#include "server/bootstrap/forced_snapshot.h"
 #include "server/bootstrap/nearby_data.h"
 #include "server/bootstrap/next_step.h"
 #include "server/bootstrap/open_store.h"
@@ -236,6 +237,48 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DirectoryFacts
   return result;
 }
 
+// Returns true if the membership has no other member, and no unapplied entry can add one.
+bool IsOnlyMember(const Recovered& member) {
+  const MemberTable table = member.membership->Table();
+  if (table.members.size() != 1 || !table.members.contains(member.identity.member)) return false;
+  const Index last = member.storage->LastIndex();
+  if (member.applied >= last) return true;
+  const auto entries =
+      member.storage->Entries(member.applied + 1, last + 1, raft::Config::kNoLimit);
+  return entries && !std::ranges::contains(*entries, EntryType::kConfChange, &LogEntry::type);
+}
+
+// Like Recover, for --force-new-cluster with a revision bump. The forced snapshot requires a
+// current backend, so the files are first recovered as by a start without the flag.
+StatusOr<Recovered> RecoverWithBump(const Config& config, Env& env, const DirectoryFacts& facts,
+                                    const StartPlan& plan, const wal::Options& options,
+                                    const CatchUp& catch_up) {
+  Config unforced = config;
+  unforced.force_new_cluster = false;
+  ASSIGN_OR_RETURN(Recovered former, Recover(unforced, env, facts, plan, options, catch_up));
+  const bool removes_members = !IsOnlyMember(former);
+  RETURN_IF_ERROR(former.wal->Close());
+  former.backend.reset();
+  former.storage.reset();
+  if (removes_members) {
+    const uint64_t bump = config.force_new_cluster_bump_revision;
+    RETURN_IF_ERROR(CheckForcedSnapshot(env, facts.paths, Revision(0), bump));
+    ASSIGN_OR_RETURN(const WalFacts log, InspectWal(env, facts.paths));
+    const ForcedSnapshotOptions forced{.identity = former.identity,
+                                       .last = log.last,
+                                       .bump_revision = bump,
+                                       .catch_up = catch_up,
+                                       .before_commit = absl::OkStatus};
+    ASSIGN_OR_RETURN(const std::string copy, WriteForcedSnapshot(config, env, forced));
+    LOG_WARN("--force-new-cluster has removed all other members, and has bumped the revision",
+             {"copy", copy}, {"bump-revision", bump});
+  }
+  const DirectoryFacts current = GatherFacts(config, env, facts.paths, /*peers=*/nullptr);
+  const StartPlan next = PlanStart(current, config);
+  RETURN_IF_ERROR(next.refusal);
+  return Recover(config, env, current, next, options, catch_up);
+}
+
 wal::Options WalOptionsOf(const Config& config, Clock& clock) {
   wal::Options options;
   options.sync_marks = !config.unsafe_no_fsync;
@@ -278,7 +321,11 @@ StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peer
   if (plan.finishes_wal) {
     RETURN_IF_ERROR(WithNextStep(FinishLog(config, env, facts, options, deps), paths));
   }
-  StatusOr<Recovered> recovered = Recover(config, env, facts, plan, options, catch_up);
+  const bool bumps =
+      config.force_new_cluster && config.force_new_cluster_bump_revision > 0 && facts.wal;
+  StatusOr<Recovered> recovered = bumps
+                                      ? RecoverWithBump(config, env, facts, plan, options, catch_up)
+                                      : Recover(config, env, facts, plan, options, catch_up);
   RETURN_IF_ERROR(WithNextStep(recovered.status(), paths));
   recovered->remotes = std::move(remotes);
   return recovered;

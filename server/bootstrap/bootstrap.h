@@ -53,6 +53,7 @@ using CatchUp =
 // Errors are written for the operator: they name the file and, where it is known, the next step.
 // `peers` is queried only if the member has no WAL yet. If it is null, no peer is queried.
 // Without `catch_up`, a backend that is older than the WAL's last snapshot record is refused.
+// REQUIRES: `catch_up` is set if Config::force_new_cluster_bump_revision is.
 StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers = nullptr,
                               const CatchUp& catch_up = {});
 

@@ -60,7 +60,13 @@ Status ValidateBackup(const FlagValues& values) {
                           GoQuote(values.backup_bootstrap), ")"));
   }
   const backup::Options& options = values.backup;
-  if (options.url.empty()) return RequireDefaultsWithout(values, values.FlagOf(&options.url));
+  const backup::Options::Bootstrap& restore = options.bootstrap;
+  const Flag& bump = values.FlagOf(&restore.bump_revision);
+  // A bump of 0 requests nothing, so it needs no other flag.
+  const bool bumps = restore.bump_revision != 0;
+  if (options.url.empty()) {
+    return RequireDefaultsWithout(values, values.FlagOf(&options.url), bumps ? nullptr : &bump);
+  }
   const backup::Schedule& schedule = options.schedule;
   RETURN_IF_ERROR(ValidateBackupDuration(values, &schedule.retention, /*may_be_zero=*/true));
   RETURN_IF_ERROR(ValidateBackupDuration(values, &schedule.base_interval, /*may_be_zero=*/false));
@@ -70,12 +76,11 @@ Status ValidateBackup(const FlagValues& values) {
         "--backup-bootstrap requires --auto-join; without it, restore the data directories with "
         "`kvorumutl backup restore`");
   }
-  const backup::Options::Bootstrap& restore = options.bootstrap;
   if (mode != BootstrapMode::kRestore) {
     constexpr std::string_view kNeeded = "--backup-bootstrap=restore";
     RETURN_IF_ERROR(RequireDefault(values.FlagOf(&restore.timeline), kNeeded));
     RETURN_IF_ERROR(RequireDefault(values.FlagOf(&restore.revision), kNeeded));
-    return RequireDefault(values.FlagOf(&restore.bump_revision), kNeeded);
+    return bumps ? RequireDefault(bump, kNeeded) : absl::OkStatus();
   }
   RETURN_IF_ERROR(RequireNonNegative(values, &restore.revision));
   return RequireNonNegative(values, &restore.bump_revision);

@@ -279,7 +279,7 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "kvorum only: revision for --backup-bootstrap=restore; 0 is the end of the timeline."},
       {kBackup, "backup-restore-bump-revision", &backup.bootstrap.bump_revision,
        "kvorum only: amount by which --backup-bootstrap=restore raises the revision. Earlier "
-       "revisions are marked as compacted, as Kubernetes requires."},
+       "revisions are marked as compacted. With 0, the revisions of lost writes are used again."},
 
       {kSecurity, "cert-file", &client.cert_file,
        "TLS certificate of the client port, in PEM format.",
@@ -453,6 +453,9 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
 
       {kUnsafe, "force-new-cluster", &config.force_new_cluster,
        "Start a single-member cluster from this member's data, and remove all other members."},
+      {kUnsafe, "force-new-cluster-bump-revision", &config.force_new_cluster_bump_revision,
+       "kvorum only: amount by which --force-new-cluster raises the revision when it removes "
+       "members. Earlier revisions are marked as compacted."},
       {kUnsafe, "unsafe-no-fsync", &config.unsafe_no_fsync,
        "Disable fsync. A power cut then loses data, so use this only in tests."},
 

@@ -141,9 +141,9 @@ Status RequireDefault(const Flag& flag, std::string_view needed) {
   return Invalid(StrCat("--", flag.name, " requires ", needed));
 }
 
-Status RequireDefaultsWithout(const FlagValues& values, const Flag& needed) {
+Status RequireDefaultsWithout(const FlagValues& values, const Flag& needed, const Flag* exempt) {
   for (const Flag& flag : values.flags) {
-    if (flag.section != needed.section) continue;
+    if (flag.section != needed.section || &flag == exempt) continue;
     RETURN_IF_ERROR(RequireDefault(flag, StrCat("--", needed.name)));
   }
   return absl::OkStatus();

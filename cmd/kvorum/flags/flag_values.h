@@ -73,8 +73,9 @@ struct FlagValues : Settings {
 // Returns the error that `flag` requires `needed`, unless the flag has its default. The default
 // itself is accepted, because templates often spell it out.
 Status RequireDefault(const Flag& flag, std::string_view needed);
-// Applies RequireDefault to all flags in the --help section of `needed`.
-Status RequireDefaultsWithout(const FlagValues& values, const Flag& needed);
+// Applies RequireDefault to all flags in the --help section of `needed`, except `exempt`.
+Status RequireDefaultsWithout(const FlagValues& values, const Flag& needed,
+                              const Flag* exempt = nullptr);
 
 // Returns an error if a number or duration is negative.
 template <typename T>

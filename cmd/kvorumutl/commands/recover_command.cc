@@ -9,6 +9,7 @@
 #include "base/url_credentials.h"
 #include "cmd/cli/confirm.h"
 #include "cmd/kvorumutl/commands/interrupt_watcher.h"
+#include "features/backup/options.h"
 #include "server/datadir/local_request.h"
 #include "server/datadir/recovery_evidence.h"
 
@@ -24,8 +25,11 @@ bool WasInterrupted() { return InterruptWatcher::received() != 0; }
 
 cli::Ending RunInServer(const cli::Invocation& invocation, const cli::CommandContext& context) {
   const cli::FlagValues& flags = invocation.flags;
-  if (flags.Bool("mark-compacted") != (flags.Uint("bump-revision") > 0)) {
-    return {cli::kExitError, "--bump-revision and --mark-compacted must be given together"};
+  // A bump always compacts, so either flag can disable both.
+  const bool bumps = flags.Bool("mark-compacted") && flags.Uint("bump-revision") > 0;
+  if (flags.changed("mark-compacted") && flags.changed("bump-revision") &&
+      flags.Bool("mark-compacted") != (flags.Uint("bump-revision") > 0)) {
+    return {cli::kExitError, "--mark-compacted must be true with a bump, and false without one"};
   }
   server::LocalCommand command{.name = invocation.path.back()->name};
   for (const cli::FlagSpec& flag : invocation.path.back()->flags) {
@@ -35,14 +39,14 @@ cli::Ending RunInServer(const cli::Invocation& invocation, const cli::CommandCon
     if (flag.kind == cli::FlagKind::kUint) text = std::to_string(flags.Uint(flag.name));
     if (flag.kind == cli::FlagKind::kInt) text = std::to_string(flags.Int(flag.name));
   }
+  if (!bumps) command.flags["bump-revision"] = "0";
   const auto print = [&](const std::string& line) {
     *context.out << SafeServerText(line) << "\n" << std::flush;
   };
   const auto confirm = [&](const std::string& question) {
-    if (!flags.Bool("mark-compacted")) {
-      print("The revision will NOT be bumped, and this command cannot do that later.");
-      print("Kubernetes requires --bump-revision 1000000000 --mark-compacted.");
-    }
+    print(bumps ? "The revision will be bumped, and all earlier revisions compacted."
+                : "The revision will NOT be bumped, so the revisions of lost writes are used "
+                  "again. Restart every client that watches or caches keys.");
     const bool yes = flags.Bool("yes");
     if (!yes && context.err_is_terminal && isatty(STDIN_FILENO) != 0) {
       return cli::ConfirmUnlessInterrupted(SafeServerText(question), WasInterrupted);
@@ -79,9 +83,13 @@ cli::Command RecoveryCommand(const std::string& name, const std::string& summary
                    .directory = true});
   flags.push_back({.name = "bump-revision",
                    .kind = cli::FlagKind::kUint,
-                   .initial = "0",
-                   .help = "How much to increase the latest revision, as Kubernetes requires"});
-  toggle("mark-compacted", "Compact at the bumped revision (required with --bump-revision)");
+                   .initial = std::to_string(backup::kDefaultRevisionBump),
+                   .help = "How much to increase the latest revision; with 0, the revisions of "
+                           "lost writes are used again"});
+  flags.push_back({.name = "mark-compacted",
+                   .kind = cli::FlagKind::kBool,
+                   .initial = "true",
+                   .help = "Compact at the bumped revision; false also disables the bump"});
   toggle(server::kDiscardFlag,
          "Recover although the backup shows newer writes, or a peer fails the TLS handshake");
   toggle("yes", "Confirm that the unreachable members are gone; required without a terminal");

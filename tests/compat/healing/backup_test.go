@@ -19,6 +19,7 @@ import (
 
 const (
 	restoreBackup = "--backup-bootstrap=restore"
+	withoutBump   = "--backup-restore-bump-revision=0"
 	restoring     = "auto-join is restoring the backup"
 )
 
@@ -86,7 +87,7 @@ func TestWipedMembersRestoreOnePoint(t *testing.T) {
 	}
 	consistently(t, silence/2, serving(c.members...))
 
-	c.relaunchEmpty(restoreBackup)
+	c.relaunchEmpty(restoreBackup, withoutBump)
 	awaitVoters(t, c.members...)
 	for _, m := range c.members {
 		if h := m.header(); h.Revision != revision || h.ClusterId == clusterID || m.hash() != hash {
@@ -117,7 +118,7 @@ func TestWipedMembersRestoreOnePoint(t *testing.T) {
 
 func TestRestoreOfARevisionWithABump(t *testing.T) {
 	t.Parallel()
-	const bump = 1_000_000_000
+	const bump = 1000
 	c, _ := newBackedUpCluster(t, 3)
 	leader, _ := c.leader()
 	leader.putBackedUp("key", "first")
@@ -208,7 +209,7 @@ func TestKillsDuringTheRestore(t *testing.T) {
 	leader.putBackedUp("key", "value")
 	hash := leader.hash()
 
-	c.relaunchEmpty(restoreBackup)
+	c.relaunchEmpty(restoreBackup, withoutBump)
 	first := c.members[0]
 	first.killAt(0, restoring)
 	first.Launch()

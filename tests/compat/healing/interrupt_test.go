@@ -97,7 +97,7 @@ func TestRecoverFromBackupIsCancelledUntilThePointOfNoReturn(t *testing.T) {
 	m.startRecovery(wrong, nil).await("Restoring the backup").signal(syscall.SIGHUP).expect(129, "is cancelled")
 	m.startRecovery(wrong, nil).await("Restoring the backup").signal(syscall.SIGKILL).expect(-1, "")
 
-	const atQuestion = "Kubernetes requires"
+	const atQuestion = "The revision will be bumped"
 	terminal := unattendedTerminal(t)
 	m.startRecovery("recover-from-backup", terminal).await(atQuestion).signal(syscall.SIGINT).expect(130, "")
 	lingering := m.startRecovery("recover-from-backup", terminal).await(atQuestion)

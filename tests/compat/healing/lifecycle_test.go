@@ -20,7 +20,7 @@ import (
 
 const (
 	recoveryBump  = 1_000_000_000
-	recoveryFlags = " --yes --bump-revision 1000000000 --mark-compacted"
+	recoveryFlags = " --yes"
 )
 
 // lifecycle is a fleet with the facts that its checks carry from one stage to the next.

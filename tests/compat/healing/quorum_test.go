@@ -110,7 +110,7 @@ func TestRecoverQuorumWithABump(t *testing.T) {
 	for _, m := range lost {
 		m.Kill()
 	}
-	survivor.recoverQuorum("--yes --bump-revision=5", 1, "--mark-compacted")
+	survivor.recoverQuorum("--yes --bump-revision=0 --mark-compacted", 1, "--mark-compacted")
 	survivor.recoverQuorum("", 1, lost[0].PeerURL+"): NOT COMPARED", lost[1].PeerURL+"): NOT COMPARED",
 		"may be LOST", "not confirmed")
 	survivor.expectLiveDuring(func() {

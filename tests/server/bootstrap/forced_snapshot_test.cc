@@ -129,6 +129,29 @@ TEST(ForcedSnapshotTest, BumpsAfterTheKeptEntriesAndALearnerCanRecoverAgain) {
   c.ExpectAloneAt(2004);
 }
 
+TEST(ForcedSnapshotTest, ForceNewClusterBumpsOnceAfterTheKeptEntries) {
+  LostQuorum c;
+  c.config().force_new_cluster = true;
+  c.config().force_new_cluster_bump_revision = 1000;
+  ASSERT_OK(c.Open(c.survivor));
+  c.ExpectAloneAt(1004);
+  EXPECT_EQ(c.ReadAt(1003), Error::kCompacted);
+
+  // With leftover flags, a single member has lost no writes, so it keeps its history.
+  EXPECT_EQ(c.Put(c.survivor, "b", "1"), Error::kOk);
+  c.Crash(c.survivor);
+  ASSERT_OK(c.Open(c.survivor));
+  c.ExpectAloneAt(1005);
+  EXPECT_EQ(c.ReadAt(1004), Error::kOk);
+}
+
+TEST(ForcedSnapshotTest, TheBumpFlagAloneChangesNothing) {
+  LostQuorum c;
+  c.config().force_new_cluster_bump_revision = 1000;
+  c.ExpectOldClusterContinues();
+  EXPECT_LT(c.member().revision(), Revision(1000));
+}
+
 TEST(ForcedSnapshotTest, TheCopyIsADurableDataDirectoryOfTheOldCluster) {
   LostQuorum c;
   ASSERT_OK(c.env().CreateDir("/data/before-recovery"));

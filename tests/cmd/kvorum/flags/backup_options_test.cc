@@ -98,6 +98,20 @@ TEST(BackupOptionsTest, FlagsVariablesAndKeysAreEquivalent) {
   }
 }
 
+TEST(BackupOptionsTest, ARestoreBumpsByDefaultAndZeroIsAlwaysAccepted) {
+  const std::string restore = "--backup-bootstrap=restore";
+  const std::string zero = "--backup-restore-bump-revision=0";
+  EXPECT_EQ(ParseBackupFlags({kUrl, "--auto-join", restore}).backup.bootstrap.bump_revision,
+            1'000'000'000);
+  for (const Outcome& outcome : {ParseBackupFlags({zero}), ParseBackupFlags({kUrl, zero}),
+                                 ParseBackupFlags({kUrl, "--auto-join", restore, zero})}) {
+    ASSERT_TRUE(outcome.config) << LoggedText(outcome);
+    EXPECT_EQ(outcome.backup.bootstrap.bump_revision, 0);
+  }
+  EXPECT_FALSE(ParseBackupFlags({"--backup-restore-bump-revision=5"}).config);
+  EXPECT_FALSE(ParseBackupFlags({kUrl, "--backup-restore-bump-revision=5"}).config);
+}
+
 TEST(BackupOptionsTest, InvalidCombinationsAreRejected) {
   const std::string restore = "--backup-bootstrap=restore";
   const std::vector<std::pair<Outcome, std::string>> cases = {
