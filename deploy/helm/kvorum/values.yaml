@@ -4,8 +4,8 @@
 # number below it. 0 stops all pods, and keeps the members and their data.
 replicaCount: 3
 
-# Set this to true once the cluster is running. Pods without data then never create a cluster, not
-# even from the backup, so volumes that are missing or mounted late cannot result in an empty one.
+# If true, pods without data never create a cluster, not even from the backup. A hook already keeps
+# them from starting empty once the cluster has served, so set this if you deploy without hooks.
 # A change restarts no pod, and applies from each pod's next start.
 clusterExists: false
 
@@ -193,7 +193,8 @@ backup:
     timeline: ""
     # 0 is the end of the timeline.
     revision: 0
-    # Use 1000000000 if the client is a Kubernetes API server.
+    # The amount by which the restore raises the revision. 0 selects 1000000000. For no bump, set
+    # ETCD_BACKUP_RESTORE_BUMP_REVISION to "0" in extraEnvVars.
     bumpRevision: 0
 
 # The memory limit suffices for two million keys; see docs/limits.md#sizing-rules.
@@ -264,7 +265,7 @@ livenessProbe: {periodSeconds: 10, timeoutSeconds: 15, failureThreshold: 8}
 # cost the quorum during a rollout. A single member that will not be scaled up can use 0.
 readinessProbe: {initialDelaySeconds: 20, periodSeconds: 5, timeoutSeconds: 10, failureThreshold: 3}
 
-# The Jobs that run before and after an upgrade or a rollback.
+# The Jobs that run after an installation, and before and after an upgrade or a rollback.
 hooks:
   # A Job fails if the cluster is not healthy within this time. Keep it below Helm's --timeout.
   timeoutSeconds: 180

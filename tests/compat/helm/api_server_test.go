@@ -195,7 +195,7 @@ func testReinstallationBootstrapsOnlyWithoutVolumes(t *testing.T, n namespace) {
 	}
 	reinstall := func() {
 		n.must("", "helm", "uninstall", "kvorum", noHooks)
-		peers.Must(t, n.upgrade(noHooks, plaintext, replicas(1)))
+		peers.Must(t, n.upgrade(noHooks, plaintext))
 	}
 	peers.Must(t, n.upgrade(noHooks, plaintext))
 	hooks := parseObjects(t, n.must("", "helm", "get", "hooks", "kvorum"))

@@ -55,6 +55,20 @@ func TestBackupValuesReachTheServer(t *testing.T) {
 	expectEqual(t, "revision", variables["ETCD_BACKUP_RESTORE_REVISION"], "")
 }
 
+// With --reuse-values, a release keeps the bumpRevision of 0 that its first chart had.
+func TestARestoreBumpsUnlessAVariableDisablesIt(t *testing.T) {
+	t.Parallel()
+	const name = "ETCD_BACKUP_RESTORE_BUMP_REVISION"
+	for values, want := range map[string]string{
+		`backup: {restore: {bumpRevision: 0}}`:             "1000000000",
+		`backup: {restore: {bumpRevision: 5}}`:             "5",
+		`extraEnvVars: [{name: ` + name + `, value: "0"}]`: "0",
+	} {
+		all := render(t, values, plaintext, restore, "--set=backup.url=s3://b/p")
+		expectEqual(t, values, environment(t, all["StatefulSet/kvorum"].container(), "kvorum-0", all)[name], want)
+	}
+}
+
 func TestBadBackupValuesAreRejected(t *testing.T) {
 	t.Parallel()
 	for values, text := range map[string]string{
@@ -129,6 +143,7 @@ func TestARestoredClusterKeepsItsAuthentication(t *testing.T) {
 				r.enableAuthentication(ordinal)
 				expectEqual(t, "value", r.etcdctl(ordinal, "get", "key", "--print-value-only"), "value")
 			}
+			r.expectBumped()
 			peers.Must(t, r.postUpgrade(r.live))
 			expectError(t, r.postUpgrade(r.render(count, "--set-literal=auth.rbac.rootPassword=other")),
 				"the password of its backup")

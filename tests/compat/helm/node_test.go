@@ -344,7 +344,7 @@ func TestOnNodeRecovery(t *testing.T) {
 	r.follow("Back up")
 
 	r.loseVolume("kvorum-0")
-	r.waitForLog("kvorum-0", "single_member")
+	r.waitForLog("kvorum-0", `"cluster_exists"`)
 	r.restoreBackup()
 	r.waitForSize(1)
 	r.step("growth after a restore", &keys, func() { r.scale(1, 3) })
@@ -356,6 +356,8 @@ func TestOnNodeRecovery(t *testing.T) {
 	r.waitForSize(3)
 	r.expectKeys(keys)
 
+	before, err := r.client.Get(peers.WithTimeout(t), "saved")
+	peers.Must(t, err)
 	r.addVolumes(2)
 	r.deleteRecreated("pvc/data-kvorum-0", "pvc/data-kvorum-1", "pod/kvorum-0", "pod/kvorum-1")
 	r.waitForLog("kvorum-0", "quorum_lost")
@@ -370,4 +372,36 @@ func TestOnNodeRecovery(t *testing.T) {
 	}
 	r.waitForSize(3)
 	r.expectKeys(keys)
+	after, err := r.client.Get(peers.WithTimeout(t), "saved")
+	peers.Must(t, err)
+	expectEqual(t, "bump of the recovery", after.Header.Revision-before.Header.Revision, int64(1_000_000_000))
+}
+
+// Both installations run without --wait.
+func TestOnNodeEmptyVolumesCreateAClusterOnlyInANewInstallation(t *testing.T) {
+	r := installOnNode(t, "empty-volumes", 3)
+	loseAllVolumes := func() {
+		r.t.Helper()
+		_, err := r.client.Put(peers.WithTimeout(t), "key", "value")
+		peers.Must(t, err)
+		r.addVolumes(3)
+		// A pod that was created beside a running member would join it.
+		peers.Must(t, r.upgrade(replicas(0)))
+		r.kubectl("wait", "--for=delete", "pods", "--selector", r.selector, "--timeout=3m")
+		r.kubectl("delete", "pvc", "--all")
+		peers.Must(t, r.upgrade(replicas(3), noHooks))
+		for ordinal := range 3 {
+			r.waitForLog(fmt.Sprint("kvorum-", ordinal), `"cluster_exists"`)
+		}
+	}
+	loseAllVolumes()
+
+	r.must("", "helm", "uninstall", "kvorum", "--cascade=foreground", "--wait")
+	r.kubectl("delete", "pvc", "--all")
+	r.addVolumes(3)
+	r.install(3)
+	read, err := r.client.Get(peers.WithTimeout(t), "key")
+	peers.Must(t, err)
+	expectEqual(t, "keys of the new cluster", read.Count, int64(0))
+	loseAllVolumes()
 }

@@ -52,6 +52,7 @@ func TestQuorumLossRecoveryKeepsEveryCopy(t *testing.T) {
 	for ordinal := range 3 {
 		expectEqual(t, "value", r.etcdctl(ordinal, "get", "key", "--print-value-only"), "new")
 	}
+	r.expectBumped()
 	copies, err := filepath.Glob(r.volume(1, "before-recovery-*", "member", "wal"))
 	peers.Must(t, err)
 	expectEqual(t, "copies of the other survivor", len(copies), 1)

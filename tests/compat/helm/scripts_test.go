@@ -2,11 +2,14 @@ package helm
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -164,6 +167,49 @@ func (r *localRelease) postUpgrade(next objects) error {
 	return err
 }
 
+// postInstall runs the post-install hooks of `all` by weight, and stops at a Job that fails.
+func (r *localRelease) postInstall(all objects) error {
+	annotation := func(name, key string) string { return all[name].at("metadata", "annotations", key).text() }
+	weight := func(name string) int {
+		number, _ := strconv.Atoi(annotation(name, "helm.sh/hook-weight"))
+		return number
+	}
+	names := slices.Sorted(maps.Keys(all))
+	slices.SortStableFunc(names, func(a, b string) int { return weight(a) - weight(b) })
+	for _, name := range names {
+		if !strings.Contains(annotation(name, "helm.sh/hook"), "post-install") {
+			continue
+		}
+		r.live[name] = all[name]
+		if strings.HasPrefix(name, "Job/") {
+			if _, err := output(r.script(all[name].container(), 0)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// loseVolumes stops the pods together, and starts them on empty volumes.
+func (r *localRelease) loseVolumes(ordinals ...int) {
+	for _, ordinal := range ordinals {
+		r.pods[ordinal].kill()
+		peers.Must(r.t, os.RemoveAll(r.volume(ordinal)))
+	}
+	r.start(ordinals...)
+}
+
+// expectBumped checks that the cluster has skipped and compacted the revisions of its first writes.
+func (r *localRelease) expectBumped() {
+	r.t.Helper()
+	revision := parse(r.t, r.etcdctl(0, "get", "key", "--write-out=json")).at("header", "revision")
+	if number, _ := strconv.ParseFloat(revision.text(), 64); number <= 1e9 {
+		r.t.Fatalf("the revision %s was not bumped", revision.text())
+	}
+	_, err := output(r.command(r.member(), 0, "etcdctl", "get", "key", "--rev=2", "--command-timeout=30s"))
+	expectError(r.t, err, "compacted")
+}
+
 func (r *localRelease) enableAuthentication(ordinal int) {
 	r.t.Helper()
 	peers.Eventually(r.t, func() string {
@@ -269,6 +315,7 @@ func TestScalingDownComparesTheCopies(t *testing.T) {
 	t.Parallel()
 	// Two members are restored from backups that differ in one value.
 	r := installLocally(t, 2)
+	r.live = r.render(2) // The record of the bootstrap must not block a restore.
 	for ordinal := range 2 {
 		source, backup := peers.StartKvorum(t), filepath.Join(t.TempDir(), "backup.db")
 		_, err := source.Client(t).Put(peers.WithTimeout(t), "key", fmt.Sprint(ordinal))
@@ -312,10 +359,33 @@ func TestSingleMemberBootstrapsOnce(t *testing.T) {
 		"rejects the root password")
 	peers.Must(t, r.postUpgrade(r.render(1)))
 
-	r.pods[0].kill()
-	peers.Must(t, os.RemoveAll(r.volume(0)))
+	r.loseVolumes(0)
+	r.waitForLog(0, `"cluster_exists"`)
+}
+
+// Without --wait, Helm runs the hooks of an installation before the pods have started.
+func TestBootstrapIsRecordedOnlyAfterTheClusterHasServed(t *testing.T) {
+	t.Parallel()
+	r := installLocally(t, 3)
+	expectError(t, r.postInstall(r.render(3, impatient)), "no quorum")
+	r.start(0, 1, 2)
+	r.etcdctl(0, "put", "key", "value")
+	peers.Must(t, r.postInstall(r.render(3)))
+
+	// The record keeps no pod from restarting, or from replacing its volume.
 	r.start(0)
-	r.waitForLog(0, "single_member")
+	r.etcdctl(0, "put", "key", "value")
+	r.loseVolumes(2)
+	expectEqual(t, "value", r.etcdctl(2, "get", "key", "--print-value-only"), "value")
+
+	r.loseVolumes(0, 1, 2)
+	for ordinal := range 3 {
+		r.waitForLog(ordinal, `"cluster_exists"`)
+		r.waitForLog(ordinal, "delete the ConfigMap kvorum-bootstrapped")
+	}
+	delete(r.live, "ConfigMap/kvorum-bootstrapped")
+	r.start(0, 1, 2)
+	expectEqual(t, "value of a new cluster", r.etcdctl(0, "get", "key"), "")
 }
 
 // A probe leaves the role behind if it times out, or if another pod's probe deletes its user.

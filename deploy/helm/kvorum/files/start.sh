@@ -30,6 +30,7 @@ if [ -e "$volume/force-new-cluster" ]; then
   rm "$volume/force-new-cluster"
   sync "$volume"
   export ETCD_FORCE_NEW_CLUSTER=true
+  export ETCD_FORCE_NEW_CLUSTER_BUMP_REVISION="${ETCD_FORCE_NEW_CLUSTER_BUMP_REVISION:-1000000000}"
 fi
 
 # The volume is left from a scale-down. TARGET_REPLICAS changes before the hook removes a member, and
@@ -48,10 +49,14 @@ if [ -e "$data/member/REMOVED" ]; then
   sync "$volume"
 fi
 
-# A single member has no peer to tell it that a cluster exists. A hook records that instead. A
-# member that restores a backup may create its cluster again.
-if [ "$REPLICAS" = 1 ] &&
-  { [ "$INSTALLATION" != "${BOOTSTRAPPED:-}" ] || [ "${ETCD_BACKUP_BOOTSTRAP:-}" = restore ]; }; then
+# Pods on empty volumes cannot know that their cluster has served, so a hook records it. After that,
+# only a restore of the backup may create the cluster again.
+if [ "$INSTALLATION" = "${BOOTSTRAPPED:-}" ] && [ "${ETCD_BACKUP_BOOTSTRAP:-}" != restore ]; then
+  export ETCD_CLUSTER_EXISTS="${ETCD_CLUSTER_EXISTS:-true}"
+  [ -d "$data/member/wal" ] || echo "This pod has no data, and only joins its cluster. If all" \
+    "volumes are lost, restore a backup as in docs/helm.md. To start empty instead, unset" \
+    "clusterExists, and delete the ConfigMap ${ETCD_NAME%-*}-bootstrapped and then the pods."
+elif [ "$REPLICAS" = 1 ]; then
   export ETCD_AUTO_JOIN_BOOTSTRAP="${ETCD_AUTO_JOIN_BOOTSTRAP:-true}"
 fi
 

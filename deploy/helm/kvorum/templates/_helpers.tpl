@@ -69,7 +69,7 @@ annotations: {{- toYaml . | nindent 2 }}
 {{- end -}}
 
 {{/*
-Identifies one lifetime of the data. A single member may bootstrap until a hook has copied this value
+Identifies one lifetime of the data. The pods may bootstrap until a hook has copied this value
 to the ConfigMap NAME-bootstrapped. That ConfigMap outlives the release, so an installation that finds
 it, but no volume, needs a new value. Without `lookup`, the value never changes.
 */}}

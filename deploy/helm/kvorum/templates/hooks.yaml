@@ -66,8 +66,6 @@ spec:
 {{- $before := "pre-upgrade,pre-rollback" }}
 {{- $after := "post-upgrade,post-rollback" }}
 {{- $etcdPod := include "kvorum.bitnamiPod" (list . 0) | fromJson }}
-{{- /* An installation waits for the cluster only to record a single member's bootstrap, or to adopt volumes. */}}
-{{- $wait := or (eq (int .Values.replicaCount) 1) (include "kvorum.hasVolumes" .) }}
 # Tells a removed member whether its pod is about to be deleted, or may join again.
 apiVersion: v1
 kind: ConfigMap
@@ -93,9 +91,10 @@ automountServiceAccountToken: false
 ---
 {{- include "kvorum.hookJob" (dict "root" . "suffix" "-pre-upgrade" "phase" "before" "events" $before) }}
 ---
-{{- include "kvorum.hookJob" (dict "root" . "suffix" "-post-upgrade" "phase" "after" "events" (print (empty $wait | ternary "" "post-install,") $after)) }}
+{{- include "kvorum.hookJob" (dict "root" . "suffix" "-post-upgrade" "phase" "after" "events" (print "post-install," $after)) }}
 ---
-# Records that the cluster exists, so that a single member does not bootstrap on an empty volume.
+# Records that the cluster exists, so that pods on empty volumes do not bootstrap another. It must
+# follow the Job that waits for a quorum, or it would keep a new cluster from forming.
 apiVersion: v1
 kind: ConfigMap
 {{- $annotations = dict "helm.sh/hook" (print "post-install," $after) "helm.sh/hook-weight" "1" }}

@@ -26,6 +26,6 @@ data:
   {{- if and .url (eq .bootstrap "restore") }}
   restoreTimeline: {{ quote .restore.timeline }}
   restoreRevision: {{ int64 .restore.revision | quote }}
-  restoreBumpRevision: {{ int64 .restore.bumpRevision | quote }}
+  restoreBumpRevision: {{ int64 .restore.bumpRevision | default 1000000000 | quote }}
   {{- end }}
   {{- end }}
