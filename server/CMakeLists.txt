@@ -81,6 +81,7 @@ kvorum_library(kvorum_server
     calls/page_counts.cc
     calls/peer_service.cc
     calls/proposer.cc
+    calls/quorum_probe.cc
     calls/range_reader.cc
     compaction/auto_compactor.cc
     compaction/compaction_runner.cc

@@ -7,6 +7,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "server/apply/older_requests.h"
+#include "server/calls/quorum_probe.h"
 #include "server/membership/same_machine.h"
 #include "server/wait/internal_call.h"
 
@@ -69,6 +70,34 @@ raftpb::ConfChange ToConfChange(const MemberChange& change) {
       break;
   }
   return result;
+}
+
+// Returns the peers and the number of them that must respond, so that the voters after `change`
+// have a quorum. It is 0 if the voters do not change.
+QuorumProbe QuorumAfter(const MemberChange& change, const Membership& membership) {
+  using Kind = MemberChange::Kind;
+  QuorumProbe probe{};
+  size_t before = 0;
+  size_t after = change.kind == Kind::kAdd ? 1 : 0;  // The new member cannot respond yet.
+  size_t own_vote = 0;
+  for (MemberInfo& member : membership.Members()) {
+    if (!member.is_learner) ++before;
+    const bool is_target = member.id == change.id;
+    if (member.is_learner ? !is_target || change.kind != Kind::kPromote
+                          : is_target && change.kind == Kind::kRemove) {
+      continue;
+    }
+    ++after;
+    if (member.id == membership.self()) {
+      own_vote = 1;
+    } else {
+      probe.peers.push_back(std::move(member));
+    }
+  }
+  // A single-member cluster must be able to add its second member.
+  const bool first_growth = change.kind == Kind::kAdd && before == 1;
+  if (after != before && !first_growth) probe.needed = after / 2 + 1 - own_vote;
+  return probe;
 }
 
 }  // namespace
@@ -215,7 +244,7 @@ void MemberCalls::PromoteApplied(const raft::RawNode& node, const MemberChange& 
   waiter = CountPromotion(waiter);
   const Error error = MayPromote(node.GetStatus(), change.id);
   if (error != Error::kOk) return ResumeOne(waiter, error);
-  Propose(change, deadline, waiter);
+  ProposeIfQuorumResponds(change, deadline, waiter);
 }
 
 void MemberCalls::PassOnPromotion(const MemberChange& change, ProposalWaiter* waiter) {
@@ -274,7 +303,36 @@ void MemberCalls::CheckAndPropose(const MemberChange& change, TimePoint deadline
       return Promote(change, deadline, waiter);
   }
   if (error != Error::kOk) return ResumeOne(waiter, error);
-  Propose(change, deadline, waiter);
+  ProposeIfQuorumResponds(change, deadline, waiter);
+}
+
+void MemberCalls::ProposeIfQuorumResponds(const MemberChange& change, TimePoint deadline,
+                                          ProposalWaiter* waiter) {
+  QuorumProbe probe = QuorumAfter(change, *deps_.membership);
+  if (!deps_.config->strict_reconfig_check || deps_.peers == nullptr || probe.needed == 0) {
+    return Propose(change, deadline, waiter);
+  }
+  // The timeout allows for a TLS handshake, and for a voter that is just starting.
+  probe.timeout =
+      std::min(std::chrono::seconds(1) + ElectionTimeout(), deadline - deps_.clock->Now());
+  if (probe.timeout <= Duration::zero()) return ResumeOne(waiter, Error::kDeadlineExceeded);
+  const auto voters = [this] {
+    const raftpb::ConfState state = deps_.membership->conf_state();
+    return std::vector<uint64_t>(state.voters().begin(), state.voters().end());
+  };
+  const auto finish = [this, change, deadline, waiter, voters, probed = voters()](
+                          bool responded, const std::vector<std::string>& silent) {
+    if (deps_.delayed->closed()) return ResumeOne(waiter, Error::kStopped);
+    if (voters() != probed) return ProposeIfQuorumResponds(change, deadline, waiter);
+    if (responded) return Propose(change, deadline, waiter);
+    LOG_WARN("rejecting member change request; no quorum of the resulting voters has responded",
+             {"local-member-id", HexId(deps_.membership->self())},
+             {"requested-member-id", HexId(change.id)}, {"silent-member-ids", silent},
+             {"advice", "repair or remove the silent members first"});
+    const bool promotes = change.kind == MemberChange::Kind::kPromote;
+    ResumeOne(waiter, promotes ? Error::kLearnerNotReady : Error::kUnhealthy);
+  };
+  ProbeQuorum(*deps_.peers, *deps_.delayed, std::move(probe), finish);
 }
 
 void MemberCalls::Propose(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter) {

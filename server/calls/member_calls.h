@@ -3,6 +3,8 @@
 // quorum, proposed as a ConfChange, and finally accepted or rejected when it is applied. Only the
 // leader knows whether a learner has caught up, so other members forward promotions to it.
 //
+// A change of the voters also needs a fresh response from a quorum of the resulting voters.
+//
 // A leader that removed itself would take the writes in flight with it. It therefore holds its
 // removal, whichever member has proposed it, transfers the leadership, and forwards the removal to
 // its successor. If the transfer fails, it proposes the removal itself.
@@ -84,6 +86,8 @@ class MemberCalls {
                       ProposalWaiter* waiter);
   void RunOnRaft(ProposalWaiter* waiter, std::function<void(raft::RawNode&)> work);
   void PassOnPromotion(const MemberChange& change, ProposalWaiter* waiter);
+  void ProposeIfQuorumResponds(const MemberChange& change, TimePoint deadline,
+                               ProposalWaiter* waiter);
   void Propose(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter);
   void Submit(const ConfChangeProposal& proposal);
   void Resign(raft::RawNode& node, Resignation resignation);

@@ -40,6 +40,10 @@ class TestNetwork {
   bool silent = false;
   // These members respond to a digest request as etcd does.
   std::set<MemberId> without_digest;
+  // These members respond to a request for a report as etcd does.
+  std::set<MemberId> without_reports;
+  // These members still appear connected, but no message or request reaches or leaves them.
+  std::set<MemberId> frozen;
   // The server versions that members report instead of their own, by peer URL.
   std::map<std::string, std::string> releases;
   // For DialSelf, each of these URLs leads to the member that listens at the mapped one.
@@ -148,7 +152,7 @@ class TestNetwork {
       });
     }
     std::optional<TimePoint> ActiveSince(MemberId id) const override {
-      if (!network_.links_.contains(id) || network_.Lost(self_, id)) return std::nullopt;
+      if (!network_.links_.contains(id) || network_.Apart(self_, id)) return std::nullopt;
       return std::max(network_.up_since_.at(id), network_.up_since_.at(self_));
     }
 
@@ -156,6 +160,10 @@ class TestNetwork {
       Query(urls, [topic, done, stopped = stopped_](const Link* other) {
         if (*stopped) return;  // The requester no longer exists.
         if (other == nullptr) return done(absl::UnavailableError("nobody there"));
+        if (topic == peer::Topic::kReport &&
+            other->network_.without_reports.contains(other->self_)) {
+          return done(absl::UnimplementedError("404"));
+        }
         done(topic == peer::Topic::kVersion ? peer::VersionsJson(other->ReportedVersions())
                                             : peer::EncodeTopic(topic, *other->handler_));
       });
@@ -239,6 +247,9 @@ class TestNetwork {
   }
 
   bool Lost(MemberId from, MemberId to) const {
+    return Apart(from, to) || frozen.contains(from) || frozen.contains(to);
+  }
+  bool Apart(MemberId from, MemberId to) const {
     return cut_.contains(from) || cut_.contains(to) || side_.contains(from) != side_.contains(to);
   }
 
