@@ -117,6 +117,7 @@ kvorum_library(kvorum_server
     etcdserver/etcd_server_peers.cc
     etcdserver/store_exchange.cc
     extension/extensions.cc
+    jobs/abstention.cc
     jobs/cache_sizer.cc
     jobs/lease_scheduler.cc
     jobs/publisher.cc

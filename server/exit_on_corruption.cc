@@ -44,7 +44,7 @@ void ExitOnLostEntries(std::string_view cause, log::Fields fields) {
     Fatal(StrCat(cause, ". ", ListenerRemedy()), fields);
   }
   Fatal(StrCat(cause,
-               ". Keep it stopped, because its vote could discard committed writes, and do not "
+               ". After a restart, it does not vote until it has caught up. Do not "
                "delete its data. If a copy of this member is running, stop the copy. If the other "
                "members have a quorum, remove this member, move its data directory aside, and add "
                "it again; otherwise see docs/quorum-loss.md"),

@@ -16,7 +16,7 @@ struct Position {
   MemberId id;              // 0 while the server has not opened a member.
   raft::EntryId last;       // The last entry of its Raft log, committed or not.
   bool has_leader = false;  // It leads, or has heard from a leader within an election timeout.
-  bool fenced = false;      // It has lost a directory, and does not vote.
+  bool fenced = false;      // It has lost a directory or entries, and does not vote.
   bool recovering = false;  // An operator has confirmed a recovery on it.
 
   std::string Encode() const;

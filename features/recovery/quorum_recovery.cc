@@ -36,7 +36,7 @@ constexpr uint64_t kComparedBytes = 16 << 20;
 Position WithRaftState(Position position, const server::RaftLoop& loop) {
   position.last = loop.node().log().LastEntryId();
   position.has_leader = loop.node().HasActiveLeader();
-  position.fenced = loop.fenced();
+  position.fenced = loop.fenced() || loop.abstains();
   return position;
 }
 

@@ -16,6 +16,7 @@
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/start_plan.h"
 #include "server/bootstrap/takeover_plan.h"
+#include "server/datadir/core_files.h"
 #include "server/datadir/state_file.h"
 #include "server/membership/membership.h"
 #include "server/metrics.h"
@@ -216,6 +217,7 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DirectoryFacts
                           .members = result.membership->Table(),
                           .peer_urls = config.initial_advertise_peer_urls};
     RETURN_IF_ERROR(ForceNewCluster(force, *result.wal, &replay));
+    RETURN_IF_ERROR(StateFile(env, paths.member, kLostEntriesFile).Remove());
   }
   result.written = replay.hard_state;
   // The Raft log begins after the entries that were not loaded, as it would after a snapshot.

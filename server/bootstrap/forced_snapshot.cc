@@ -13,6 +13,8 @@
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/start_plan.h"
+#include "server/datadir/core_files.h"
+#include "server/datadir/state_file.h"
 #include "server/membership/v2_store_json.h"
 #include "wal/snap/snapshotter.h"
 
@@ -150,7 +152,8 @@ class ForcedSnapshotWriter {
     RETURN_IF_ERROR(wal::snap::Snapshotter(env_, paths_.snap).SaveSnap(message_));
     RETURN_IF_ERROR(wal_->SaveSnapshot(record_));
     RETURN_IF_ERROR(wal_->Append({.term = record_.term, .commit = record_.index}, {}));
-    return wal_->Close();
+    RETURN_IF_ERROR(wal_->Close());
+    return StateFile(env_, paths_.member, kLostEntriesFile).Remove();
   }
 
   const Config& config_;

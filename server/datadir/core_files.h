@@ -27,6 +27,14 @@ inline constexpr DataFile kDirectoryIdsFile{
         "its peers.",
     .if_damaged = "The member runs without an ID, and records its peers' IDs again.",
     .survives_restore = false};
+inline constexpr DataFile kLostEntriesFile{
+    .path = "member/LOST-ENTRIES",
+    .owner = "peers",
+    .contents =
+        "A record that the member has [lost acknowledged entries](replace-member.md#a-member-has-"
+        "lost-entries), and must not vote.",
+    .if_damaged = "The member does not vote until a new leader has sent it an entry.",
+    .survives_restore = false};
 inline constexpr DataFile kGenerationFile{
     .path = "member/GENERATION",
     .owner = "upgrades",
@@ -75,6 +83,7 @@ inline constexpr DataFile kCoreFiles[] = {
     kSnapDbMarker,
     kRefusedFile,
     kDirectoryIdsFile,
+    kLostEntriesFile,
     kCompactionFile,
     kGenerationFile,
     {.path = "upgrade-[0-9]*-*",

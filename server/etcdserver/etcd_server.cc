@@ -13,6 +13,7 @@
 #include "server/exit_on_corruption.h"
 #include "server/fatal.h"
 #include "server/health/disk_probe.h"
+#include "server/jobs/abstention.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::server {
@@ -287,6 +288,10 @@ RaftLoop::Output EtcdServer::RaftOutput() {
       .successor =
           [this](const SuccessorNeeds& needs) { return peer_view_.Successor(raft_.node(), needs); },
       .timeout_reason = [timeout_reason](TimePoint began) { return timeout_reason->Of(began); },
+      .on_lost_log =
+          [this](const raft::RawNode& node) {
+            RecordLostEntries(*deps_.env, DataPaths::Of(config_).member, node);
+          },
   };
 }
 

@@ -7,6 +7,7 @@
 #include "base/metrics/metrics.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
+#include "server/jobs/abstention.h"
 #include "server/jobs/cache_sizer.h"
 #include "server/jobs/tick_advance.h"
 
@@ -53,6 +54,8 @@ void EtcdServer::AddJobs() {
   maintenance_.Add(exchange_);
   maintenance_.Add(peers_.checkpoint_inbox());
   maintenance_.Add(directory_ids_);
+  maintenance_.Add(std::make_unique<Abstention>(*deps_.env, DataPaths::Of(config_).member,
+                                                state_->membership(), raft_));
   maintenance_.Add(space_.guard());
   maintenance_.Add(reads_);
   space_.AddFlush(maintenance_);

@@ -145,6 +145,12 @@ void RaftLoop::OnSnapshotSent(MemberId to, bool ok) {
   });
 }
 
+// The next tick of DiskStall allows campaigns again.
+void RaftLoop::SetAbstains(bool abstains) {
+  abstains_.store(abstains);
+  if (abstains) node_.SetMayCampaign(false);
+}
+
 void RaftLoop::SetFenced(bool fenced) {
   fence_.Set(fenced);
   Run([](raft::RawNode&) {});  // Wakes the loop.
@@ -209,6 +215,7 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   CheckForPause(now);  // Before the events, which include forwarded proposals.
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
   if (ticked) CheckDisks();  // After the events, which report completed writes.
+  if (abstains()) node_.SetMayCampaign(false);
   CampaignIfSoleVoter();
   fence_.Enforce(node_, output_.successor);  // After the disk policies, which may allow campaigns.
   held_.GiveUpDeposed(node_);  // After the events, because one may have deposed this leader.
@@ -319,6 +326,9 @@ void RaftLoop::CheckForPause(TimePoint now) {
 // Returns false if the message should be dropped, which Raft treats like network loss.
 bool RaftLoop::Takes(const raft::Message& message) const {
   if (message.type == raft::MessageType::kTimeoutNow) return AcceptsLeadership(facts());
+  if (message.type == raft::MessageType::kVote || message.type == raft::MessageType::kPreVote) {
+    return !abstains();
+  }
   return message.type != raft::MessageType::kApp || message.entries.empty() || !LogIsOverLimit();
 }
 
@@ -343,7 +353,10 @@ void RaftLoop::Handle(Received& received) {
     return;
   }
   node_.Step(std::move(received.message));
-  if (node_.lost_log()) EndByLostLog(node_.id(), *node_.lost_log());
+  if (const std::optional<raft::LostLog>& lost = node_.lost_log()) {
+    output_.on_lost_log(node_);
+    EndByLostLog(node_.id(), *lost);
+  }
 }
 
 void RaftLoop::Handle(WalStage::Durable& durable) {

@@ -103,6 +103,8 @@ class RaftLoop : public Stage {
     SuccessorChoice successor = {};
     // Returns the error for a request that started at `began` and timed out.
     std::function<Error(TimePoint began)> timeout_reason;
+    // Called before the process exits because of RawNode::lost_log. It may block.
+    std::function<void(const raft::RawNode&)> on_lost_log = [](const raft::RawNode&) {};
   };
 
   RaftLoop(Options options, const Deps& deps, Output output);
@@ -128,6 +130,9 @@ class RaftLoop : public Stage {
   void OnSnapshotSent(MemberId to, bool ok);
   // Takes this member out of every quorum, or lets it return; see RaftFence.
   void SetFenced(bool fenced);
+  // A member that abstains neither votes nor campaigns, but follows a leader as usual. Call it
+  // before the first Step, or on the loop.
+  void SetAbstains(bool abstains);
   // Sets OwnFacts::removed, permanently.
   void SetRemoved() { removed_.store(true); }
   // Signals that the ReadIndexQueue has new reads.
@@ -152,6 +157,7 @@ class RaftLoop : public Stage {
   MemberId leader() const { return MemberId(leader_.load(std::memory_order_acquire)); }
   bool is_leader() const { return leader() == id_; }
   bool fenced() const { return fence_.raised(); }
+  bool abstains() const { return abstains_.load(); }
   // The leader, the fence, a removal and a full disk are current. The rest is up to one tick old.
   OwnFacts facts() const;
   Index committed() const { return Index(committed_.load(std::memory_order_acquire)); }
@@ -235,6 +241,7 @@ class RaftLoop : public Stage {
   std::atomic<int64_t> received_bytes_{0};  // Size of the peer messages in `inbox_`.
   RaftFence fence_;
   std::atomic<bool> removed_{false};
+  std::atomic<bool> abstains_{false};
 
   // Accessed only by the loop.
   TimePoint next_tick_;

@@ -103,6 +103,33 @@ TEST_F(AutoJoinRunbook, WithoutTheFlagARevertedMemberGivesASafeRemedy) {
   Await(2, "If the other members have a quorum, remove this member, move its data directory aside");
 }
 
+// Member 1 is at least as new as the reverted member 2, whose vote would elect it.
+TEST_F(AutoJoinRunbook, WithoutTheFlagARevertedMemberIsNoPartOfAQuorum) {
+  flags_.clear();
+  RevertAFollower();
+  ASSERT_NO_FATAL_FAILURE(Await(2, "is out of range"));
+  EXPECT_EQ(cluster_.member(2).Wait(), 1);
+  Kill(0);
+  Kill(1);
+  Ok("cp -aT " + cluster_.data_dir(2) + " marked");
+  Start(2);
+  Start(1);
+  ASSERT_NO_FATAL_FAILURE(Await(2, "does not vote until it has caught up"));
+  const auto recover = [&](size_t i) {
+    return "kvorumutl recover-quorum --yes --data-dir " + cluster_.data_dir(i);
+  };
+  EXPECT_THAT(Ok(recover(1)), ::testing::HasSubstr("The member serves alone"));
+  Kill(1);
+  Kill(2);
+
+  // The reverted member can be the survivor too.
+  Ok("rm -r " + cluster_.data_dir(2) + "; cp -aT marked " + cluster_.data_dir(2));
+  Start(2);
+  Ok(recover(2));
+  Retry(Ctl(2, "put key recovered"));
+  EXPECT_FALSE(std::filesystem::exists(cluster_.data_dir(2) + "/member/LOST-ENTRIES"));
+}
+
 TEST_F(AutoJoinRunbook, AMemberWhoseWalIsOlderThanItsBackendReplacesItself) {
   cluster_.Start();
   const std::string id = VoterId(2);

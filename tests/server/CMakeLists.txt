@@ -115,6 +115,7 @@ kvorum_test(restored_directory_test PROGRAM server_tests
     bootstrap/restored_directory_test.cc
     bootstrap/returned_directory_test.cc
     bootstrap/takeover_plan_test.cc
+    jobs/abstention_test.cc
   DEPS kvorum_server kvorum_utl kvorum_testing
   SLOW_CASES
     EtcdDirectoryTest.InterruptedStartIsRedoneOrCompleted
