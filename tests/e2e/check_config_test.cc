@@ -82,7 +82,7 @@ class CheckConfigTest : public ::testing::Test {
 TEST_F(CheckConfigTest, NoDirectoryIsCreatedWithACommentOrWhitespaceInItsName) {
   for (const std::string flag : {"--data-dir", "--wal-dir"}) {
     for (const std::string stray :
-         {"  # note", "#note", "/ # see a/b", " ;note", "\r", " ", "\u00a0"}) {
+         {"  # note", "#note", "/ # see a/b", " ;note", "\r", " ", "\u00a0", "\nETCD_NAME=m1"}) {
       const Args args = {StrCat(flag, "=", data_, stray), "--auto-tls",
                          StrCat("--log-outputs=stderr,", data_, stray, "/log")};
       ExpectInvalid(args, "for " + flag + ", because its name");

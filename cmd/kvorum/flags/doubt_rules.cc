@@ -236,20 +236,14 @@ void DoubtRepetitions(const FlagValues& values, health::Doubts* doubts) {
 
 // The value is not quoted, because it may be a secret.
 void DoubtStrayText(const FlagValues& values, health::Doubts* doubts) {
-  const auto is = [&values](const Flag& flag, const auto&... fields) {
-    return (... || (&flag == &values.FlagOf(&fields)));
-  };
-  const server::Config& config = values.config;
   for (const Flag& flag : values.flags) {
     if (!flag.is_set || flag.name.empty() ||
         std::ranges::contains(*doubts, flag.name, &health::Doubt::flag)) {
       continue;
     }
     std::string text = flag.field.Text();
-    if (flag.field.key_type == KeyType::kQuotas ||
-        is(flag, config.initial_cluster, values.log_rotation_json)) {
-      // The parsers of these values skip line ends.
-      std::erase(text, '\r');
+    if (flag.traits.multiline) {
+      std::erase_if(text, [](char c) { return c == '\r' || c == '\n'; });
       absl::StripTrailingAsciiWhitespace(&text);
     }
     // Keys and passwords may contain #, so only one after whitespace is taken for a comment.
@@ -259,15 +253,13 @@ void DoubtStrayText(const FlagValues& values, health::Doubts* doubts) {
     if (is_password && !has_comment) std::ranges::replace(text, '#', '_');
     const std::string_view stray = DescribeStrayText(text);
     if (stray.empty()) continue;
-    const bool names_directory = is(flag, config.data_dir, config.wal_dir) ||
-                                 (is(flag, config.name) && !values.FlagOf(&config.data_dir).is_set);
-    AddDoubt(
-        flag,
-        StrCat(" ", stray, ". That text is part of the value.",
-               names_directory ? " If the member's data is in a directory of that name, stop "
-                                 "the member and rename the directory before you correct the value."
-                               : ""),
-        /*ineffective=*/flag.traits.protects && has_comment, doubts);
+    AddDoubt(flag,
+             StrCat(" ", stray, ". That text is part of the value.",
+                    flag.traits.names_directory
+                        ? " If the member's data is in a directory of that name, stop the "
+                          "member and rename the directory before you correct the value."
+                        : ""),
+             /*ineffective=*/flag.traits.protects && has_comment, doubts);
   }
 }
 

@@ -54,12 +54,15 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
   // The formatter would put each column of a row with traits on a line of its own.
   // clang-format off
   return {
-      {kMember, "name", &config.name, "Name of this member. It must be unique in the cluster."},
+      {kMember, "name", &config.name, "Name of this member. It must be unique in the cluster.",
+       {.names_directory = true}},
       {kMember, "data-dir", &config.data_dir,
-       "Path of the data directory. If empty, <name>.etcd is used."},
+       "Path of the data directory. If empty, <name>.etcd is used.",
+       {.names_directory = true}},
       {kMember, "wal-dir", &config.wal_dir,
        "Path of a dedicated write-ahead log (WAL) directory. If empty, the WAL is in the data "
-       "directory."},
+       "directory.",
+       {.names_directory = true}},
       {kMember, "snapshot-count", &config.snapshot_count,
        "Number of applied entries between two Raft snapshots."},
       {kMember, "snapshot-catchup-entries", &config.snapshot_catchup_entries,
@@ -110,11 +113,11 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "unlimited."},
       {kMember, "prefix-quota", QuotaText(&settings.prefix_quota),
        "kvorum only: limits on the live data under key prefixes, such as /a/=500MB,/b/=1GiB.",
-       {.protects = true}},
+       {.protects = true, .multiline = true}},
       {kMember, "prefix-quota-each", QuotaText(&settings.prefix_quota_each),
        "kvorum only: limits on the live data of each child of a prefix, as a size or a share of "
        "the quota, such as /registry/=40%.",
-       {.protects = true}},
+       {.protects = true, .multiline = true}},
       {kMember, "auto-maintenance", &config.reclaims_space,
        "kvorum only: defragment automatically, and clear the NOSPACE alarm once there is space."},
       {kMember, "backend-bbolt-freelist-type", &settings.bbolt_freelist_type,
@@ -160,7 +163,7 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "to detect an outdated peer URL."},
       {kClustering, "initial-cluster", CommaText(&config.initial_cluster),
        "All members of the cluster at bootstrap, as name=url,name=url,...",
-       {.unset_in_file = Defaults().config.initial_cluster}},
+       {.unset_in_file = Defaults().config.initial_cluster, .multiline = true}},
       {kClustering, "initial-cluster-state", Choice(&config.initial_cluster_state, "new|existing"),
        "'new' to bootstrap a cluster, or 'existing' to join a running one.",
        {.unset_in_file = ""}},
@@ -264,7 +267,8 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        {.protects = true}},
       {kBackup, "backup-retired-keys", CommaText(&settings.backup_retired_keys),
        "kvorum only: comma-separated IDs of keys that the backup may continue without. Required to "
-       "turn encryption off or to replace a lost key."},
+       "turn encryption off or to replace a lost key.",
+       {.multiline = true}},
       {kBackup, "backup-retention", &backup.schedule.retention,
        "kvorum only: how far back the backup can be restored; 0 keeps everything."},
       {kBackup, "backup-base-interval", &backup.schedule.base_interval,
@@ -387,7 +391,8 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
       {kLogging, "enable-log-rotation", &settings.log_rotation,
        "Rotate the log file when it is full. --log-outputs must name exactly one file."},
       {kLogging, "log-rotation-config-json", &settings.log_rotation_json,
-       "Log rotation settings: maxsize in megabytes, maxage in days, and maxbackups in files."},
+       "Log rotation settings: maxsize in megabytes, maxage in days, and maxbackups in files.",
+       {.multiline = true}},
 
       {kAudit, "audit-log", &audit.path,
        "kvorum only: file, or /dev/stdout, that records changes, backups and denied requests as "

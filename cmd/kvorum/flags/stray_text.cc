@@ -38,8 +38,10 @@ std::string_view DescribeStrayText(std::string_view value) {
     if (value.contains(comment)) return "contains ;, which may begin a comment";
   }
   if (value.contains('\r')) return "contains a carriage return";
+  // An unclosed quote makes systemd append the following lines.
+  if (value.contains('\n')) return "contains a line break";
   // The last four are the no-break, zero-width and ideographic spaces of pasted text.
-  for (const std::string_view space : {" ", "\t", "\n", "\u00a0", "\u202f", "\u200b", "\u3000"}) {
+  for (const std::string_view space : {" ", "\t", "\u00a0", "\u202f", "\u200b", "\u3000"}) {
     if (value.ends_with(space)) return "ends with whitespace";
   }
   return "";

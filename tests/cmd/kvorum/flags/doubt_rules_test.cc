@@ -72,6 +72,9 @@ TEST_F(OwnSettingsTest, DoubtsACommentOrWhitespaceInAnySetting) {
   EXPECT_THAT(Read({}, {"ETCD_NAME=m1\u00a0"}), HasSubstr("rename the directory"));
   EXPECT_THAT(Read({"--prefix-quota=/a/=1GB,#/b/=2GB"}), HasSubstr("?--prefix-quota contains #"));
   EXPECT_EQ(Read({FileFlag("initial-cluster: >\n  default=http://localhost:2380\n")}), "");
+  EXPECT_THAT(Read({}, {"ETCD_DATA_DIR=/d\nETCD_NAME=m1"}), HasSubstr("contains a line break"));
+  EXPECT_EQ(Read({"--log-rotation-config-json={\n\"maxsize\": 1\n}\n"}), "");
+  EXPECT_EQ(Read({"--feature-gates=InitialCorruptCheck=true,\nCompactHashCheck=true\n"}), "");
   EXPECT_THAT(Read({}, {"ETCD_HOST_WHITELIST=a,b\r"}), HasSubstr("?--host-whitelist contains a"));
   EXPECT_THAT(Read({FileFlag("data-dir: '/d '")}), HasSubstr("?--data-dir ends with whitespace"));
   EXPECT_THAT(Read({"--audit-log=/a.log", "--audit-log-read-prefixes=/secrets/\t#note"}),
