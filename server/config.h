@@ -162,6 +162,8 @@ struct Config {
 
   // Memory limit of the process (server/memory_limit.h). 0 means unlimited.
   int64_t memory_limit_bytes = 0;
+  // The cgroup's memory limit if memory_limit_bytes is derived from it, and otherwise 0.
+  int64_t cgroup_memory_bytes = 0;
   // Locks the process's pages in RAM (cmd/kvorum/memory_lock.h).
   bool memory_mlock = false;
   // If set, shutdown also writes etcd's bbolt file (bootstrap/etcd_files.h).

@@ -48,7 +48,12 @@ void ReturnFreePages() {
 }
 
 MemoryLimit::MemoryLimit(int64_t bytes, const Clock* clock, std::function<int64_t()> resident)
-    : bytes_(bytes), clock_(*clock), resident_(std::move(resident)) {}
+    : bytes_(bytes), peak_(kPeak), clock_(*clock), resident_(std::move(resident)) {}
+
+void MemoryLimit::SetHardLimit(int64_t bytes) {
+  if (!exists()) return;
+  peak_ = std::clamp(static_cast<double>(bytes) / static_cast<double>(bytes_), 1.0, kPeak);
+}
 
 bool MemoryLimit::Reached() {
   if (bytes_ == 0) return false;
@@ -98,7 +103,7 @@ void MemoryLimit::Measure() {
   const bool before = reached_.load(std::memory_order_relaxed);
   const int64_t reserved = reserved_.load(std::memory_order_relaxed);
   const auto limit = static_cast<double>(bytes_);
-  const double counted = std::max(0.0, static_cast<double>(reserved) - limit * (kPeak - kReached));
+  const double counted = std::max(0.0, static_cast<double>(reserved) - limit * (peak_ - kReached));
   const bool reached =
       static_cast<double>(resident - lent) + counted >= limit * (before ? kLeft : kReached);
   reached_.store(reached, std::memory_order_relaxed);

@@ -40,6 +40,9 @@ class MemoryLimit {
   // time. It may take the process to 110% of the limit, and any part beyond that counts as RSS.
   void Reserve(int64_t bytes) { reserved_.store(bytes, std::memory_order_relaxed); }
   int64_t reserved() const { return reserved_.load(std::memory_order_relaxed); }
+  // Lowers those 110% to `bytes`, at which the kernel kills the process, but not below 100%.
+  // REQUIRES: No other thread uses this object yet.
+  void SetHardLimit(int64_t bytes);
   // Returns true once the RSS reaches 90% of the limit, and until it falls below 87%.
   bool Reached();
   // Like Reached(), but also counts a rejection. The caller rejects its request if this is true.
@@ -64,6 +67,7 @@ class MemoryLimit {
   void Measure();
 
   const int64_t bytes_;
+  double peak_;  // The multiple of `bytes_` that the RSS may reach with the reserved memory.
   const Clock& clock_;
   const std::function<int64_t()> resident_;
   std::atomic<int64_t> next_check_ = 0;  // The earliest time of the next sample.

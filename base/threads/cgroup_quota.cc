@@ -6,37 +6,38 @@
 #include <algorithm>
 #include <cstdint>
 #include <fstream>
+#include <string_view>
 #include <vector>
 
 namespace kvorum {
 namespace {
 
-// The process's cgroup in the hierarchy that has the CPU controller.
-struct CpuCgroup {
+// The process's cgroup in the hierarchy that has a given controller.
+struct OwnCgroup {
   bool v1 = false;
   std::string path;  // Relative to the root of the cgroup namespace.
 };
 
 struct CgroupMount {
-  std::string cgroup;     // The cgroup at the top of the mount, in the form of CpuCgroup::path.
+  std::string cgroup;     // The cgroup at the top of the mount, in the form of OwnCgroup::path.
   std::string directory;  // The mount point.
 };
 
-bool ListsCpuController(const std::string& list) {
+bool ListsController(const std::string& list, std::string_view controller) {
   const std::vector<std::string> names = absl::StrSplit(list, ',');
-  return std::find(names.begin(), names.end(), "cpu") != names.end();
+  return std::ranges::contains(names, controller);
 }
 
 // Each line is "ID:CONTROLLERS:PATH", and v2 has the ID 0. A host can use both versions, but a
 // controller that is bound to v1 is unavailable in v2.
-std::optional<CpuCgroup> FindCpuCgroup(const std::string& root) {
-  std::optional<CpuCgroup> unified;
+std::optional<OwnCgroup> FindOwnCgroup(const std::string& root, std::string_view controller) {
+  std::optional<OwnCgroup> unified;
   std::ifstream file(root + "/proc/self/cgroup");
   for (std::string line; std::getline(file, line);) {
     const std::vector<std::string> fields = absl::StrSplit(line, absl::MaxSplits(':', 2));
     if (fields.size() != 3) continue;
-    if (ListsCpuController(fields[1])) return CpuCgroup{.v1 = true, .path = fields[2]};
-    if (fields[0] == "0") unified = CpuCgroup{.v1 = false, .path = fields[2]};
+    if (ListsController(fields[1], controller)) return OwnCgroup{.v1 = true, .path = fields[2]};
+    if (fields[0] == "0") unified = OwnCgroup{.v1 = false, .path = fields[2]};
   }
   return unified;
 }
@@ -47,14 +48,15 @@ std::string UnescapeMountPath(const std::string& path) {
 }
 
 // Each line is "ID PARENT DEVICE ROOT MOUNT_POINT OPTIONS [TAG...] - TYPE SOURCE SUPER_OPTIONS".
-std::vector<CgroupMount> FindCgroupMounts(const std::string& root, bool v1) {
+std::vector<CgroupMount> FindCgroupMounts(const std::string& root, std::string_view controller,
+                                          bool v1) {
   std::vector<CgroupMount> mounts;
   std::ifstream file(root + "/proc/self/mountinfo");
   for (std::string line; std::getline(file, line);) {
     const std::vector<std::string> fields = absl::StrSplit(line, ' ');
     if (fields.size() < 10) continue;
     const std::string& type = fields[fields.size() - 3];
-    if (v1 ? type == "cgroup" && ListsCpuController(fields.back()) : type == "cgroup2") {
+    if (v1 ? type == "cgroup" && ListsController(fields.back(), controller) : type == "cgroup2") {
       mounts.push_back({.cgroup = UnescapeMountPath(fields[3]),
                         .directory = root + UnescapeMountPath(fields[4])});
     }
@@ -77,6 +79,22 @@ std::vector<std::string> CgroupDirectories(const CgroupMount& mount, const std::
   return directories;
 }
 
+// Returns the lowest value that `read` finds in the process's cgroup and in its mounted ancestors.
+template <typename T>
+std::optional<T> LowestCgroupLimit(const std::string& root, std::string_view controller,
+                                   std::optional<T> (*read)(const std::string&, bool)) {
+  const std::optional<OwnCgroup> cgroup = FindOwnCgroup(root, controller);
+  if (!cgroup) return std::nullopt;
+  std::optional<T> lowest;
+  for (const CgroupMount& mount : FindCgroupMounts(root, controller, cgroup->v1)) {
+    for (const std::string& directory : CgroupDirectories(mount, cgroup->path)) {
+      const std::optional<T> limit = read(directory, cgroup->v1);
+      if (limit && (!lowest || *limit < *lowest)) lowest = limit;
+    }
+  }
+  return lowest;
+}
+
 // An unlimited quota is -1 in v1 and "max" in v2.
 std::optional<double> ReadQuotaOfCgroup(const std::string& directory, bool v1) {
   int64_t quota = 0;
@@ -91,19 +109,30 @@ std::optional<double> ReadQuotaOfCgroup(const std::string& directory, bool v1) {
   return static_cast<double>(quota) / static_cast<double>(period);
 }
 
+// No limit reads as "max" in v2, and as almost 2^63 in v1.
+std::optional<int64_t> ReadMemoryLimitOfCgroup(const std::string& directory, bool v1) {
+  constexpr int64_t kUnlimitedFrom = int64_t{1} << 62;
+  int64_t bytes = 0;
+  std::ifstream(directory + (v1 ? "/memory.limit_in_bytes" : "/memory.max")) >> bytes;
+  if (v1) {
+    // This also covers the ancestors that a container cannot see, such as its pod.
+    std::ifstream stat(directory + "/memory.stat");
+    for (std::string name; stat >> name;) {
+      if (name == "hierarchical_memory_limit") stat >> bytes;
+    }
+  }
+  if (bytes <= 0 || bytes >= kUnlimitedFrom) return std::nullopt;
+  return bytes;
+}
+
 }  // namespace
 
 std::optional<double> ReadCgroupCpuQuota(const std::string& root) {
-  const std::optional<CpuCgroup> cgroup = FindCpuCgroup(root);
-  if (!cgroup) return std::nullopt;
-  std::optional<double> lowest;
-  for (const CgroupMount& mount : FindCgroupMounts(root, cgroup->v1)) {
-    for (const std::string& directory : CgroupDirectories(mount, cgroup->path)) {
-      const std::optional<double> quota = ReadQuotaOfCgroup(directory, cgroup->v1);
-      if (quota && (!lowest || *quota < *lowest)) lowest = quota;
-    }
-  }
-  return lowest;
+  return LowestCgroupLimit(root, "cpu", ReadQuotaOfCgroup);
+}
+
+std::optional<int64_t> ReadCgroupMemoryLimit(const std::string& root) {
+  return LowestCgroupLimit(root, "memory", ReadMemoryLimitOfCgroup);
 }
 
 }  // namespace kvorum

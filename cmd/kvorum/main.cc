@@ -252,6 +252,7 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   RETURN_IF_ERROR(PrepareClientTls(&config));
   api::FrontEndOptions front_options = FrontEndOptionsOf(config, flags);
   server::MemoryLimit memory(config.memory_limit_bytes, &SystemClock());
+  if (config.cgroup_memory_bytes > 0) memory.SetHardLimit(config.cgroup_memory_bytes);
   front_options.memory = &memory;
   tls::ExpiryMonitor expiry(AllCertificateFiles(config, discovery), &SystemClock());
   front_options.collectors.emplace_back(

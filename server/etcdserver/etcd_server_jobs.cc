@@ -32,8 +32,9 @@ void EtcdServer::AddJobs() {
   versions_.AddMonitors(timers_);
   timers_.Add(std::make_unique<TickAdvance>(config_, state_->membership(), deps_.peers, raft_));
   timers_.Add([this](TimePoint now) { return health_.CheckMemory(now); });
-  // Locked pages cannot be returned to the kernel.
-  if (deps_.memory->exists() && !config_.memory_mlock) {
+  // Locked pages cannot be returned to the kernel. Under a derived limit, the cache does not
+  // borrow either, because other processes may share the cgroup.
+  if (deps_.memory->exists() && !config_.memory_mlock && config_.cgroup_memory_bytes == 0) {
     timers_.Add(std::make_unique<CacheSizer>(state_->store(), deps_.memory));
   }
   timers_.Add(delayed_);

@@ -145,6 +145,10 @@ TimePoint HealthMonitor::CheckMemory(TimePoint now) {
     std::string detail =
         StrCat("The limit is ", HumanBytes(deps_.config->memory_limit_bytes),
                ", and the key index takes ", HumanBytes((*deps_.store)->index_bytes()), ".");
+    if (const int64_t cgroup = deps_.config->cgroup_memory_bytes; cgroup > 0) {
+      detail += StrCat(" The limit is derived from the cgroup's ", HumanBytes(cgroup),
+                       ", so raise the memory limit of the container or service.");
+    }
     if (const int64_t reserved = deps_.memory->reserved(); reserved > 0) {
       detail += StrCat(" The expiry of the largest lease needs ", HumanBytes(reserved), ".");
     }

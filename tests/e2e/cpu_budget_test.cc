@@ -48,6 +48,12 @@ TEST_F(LargeHostTest, MemberWithOneCpuHasFewThreads) {
   EXPECT_LE(ThreadsInService(member), 40);
 }
 
+TEST_F(LargeHostTest, MemberDerivesItsMemoryLimitFromTheCgroup) {
+  std::ofstream(dir_.path() + "/memory.max") << "20000000000\n";
+  Member member(InCgroup("100000 100000", ""));
+  EXPECT_THAT(member.process().output(), HasSubstr(R"("memory-limit-bytes":"19000000000")"));
+}
+
 TEST_F(LargeHostTest, GomaxprocsOverridesTheQuota) {
   Member member(InCgroup("100000 100000", "3"));
   EXPECT_EQ(ReadMetric(member.endpoint(), "kvorum_cpu_budget"), 3u);

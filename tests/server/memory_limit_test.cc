@@ -66,6 +66,19 @@ TEST_F(MemoryLimitTest, KeepsAReservationWithinTheTolerance) {
   EXPECT_FALSE(limit_.Reached());
 }
 
+TEST_F(MemoryLimitTest, KeepsAReservationBelowTheHardLimit) {
+  limit_.SetHardLimit(1050);
+  limit_.Reserve(400);
+  Take(640);
+  EXPECT_FALSE(limit_.Reached());
+  Take(660);
+  EXPECT_TRUE(limit_.Reached());
+  limit_.SetHardLimit(500);
+  limit_.Reserve(0);
+  Take(860);
+  EXPECT_FALSE(limit_.Reached());
+}
+
 TEST_F(MemoryLimitTest, SamplesTheProcessOncePerInterval) {
   for (int i = 0; i < 100; ++i) limit_.Reached();
   EXPECT_EQ(looks_, 1);

@@ -8,6 +8,7 @@ kvorum_library(kvorum_flags COLD
     config_value.cc
     container_doubts.cc
     default_host.cc
+    derived_memory_limit.cc
     doubt_rules.cc
     feature_gates.cc
     field.cc

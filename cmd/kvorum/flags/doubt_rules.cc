@@ -296,14 +296,16 @@ void DoubtSettingsBesideFile(FlagValues* flags, const std::vector<std::string>& 
                              const FlagValues& file, health::Doubts* doubts) {
   ReadEnvironment(environment, flags);
   for (const Flag& flag : flags->flags) {
-    if (!flag.IsOwn() || flag.IsDefault()) continue;
+    if (!flag.IsOwn() || !flag.is_set) continue;
     const Flag& key = *file.Find(flag.name);
-    if (flag.field.Text() == key.field.Text()) continue;
+    // Templates often spell out a default. That matters only if it was meant to override another
+    // default, such as a derived memory limit.
+    if (flag.field.Text() == key.field.Text() || (flag.IsDefault() && key.is_set)) continue;
     AddDoubt(flag,
              StrCat(" and ", EnvironmentName(flag.name),
                     " are ignored, because a configuration file is used. Set the key ", flag.name,
                     " in that file."),
-             flag.traits.protects && !key.is_set, doubts);
+             flag.traits.protects && !key.is_set && !flag.IsDefault(), doubts);
   }
 }
 

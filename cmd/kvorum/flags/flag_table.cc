@@ -94,7 +94,8 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "Lock the server's memory to prevent swapping. Requires LimitMEMLOCK=infinity.",
        {.was_experimental = true}},
       {kMember, "memory-limit-bytes", Bytes(&config.memory_limit_bytes),
-       "kvorum only: memory limit, such as 2GiB, near which requests are rejected; 0 is unlimited.",
+       "kvorum only: memory limit, such as 2GiB, near which requests are rejected; 0 is unlimited. "
+       "If unset, it is 95% of the cgroup's memory limit.",
        {.protects = true}},
       {kMember, "apply-after-local-sync", &config.apply_after_local_sync,
        "kvorum only: apply a committed write only after this member has synced it too."},

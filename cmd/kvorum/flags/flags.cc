@@ -4,9 +4,11 @@
 
 #include "base/go/go_value.h"
 #include "base/strings.h"
+#include "base/threads/cgroup_quota.h"
 #include "cmd/kvorum/flags/config_file.h"
 #include "cmd/kvorum/flags/container_doubts.h"
 #include "cmd/kvorum/flags/default_host.h"
+#include "cmd/kvorum/flags/derived_memory_limit.h"
 #include "cmd/kvorum/flags/doubt_rules.h"
 #include "cmd/kvorum/flags/flag_values.h"
 #include "cmd/kvorum/flags/go_flag.h"
@@ -34,6 +36,12 @@ Outcome Refuse(Outcome outcome, const std::vector<std::string>& args, const Stat
   outcome.lines.push_back({log::Level::kWarn, "failed to verify flags", {{"error", error}}});
   return outcome;
 }
+
+// The properties of the host on which defaults depend. See ParseFlags.
+struct HostFacts {
+  std::string default_host;
+  int64_t cgroup_memory_bytes = 0;
+};
 
 // The flags that request a check instead of a server.
 struct CheckFlags {
@@ -81,8 +89,8 @@ std::string ConfigFilePath(const FlagValues& values, const std::vector<std::stri
 }
 
 // Runs the checks that apply to both files and flags, and builds the Config.
-Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<std::string>& args,
-                 const std::vector<std::string>& environment, const std::string& default_host) {
+Outcome Conclude(Outcome outcome, FlagValues& values, const std::vector<std::string>& args,
+                 const std::vector<std::string>& environment, const HostFacts& host) {
   if (const Status status = ValidateLogging(values); !status.ok()) {
     return Refuse(std::move(outcome), args, status);
   }
@@ -96,13 +104,14 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
   if (const Status status = Validate(values); !status.ok()) {
     return Refuse(std::move(outcome), args, status);
   }
+  DeriveMemoryLimit(host.cgroup_memory_bytes, &values, &outcome.lines);
   const Settings settings = Resolve(values, &outcome.lines);
   outcome.config = settings.config;
   static_cast<ProcessOptions&>(outcome) = settings;
   DoubtValues(values, &outcome.doubts);
   DoubtVariableNames(environment, values, &outcome.doubts);
   outcome.lines.push_back(RunningLine(args));
-  DeriveDefaults(default_host, &*outcome.config, &outcome.lines);
+  DeriveDefaults(host.default_host, &*outcome.config, &outcome.lines);
   return outcome;
 }
 
@@ -110,8 +119,7 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
 // the file, and etcd still reads them from the command line.
 Outcome StartFromFile(const std::string& path, FlagValues* flags,
                       const std::vector<std::string>& args,
-                      const std::vector<std::string>& environment,
-                      const std::string& default_host) {
+                      const std::vector<std::string>& environment, const HostFacts& host) {
   FlagValues values;
   values.raft_read_timeout = flags->raft_read_timeout;
   values.raft_write_timeout = flags->raft_write_timeout;
@@ -124,7 +132,7 @@ Outcome StartFromFile(const std::string& path, FlagValues* flags,
     return outcome;
   }
   outcome.lines = std::move(file.lines);
-  outcome = Conclude(std::move(outcome), values, args, environment, default_host);
+  outcome = Conclude(std::move(outcome), values, args, environment, host);
   if (!outcome.config) {
     outcome.log.reset();  // etcd reports an invalid file with its default logger.
     return outcome;
@@ -158,8 +166,8 @@ void WriteLine(const LogLine& line) {
 }
 
 Outcome ReadAllSettings(const std::vector<std::string>& args,
-                        const std::vector<std::string>& environment,
-                        const std::string& default_host, CheckFlags* checks) {
+                        const std::vector<std::string>& environment, const HostFacts& host,
+                        CheckFlags* checks) {
   Outcome outcome;
   if (args.size() > 1 && (args[1] == "gateway" || args[1] == "grpc-proxy")) {
     outcome.exit_code = kExitFailure;
@@ -189,7 +197,7 @@ Outcome ReadAllSettings(const std::vector<std::string>& args,
     return outcome;
   }
   if (const std::string path = ConfigFilePath(values, environment); !path.empty()) {
-    return StartFromFile(path, &values, args, environment, default_host);
+    return StartFromFile(path, &values, args, environment, host);
   }
 
   EnvironmentResult variables = ReadEnvironment(environment, &values);
@@ -200,15 +208,17 @@ Outcome ReadAllSettings(const std::vector<std::string>& args,
   }
   if (!variables.status.ok()) return Refuse(std::move(outcome), args, variables.status);
   outcome.lines = std::move(warnings);
-  return Conclude(std::move(outcome), values, args, environment, default_host);
+  return Conclude(std::move(outcome), values, args, environment, host);
 }
 
 }  // namespace
 
 Outcome ParseFlags(const std::vector<std::string>& args,
-                   const std::vector<std::string>& environment, const std::string& default_host) {
+                   const std::vector<std::string>& environment, const std::string& default_host,
+                   int64_t cgroup_memory_bytes) {
   CheckFlags checks;
-  Outcome outcome = ReadAllSettings(args, environment, default_host, &checks);
+  Outcome outcome =
+      ReadAllSettings(args, environment, {default_host, cgroup_memory_bytes}, &checks);
   outcome.check_config = checks.config || checks.preflight;
   outcome.preflight = checks.preflight;
   return outcome;
@@ -217,7 +227,8 @@ Outcome ParseFlags(const std::vector<std::string>& args,
 Outcome Parse(const std::vector<std::string>& args) {
   std::vector<std::string> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);
-  Outcome outcome = ParseFlags(args, environment, DefaultRouteHost());
+  Outcome outcome =
+      ParseFlags(args, environment, DefaultRouteHost(), ReadCgroupMemoryLimit().value_or(0));
   if (outcome.config) DoubtContainerFiles(ReadContainerMounts(), &outcome);
   // Install the non-blocking logger first, so that an unread stderr cannot block startup.
   const bool check = outcome.check_config;

@@ -16,6 +16,7 @@
 // The messages, their output streams and the order of the checks are etcd's
 // (server/etcdmain/config.go, server/embed/config.go, pkg/flags).
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -85,10 +86,10 @@ struct Outcome : ProcessOptions {
 
 // Has no side effects, apart from reading the configuration file. `args` includes the program name,
 // and `environment` has entries of the form "NAME=value". `default_host` is the source address of
-// the default route, or empty.
+// the default route, or empty. `cgroup_memory_bytes` is the cgroup's memory limit, or 0.
 Outcome ParseFlags(const std::vector<std::string>& args,
                    const std::vector<std::string>& environment,
-                   const std::string& default_host = "");
+                   const std::string& default_host = "", int64_t cgroup_memory_bytes = 0);
 
 // Calls ParseFlags with this process's environment, installs the logger and writes the log lines.
 // The caller must print `out` and `err`. With --check-config, the log outputs are checked but not

@@ -110,5 +110,29 @@ TEST_F(CgroupQuotaTest, IgnoresMalformedFiles) {
   EXPECT_EQ(Quota(), 1);
 }
 
+TEST_F(CgroupQuotaTest, V2UsesTheLowestHardMemoryLimit) {
+  Write("/proc/self/cgroup", "0::/system.slice/kvorum.service");
+  Mount("/", "/cg", "cgroup2", "rw");
+  Write("/cg/system.slice/kvorum.service/memory.max", "max");
+  Write("/cg/system.slice/kvorum.service/memory.high", "1000");
+  EXPECT_EQ(ReadCgroupMemoryLimit(root_.path()), std::nullopt);
+  Write("/cg/system.slice/memory.max", "8589934592");
+  EXPECT_EQ(ReadCgroupMemoryLimit(root_.path()), 8589934592);
+  Write("/cg/system.slice/kvorum.service/memory.max", "201326592");
+  EXPECT_EQ(ReadCgroupMemoryLimit(root_.path()), 201326592);
+}
+
+TEST_F(CgroupQuotaTest, V1FindsTheMemoryLimitOfAHiddenAncestor) {
+  Write("/proc/self/cgroup", "0::/\n4:memory:/pod/etcd\n3:cpu:/other");
+  Mount("/pod/etcd", "/cg/memory", "cgroup", "rw,memory");
+  Write("/cg/memory/memory.limit_in_bytes", "9223372036854771712");
+  EXPECT_EQ(ReadCgroupMemoryLimit(root_.path()), std::nullopt);
+  Write("/cg/memory/memory.limit_in_bytes", "4000");
+  EXPECT_EQ(ReadCgroupMemoryLimit(root_.path()), 4000);
+  Write("/cg/memory/memory.stat",
+        "rss 10\nhierarchical_memory_limit 3000\nhierarchical_memsw_limit 6000");
+  EXPECT_EQ(ReadCgroupMemoryLimit(root_.path()), 3000);
+}
+
 }  // namespace
 }  // namespace kvorum

@@ -14,6 +14,7 @@ kvorum_test(own_settings_test
   SOURCES
     audit_options_test.cc
     container_doubts_test.cc
+    derived_memory_limit_test.cc
     doubt_rules_test.cc
     flag_table_test.cc
     prefix_quota_flag_test.cc
