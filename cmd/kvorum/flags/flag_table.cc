@@ -108,7 +108,8 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "value also applies to --delay-version-upgrade."},
       {kMember, "delay-version-upgrade", &settings.delay_version_upgrade,
        "kvorum only: keep cluster version 3.6 for an hour after a conversion, so that etcd 3.6 can "
-       "return. The image for kubeadm sets it."},
+       "return. The image for kubeadm enables it.",
+       {.image_default = true}},
       {kMember, "quota-backend-bytes", SignedBytes(&config.quota_backend_bytes),
        "Database size, such as 8GiB, that raises the NOSPACE alarm; 0 means 2 GiB, negative is "
        "unlimited."},
@@ -120,7 +121,9 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        "the quota, such as /registry/=40%.",
        {.protects = true, .multiline = true}},
       {kMember, "auto-maintenance", &config.reclaims_space,
-       "kvorum only: defragment automatically, and clear the NOSPACE alarm once there is space."},
+       "kvorum only: defragment automatically, and clear the NOSPACE alarm once there is space. "
+       "The image for kubeadm enables it.",
+       {.image_default = true}},
       {kMember, "backend-bbolt-freelist-type", &settings.bbolt_freelist_type,
        "Freelist type of etcd's bbolt file. kvorum accepts it for compatibility and ignores it."},
       {kMember, "backend-batch-interval", &settings.backend_batch_interval,

@@ -77,6 +77,7 @@ struct FlagTraits {
   bool was_experimental = false;  // etcd 3.6 also has the flag as --experimental-NAME.
   bool warn_if_changed = false;   // The flag has an effect only in etcd.
   bool protects = false;          // A mistake that disables the flag is a health finding.
+  bool image_default = false;     // An image may change the default; see ReadImageDefaults.
   bool multiline = false;         // The value's parser skips line breaks.
   bool names_directory = false;   // The value can be a part of the path of the member's data.
   Secret secret = Secret::kNone;

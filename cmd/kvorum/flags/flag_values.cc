@@ -197,4 +197,19 @@ EnvironmentResult ReadEnvironment(const std::vector<std::string>& all, FlagValue
   return result;
 }
 
+Status ReadImageDefaults(const std::vector<std::string>& environment, FlagValues* values) {
+  for (Flag& flag : values->flags) {
+    if (!flag.traits.image_default || flag.is_set) continue;
+    const std::string wanted =
+        "KVORUM_DEFAULT_" + EnvironmentName(flag.name).substr(kPrefix.size());
+    for (const std::string& entry : environment) {
+      const auto [name, value] = Split(entry);
+      if (name != wanted || value.empty()) continue;
+      RETURN_IF_ERROR(flag.field.Parse(value),
+                      StrCat("invalid value ", GoQuote(value), " for ", name));
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace kvorum::flags

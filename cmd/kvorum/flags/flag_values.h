@@ -97,6 +97,11 @@ struct EnvironmentResult {
 // Sets every flag that is not set yet from its ETCD_* variable. Empty variables are ignored.
 EnvironmentResult ReadEnvironment(const std::vector<std::string>& environment, FlagValues* values);
 
+// Gives each flag with the trait `image_default` that is not set the value of its KVORUM_DEFAULT_*
+// variable. An image cannot use ETCD_* for that, because a user's flag beside it is fatal, and a
+// configuration file disables it. The flag still counts as not set.
+Status ReadImageDefaults(const std::vector<std::string>& environment, FlagValues* values);
+
 // Checks the values for consistency. Returns the first error, in the order of etcd's checks.
 Status Validate(const FlagValues& values);
 

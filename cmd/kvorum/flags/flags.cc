@@ -88,9 +88,12 @@ std::string ConfigFilePath(const FlagValues& values, const std::vector<std::stri
   return "";
 }
 
-// Runs the checks that apply to both files and flags, and builds the Config.
+// Completes `values`, runs the checks that apply to both files and flags, and builds the Config.
 Outcome Conclude(Outcome outcome, FlagValues& values, const std::vector<std::string>& args,
                  const std::vector<std::string>& environment, const HostFacts& host) {
+  if (const Status status = ReadImageDefaults(environment, &values); !status.ok()) {
+    return Refuse(std::move(outcome), args, status);
+  }
   if (const Status status = ValidateLogging(values); !status.ok()) {
     return Refuse(std::move(outcome), args, status);
   }

@@ -2,9 +2,9 @@
 // Parses the server's command line, environment and configuration file into a Config.
 //
 // A flag's value comes from the command line, or else from its ETCD_* variable, or else from its
-// default. With a configuration file, flags and variables are ignored. Every flag of etcd 3.4 to
-// 3.7 is recognized. A flag that has no effect here causes a warning, and a flag that enables a
-// removed feature is an error (removed_flags.h).
+// default, which an image or the cgroup may determine. With a configuration file, flags and ETCD_*
+// variables are ignored. Every flag of etcd 3.4 to 3.7 is recognized. A flag that has no effect
+// here causes a warning, and a flag that enables a removed feature is an error (removed_flags.h).
 //
 // Parsing can make the process exit before a server is created:
 //   exit 2, plain text   an unknown flag or a malformed value; the usage follows the error

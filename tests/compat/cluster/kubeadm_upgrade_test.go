@@ -32,11 +32,17 @@ type kubeadmUpgrade struct {
 // etcd ignores these variables.
 const (
 	expectRollback = "ETCD_EXPECT_ROLLBACK"
-	kubeadmImage   = "ETCD_DELAY_VERSION_UPGRADE" // The image for kubeadm sets it.
+	delaysVersion  = "KVORUM_DEFAULT_DELAY_VERSION_UPGRADE"
 )
 
+// useKubeadmImage sets the variables of the image for kubeadm to "true" or "false".
+func useKubeadmImage(t *testing.T, value string) {
+	t.Setenv(delaysVersion, value)
+	t.Setenv("KVORUM_DEFAULT_AUTO_MAINTENANCE", value)
+}
+
 func holdsVersion() bool {
-	return os.Getenv(expectRollback) == "true" || os.Getenv(kubeadmImage) == "true"
+	return os.Getenv(expectRollback) == "true" || os.Getenv(delaysVersion) == "true"
 }
 
 // startKubeadmUpgrade copies the directory of a running member, and then starts the new image on it.
@@ -275,7 +281,7 @@ func TestTheKubeadmImageSurvivesARollback(t *testing.T) {
 	if peers.OriginalUnderTest(t) {
 		t.Skip("needs both programs")
 	}
-	t.Setenv(kubeadmImage, "true")
+	useKubeadmImage(t, "true")
 	t.Run("etcd 3.6 continues after its only member was converted", func(t *testing.T) {
 		u := startKubeadmUpgrade(t, peers.Etcd36Program, 1)
 		peers.Eventually(t, func() string {
@@ -320,7 +326,7 @@ func TestEtcdutlRestoresAConvertedMember(t *testing.T) {
 	}
 	for _, image := range []string{"false", "true"} {
 		t.Run("image="+image, func(t *testing.T) {
-			t.Setenv(kubeadmImage, image)
+			useKubeadmImage(t, image)
 			run := func(tool string, args ...string) {
 				t.Helper()
 				if out, err := exec.Command(peers.Tool(t, tool), args...).CombinedOutput(); err != nil {

@@ -33,7 +33,7 @@ func readManual(t testing.TB) (m manual) {
 	assignBlocks(t, "kubeadm.md", "Prepare the nodes", &m.importImage, &m.imageSettings, &m.variables)
 	assignBlocks(t, "kubeadm.md", "Start a new cluster", &m.initialize)
 	assignBlocks(t, "kubeadm.md", "Convert an existing cluster", &m.editConfig, &m.applyConfig)
-	assignBlocks(t, "kubeadm.md", "Enable the backup, the audit log and automatic maintenance",
+	assignBlocks(t, "kubeadm.md", "Enable the backup and the audit log",
 		&m.createKey, &m.installPatch, &m.features, &m.applyPatch)
 	assignBlocks(t, "kubeadm.md", "Replace a failed node", &m.removeNode)
 	assignBlocks(t, "kubeadm.md", "Roll back to etcd",

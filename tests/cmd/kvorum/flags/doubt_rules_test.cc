@@ -86,6 +86,29 @@ TEST_F(OwnSettingsTest, DoubtsACommentOrWhitespaceInAnySetting) {
               ::testing::AllOf(HasSubstr("contains #"), ::testing::Not(HasSubstr("secret"))));
 }
 
+TEST_F(OwnSettingsTest, AFlagAVariableOrAKeyOverridesTheDefaultOfAnImage) {
+  const std::string image = "KVORUM_DEFAULT_AUTO_MAINTENANCE=true";
+  const std::string off = "ETCD_AUTO_MAINTENANCE=false";
+  const auto maintains = [](const std::string& flag, const std::vector<std::string>& environment) {
+    return ParseFlags({"kvorum", flag}, environment).config.value().reclaims_space;
+  };
+  EXPECT_FALSE(maintains("--name=a", {}));
+  EXPECT_TRUE(maintains("--name=a", {image}));
+  EXPECT_TRUE(maintains("--auto-maintenance", {image}));
+  EXPECT_TRUE(maintains(FileFlag("name: a"), {image}));
+  EXPECT_FALSE(maintains("--auto-maintenance=false", {image}));
+  EXPECT_FALSE(maintains("--name=a", {image, off}));
+  EXPECT_FALSE(maintains(FileFlag("auto-maintenance: false"), {image}));
+
+  EXPECT_EQ(Read({FileFlag("name: a")}, {image}), "");
+  EXPECT_THAT(Read({FileFlag("name: a")}, {image, off}), HasSubstr("?--auto-maintenance and ETCD"));
+  EXPECT_THAT(Read({}, {image + " # note"}), HasSubstr("for KVORUM_DEFAULT_AUTO_MAINTENANCE"));
+
+  const std::string delay = "KVORUM_DEFAULT_DELAY_VERSION_UPGRADE=true";
+  EXPECT_TRUE(ParseFlags({"kvorum"}, {delay}).delay_version_upgrade);
+  EXPECT_FALSE(ParseFlags({"kvorum", "--expect-rollback=false"}, {delay}).delay_version_upgrade);
+}
+
 TEST_F(OwnSettingsTest, QuotasMayBeAListAMappingOrLines) {
   for (const char* value : {"/a/=1kB, /b/ = 2 KiB", "[/a/=1kB, /b/=2Ki]", "{/a/: 1000, /b/: 2KiB}",
                             "|\n  /a/=1kB\n  /b/=2KiB\n", "|-\r\n  /a/=1kB,\r\n  /b/=2KiB\r\n"}) {
