@@ -68,9 +68,10 @@ struct FrontEndOptions {
   std::vector<std::string> client_urls;
   // URLs that serve only /metrics and the health checks. May be empty.
   std::vector<std::string> metrics_urls;
-  // Allowed origins and hosts for HTTP on the client port. Empty allows all (access_policy.h).
+  // The allowed origins and hosts for HTTP on the client port (access_policy.h).
   std::vector<std::string> cors_origins;
   std::vector<std::string> host_whitelist;
+  std::vector<std::string> advertised_urls;
   // If not empty, HTTP is served only here, and client_urls serve only gRPC.
   std::vector<std::string> client_http_urls;
   // For all https and unixs URLs. On metrics_urls, a client certificate's SANs must match its

@@ -195,7 +195,7 @@ struct Config {
   bool peer_auto_tls = false;
   uint32_t self_signed_cert_validity_years = 1;
 
-  std::vector<std::string> cors = {"*"};            // origins; "*": all
+  std::vector<std::string> cors;                    // foreign origins; "*": all
   std::vector<std::string> host_whitelist = {"*"};  // empty or "*": all
   bool extensive_metrics = false;                   // Adds RPC latency histograms.
 

@@ -165,6 +165,10 @@ void HttpRouter::Handle(std::shared_ptr<http::Exchange> exchange) const {
     return;
   }
   if (policy_) {
+    if (std::optional<http::Reply> refusal = policy_->RefusalOfPage(request)) {
+      exchange->Respond(*std::move(refusal));
+      return;
+    }
     exchange->AddHeaders(policy_->CorsHeaders(request));
     if (request.method == "OPTIONS") {
       exchange->Respond(http::Reply());

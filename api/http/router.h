@@ -51,6 +51,7 @@ class HttpRouter {
   void Mount(std::string prefix, ExchangeHandler handler);
   // Like Mount, for pages that other sites may not read. The responses have no CORS headers, and
   // the handler also receives OPTIONS, uncleaned paths, and `prefix` without its final slash.
+  // Requests of every origin reach the handler, so it must not change any state.
   void MountSameOrigin(std::string prefix, ExchangeHandler handler);
   // Makes `old_prefix` an alias of `prefix`. Handlers see the path as it was sent.
   void Rename(std::string old_prefix, std::string prefix);

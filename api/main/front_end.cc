@@ -68,7 +68,8 @@ class FrontEndImpl final : public FrontEnd {
   explicit FrontEndImpl(const FrontEndOptions& options)
       : options_(options), loops_(LoopCount(options)), mux_(&loops_), metrics_mux_(&loops_) {
     for (size_t i = 0; i < loops_.size(); ++i) {
-      client_http_.emplace_back(AccessPolicy(options.cors_origins, options.host_whitelist));
+      client_http_.emplace_back(
+          AccessPolicy(options.cors_origins, options.host_whitelist, options.advertised_urls));
       metrics_http_.emplace_back(std::nullopt);
     }
   }
@@ -324,6 +325,7 @@ FrontEndOptions FrontEndOptions::Of(const server::Config& config) {
   options.metrics_urls = config.listen_metrics_urls;
   options.cors_origins = config.cors;
   options.host_whitelist = config.host_whitelist;
+  options.advertised_urls = config.advertise_client_urls;
   options.tls = config.client_tls;
   options.client_http_urls = config.listen_client_http_urls;
   options.reuse_port = config.socket_reuse_port;

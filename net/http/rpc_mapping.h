@@ -19,7 +19,8 @@
 namespace kvorum::http {
 
 // With this header, status 403 replaces 401. The web console sends it, because a browser that
-// receives 401 forgets its password for the Basic authentication of a reverse proxy.
+// receives 401 forgets its password for the Basic authentication of a reverse proxy. It also proves
+// that a request is not cross-origin (api/http/access_policy.cc), so no preflight may allow it.
 inline constexpr char kAvoid401Header[] = "x-console-avoid-401";
 
 // Returns the HTTP status for a gRPC status code. Abseil's codes have the same values as gRPC's.

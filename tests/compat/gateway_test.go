@@ -28,11 +28,10 @@ type gatewayAnswer struct {
 }
 
 // Headers whose value clients may depend on; Date and Content-Length go with the moment and with
-// where the original puts a space.
+// where the original puts a space. The CORS headers differ by default, and http_test.go compares them.
 var comparedHeaders = []string{
 	"Content-Type", "Grpc-Metadata-Content-Type", "Www-Authenticate", "Allow", "Location",
-	"X-Content-Type-Options", "Access-Control-Allow-Origin", "Access-Control-Allow-Methods",
-	"Access-Control-Allow-Headers",
+	"X-Content-Type-Options",
 }
 
 var gatewayMasks = []struct {
@@ -270,7 +269,7 @@ func TestGatewayReadsFieldsAlike(t *testing.T) {
 }
 
 func TestGatewayReadsHeadersAlike(t *testing.T) {
-	servers := peers.StartBoth(t)
+	servers := peers.StartBoth(t, "--cors=*")
 	var requests []gatewayRequest
 	for _, h := range []string{
 		"Grpc-Timeout: 1", "Grpc-Timeout: S", "Grpc-Timeout: 1x", "Grpc-Timeout: xS", "Grpc-Timeout: 1.5S", "Grpc-Timeout: 10S", "Grpc-Timeout: 1H", "Grpc-Timeout: 5M",

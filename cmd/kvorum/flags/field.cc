@@ -73,8 +73,8 @@ StatusOr<std::string> UrlsSyntax(const Field& field, std::string_view text) {
 }
 
 StatusOr<std::string> CorsSyntax(const Field& field, std::string_view text) {
-  if (text == "*") return field.Text();
-  if (text.empty()) return ParseUrls(text).status();
+  // etcd rejects an empty value, which is kvorum's default.
+  if (text == "*" || text.empty()) return std::string(text);
   return UrlsSyntax(field, text);
 }
 

@@ -356,7 +356,8 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
       {kSecurity, "tls-max-version", &settings.tls_max_version,
        "Maximum TLS version: TLS1.2 or TLS1.3. If empty, the highest supported version is used."},
       {kSecurity, "cors", CorsOrigins(&config.cors),
-       "Comma-separated origins allowed for cross-origin resource sharing (CORS)."},
+       "Comma-separated origins (scheme://host:port) of foreign web pages that may call the client "
+       "port, or * for all. Unlike etcd, kvorum refuses requests from other origins."},
       {kSecurity, "host-whitelist", UniqueStrings(&config.host_whitelist, KeyType::kCommaText),
        "Comma-separated host names allowed in the Host header of HTTP requests."},
 

@@ -21,6 +21,14 @@ constexpr size_t kLookupThreads = 4;
 // A silent member delays the comparison of the other members' digests by at most this long.
 constexpr Duration kDigestTimeout = std::chrono::seconds(5);
 
+// A browser omits Origin from a GET request of a page that has pointed its own DNS name at this
+// address. That could open a Raft stream, but the browser always adds Accept-Language. Members send
+// neither header.
+bool IsFromWebPage(const http::Request& request) {
+  return request.Header("Origin") != nullptr || (request.path.starts_with("/raft/stream/") &&
+                                                 request.Header("Accept-Language") != nullptr);
+}
+
 void LogTls(const Config& config) {
   const bool has_certificate = !config.peer_tls.empty();
   if (has_certificate) {
@@ -142,6 +150,9 @@ const std::shared_ptr<http::IoLoop>& Transport::accept_loop() {
 }
 
 void Transport::Dispatch(const std::shared_ptr<http::Exchange>& exchange) {
+  if (IsFromWebPage(exchange->request())) {
+    return exchange->Respond(http::TextReply(403, "kvorum: the peer port serves no web pages"));
+  }
   for (const auto& [prefix, handler] : mounts_) {
     if (exchange->request().path.starts_with(prefix)) return handler(exchange);
   }

@@ -1,5 +1,6 @@
 #include "api/http/access_policy.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
@@ -11,6 +12,7 @@ http::Request RequestFrom(const std::string& host, const std::string& origin = "
   http::Request request;
   request.method = "GET";
   request.path = "/health";
+  request.remote_host = "127.0.0.1";
   request.headers = {{"Host", host}};
   if (!origin.empty()) request.headers.emplace_back("origin", origin);
   return request;
@@ -52,11 +54,87 @@ std::string AllowedOrigin(const AccessPolicy& policy, const std::string& origin)
 
 TEST(AccessPolicyTest, OriginsAreAllowedByName) {
   EXPECT_EQ(AllowedOrigin(AccessPolicy({"*"}, {}), "http://x"), "*");
-  EXPECT_EQ(AllowedOrigin(AccessPolicy({}, {}), ""), "*");
+  EXPECT_EQ(AllowedOrigin(AccessPolicy({"*"}, {}), ""), "*");
+  EXPECT_EQ(AllowedOrigin(AccessPolicy({}, {}), ""), "none") << "a browser may cache the response";
+  EXPECT_EQ(AllowedOrigin(AccessPolicy({"https://x:443"}, {}), "https://x"), "https://x");
   const AccessPolicy some({"http://x:1", "http://y:2"}, {});
   EXPECT_EQ(AllowedOrigin(some, "http://y:2"), "http://y:2");
   EXPECT_EQ(AllowedOrigin(some, "http://z:3"), "none");
   EXPECT_EQ(AllowedOrigin(some, ""), "none");
+}
+
+int StatusForPage(const http::Request& request, const AccessPolicy& policy = {{}, {"*"}}) {
+  return policy.RefusalOfPage(request).value_or(http::Reply()).status;
+}
+
+TEST(AccessPolicyTest, RefusesForeignOrigins) {
+  for (const char* const origin :
+       {"http://other.example", "https://other.example:2379", "http://localhost:3000",
+        "http://localhost", "http://localhost:2379.other.example", "http://127.0.0.1:2379", "null",
+        "file://", "chrome-extension://abc"}) {
+    EXPECT_EQ(StatusForPage(RequestFrom("localhost:2379", origin)), 403) << origin;
+    EXPECT_EQ(StatusForPage(RequestFrom("localhost:2379", origin), {{"*"}, {}}), 200) << origin;
+  }
+  EXPECT_EQ(StatusForPage(RequestFrom("", "null")), 403);
+  http::Request remote = RequestFrom("10.0.0.1:2379", "https://other.example");
+  remote.remote_host = "10.0.0.9";
+  remote.secure = true;
+  EXPECT_EQ(StatusForPage(remote), 403) << "a browser may hold a client certificate";
+}
+
+TEST(AccessPolicyTest, ServesPrograms) {
+  for (const char* const origin : {"", "http://localhost/", "localhost"}) {
+    EXPECT_EQ(StatusForPage(RequestFrom("any.example:2379", origin)), 200) << origin;
+  }
+}
+
+TEST(AccessPolicyTest, ServesItsOwnPagesUnderItsOwnNames) {
+  const AccessPolicy policy({}, {"*", "listed.example"}, {"http://Advertised.example:2379"});
+  for (const std::string host :
+       {"localhost:2379", "LOCALHOST", "a.localhost:1", "127.0.0.1:8000", "10.0.0.1:2379",
+        "[::1]:2379", "[::1]", "listed.example", "advertised.example:2379"}) {
+    EXPECT_EQ(StatusForPage(RequestFrom(host, "http://" + host), policy), 200) << host;
+  }
+}
+
+TEST(AccessPolicyTest, ServesItsOwnPagesBehindAProxyThatRewritesTheHost) {
+  const auto with = [](const std::string& name, const std::string& value) {
+    http::Request request = RequestFrom("127.0.0.1:2379", "http://proxy.example");
+    request.headers.emplace_back(name, value);
+    return StatusForPage(request);
+  };
+  EXPECT_EQ(with("Sec-Fetch-Site", "same-origin"), 200);
+  EXPECT_EQ(with("X-Console-Avoid-401", "true"), 200);
+  EXPECT_EQ(with("Sec-Fetch-Site", "same-site"), 403);
+  EXPECT_EQ(with("Access-Control-Request-Headers", "x-console-avoid-401"), 403);
+}
+
+TEST(AccessPolicyTest, RefusesUnknownHostNamesOnPlainLoopbackConnections) {
+  for (const std::string host : {"other.example:2379", "localhost.example", "127.0.0.1.example"}) {
+    http::Request request = RequestFrom(host, "http://" + host);
+    request.headers.emplace_back("X-Console-Avoid-401", "true");
+    for (const char* const client : {"127.0.0.1", "::1", "::ffff:127.0.0.1"}) {
+      request.remote_host = client;
+      EXPECT_EQ(StatusForPage(request), 421) << host << " from " << client;
+    }
+    request.secure = true;
+    EXPECT_EQ(StatusForPage(request), 200);
+    request.secure = false;
+    for (const char* const client : {"10.0.0.9", ""}) {
+      request.remote_host = client;
+      EXPECT_EQ(StatusForPage(request), 200) << host << " from " << client;
+    }
+  }
+}
+
+TEST(AccessPolicyTest, ErrorsNameAValueOfTheFlagThatWorks) {
+  for (const char* const host : {"127.0.0.1:2379", "proxy.example"}) {
+    const http::Request request = RequestFrom(host, "https://proxy.example");
+    EXPECT_THAT(AccessPolicy({}, {}).RefusalOfPage(request).value_or(http::Reply()).body,
+                testing::HasSubstr("add \"https://proxy.example:443\" to --cors"));
+    EXPECT_EQ(StatusForPage(request, {{"https://proxy.example:443"}, {}}), 200);
+    EXPECT_NE(StatusForPage(request, {{"http://proxy.example:80"}, {}}), 200);
+  }
 }
 
 }  // namespace

@@ -98,7 +98,7 @@ TEST_F(FrontEndSocketTest, Version) {
   const std::string response = Http("GET /version");
   EXPECT_EQ(response.substr(0, 15), "HTTP/1.1 200 OK");
   EXPECT_NE(response.find("Content-Type: application/json\r\n"), std::string::npos);
-  EXPECT_NE(response.find("Access-Control-Allow-Origin: *\r\n"), std::string::npos);
+  EXPECT_EQ(response.find("Access-Control-"), std::string::npos);
   EXPECT_EQ(Body(response), StrCat(R"({"etcdserver":")", server::kServerVersion,
                                    R"(","etcdcluster":"3.7.0","storage":"3.7.0"})"));
   server_.version_known = false;

@@ -175,6 +175,7 @@ TEST_F(TlsFrontEndTest, ServesConcurrentGrpcClients) {
 }
 
 TEST_F(TlsFrontEndTest, ServesEveryHttpVersion) {
+  options_.cors_origins = {"*"};
   Start();
   const std::string version = StrCat("\"etcdserver\":\"", server::kServerVersion, "\"");
   for (const std::vector<std::string>& alpn :

@@ -6,7 +6,8 @@ import { chromium } from "playwright-core";
 import { chromiumPath } from "./programs.js";
 import { TIMEOUT_MS } from "./wait.js";
 
-// Returns a Playwright Browser, which the caller closes. It can reach only loopback addresses.
+// Returns a Playwright Browser, which the caller closes. It can reach only loopback addresses, to
+// which the names under .test resolve.
 export function launchBrowser() {
   return chromium.launch({
     executablePath: chromiumPath(),
@@ -18,7 +19,7 @@ export function launchBrowser() {
       "--disable-component-update",
       "--disable-sync",
       "--no-proxy-server",
-      "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+      "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
     ],
   });
 }

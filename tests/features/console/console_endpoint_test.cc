@@ -49,6 +49,7 @@ TEST_F(ConsoleEndpointTest, IsAbsentIfDisabled) {
   options_.extend = [](api::Registry& registry) {
     registry.Add(std::make_unique<DisabledConsole>());
   };
+  options_.cors_origins = {"*"};
   StartFrontEnd();
   EXPECT_THAT(Fetch("GET /ui"), HasSubstr("--enable-console"));
   EXPECT_THAT(Fetch("GET /ui/"), HasSubstr("--enable-console"));
@@ -69,6 +70,7 @@ TEST_F(ConsoleEndpointTest, TheRootRedirectsToThePage) {
 }
 
 TEST_F(ConsoleEndpointTest, OtherSitesCannotReadItsResponses) {
+  options_.cors_origins = {"*"};
   StartFrontEnd();
   for (const char* const line :
        {"GET /ui", "GET /ui/", "GET /ui/config", "OPTIONS /ui/config", "OPTIONS /ui/diagnose",

@@ -41,13 +41,19 @@ class GatewayTest : public FrontEndTest {
   static std::string Status(const std::string& response) { return response.substr(0, 12); }
 };
 
+TEST_F(GatewayTest, AForeignPageCannotWrite) {
+  const std::string response =
+      Ask("/v3/kv/put", R"({"key":"YQ=="})", "Origin: http://other.example\r\n");
+  EXPECT_EQ(Status(response), "HTTP/1.1 403");
+  EXPECT_TRUE(server_.proposals().empty());
+}
+
 TEST_F(GatewayTest, ReturnsServiceResponsesAsJson) {
   const std::string response = Ask("/v3/kv/put", R"({"key":"YQ==","value":"Yg=="})");
   EXPECT_EQ(Status(response), "HTTP/1.1 200");
   EXPECT_NE(response.find("\r\nContent-Type: application/json\r\n"), std::string::npos);
   EXPECT_NE(response.find("\r\nGrpc-Metadata-Content-Type: application/grpc\r\n"),
             std::string::npos);
-  EXPECT_NE(response.find("\r\nAccess-Control-Allow-Origin: *\r\n"), std::string::npos);
   EXPECT_EQ(Body(response),
             R"({"header":{"cluster_id":"9","member_id":"7","revision":"2","raft_term":"3"}})");
   EXPECT_EQ(server_.proposals().at(0).put().value(), "b");

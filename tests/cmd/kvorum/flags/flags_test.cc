@@ -789,7 +789,8 @@ TEST(FlagsTest, ShortPeerTimeoutsAreRaised) {
 
 TEST(FlagsTest, HttpAndMetricsSettings) {
   const server::Config defaults = Accept({});
-  EXPECT_THAT(defaults.cors, ElementsAre("*"));
+  EXPECT_THAT(defaults.cors, IsEmpty());
+  EXPECT_THAT(Accept({"--cors=*"}).cors, ElementsAre("*"));
   EXPECT_THAT(defaults.host_whitelist, ElementsAre("*"));
   EXPECT_THAT(defaults.listen_metrics_urls, IsEmpty());
   EXPECT_FALSE(defaults.extensive_metrics);

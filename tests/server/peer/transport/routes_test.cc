@@ -75,6 +75,16 @@ TEST_F(RoutesTest, UnknownPathsAreNotFound) {
   }
 }
 
+TEST_F(RoutesTest, WebPagesAreRefused) {
+  const std::string origin = "Origin: http://other.example\r\n";
+  EXPECT_EQ(Post("/raft", MessageBytes(member_.id), RaftHeaders() + origin).status, 403);
+  EXPECT_EQ(Post("/members/promote/2", "", origin).status, 403);
+  EXPECT_EQ(Stream("message/2", RaftHeaders() + "Accept-Language: en\r\n").status, 403);
+  EXPECT_EQ(Post("/raft", MessageBytes(member_.id), RaftHeaders()).status, 204);
+  // An operator may still open a URL in a browser.
+  EXPECT_EQ(Ask(address(), "GET /version HTTP/1.1\r\nAccept-Language: en\r\n").status, 200);
+}
+
 TEST_F(RoutesTest, WrongMethodsAreRefusedByEachPath) {
   struct Case {
     const char* path;
