@@ -10,6 +10,11 @@ name: kvorum-5
 
 x-member: &member
   image: "${KVORUM_IMAGE:-kvorum}"
+  # Certificates from kvorum 0.5.0 or earlier have one CA for both ports, and no peer-ca.pem.
+  command:
+    - sh
+    - -c
+    - test -e /certs/peer-ca.pem || export ETCD_PEER_TRUSTED_CA_FILE=/certs/ca.pem; exec etcd
   restart: on-failure
   stop_grace_period: 90s
   read_only: true
@@ -31,7 +36,7 @@ x-settings: &settings
   ETCD_TRUSTED_CA_FILE: /certs/ca.pem
   ETCD_PEER_CERT_FILE: /certs/peer.pem
   ETCD_PEER_KEY_FILE: /certs/peer-key.pem
-  ETCD_PEER_TRUSTED_CA_FILE: /certs/ca.pem
+  ETCD_PEER_TRUSTED_CA_FILE: /certs/peer-ca.pem
   # These variables configure etcdctl inside the container.
   ETCDCTL_ENDPOINTS: https://localhost:2379
   ETCDCTL_CACERT: /certs/ca.pem

@@ -78,7 +78,7 @@ spec:
             - --trusted-ca-file=/certs/ca.pem
             - --peer-cert-file=/certs/peer.pem
             - --peer-key-file=/certs/peer-key.pem
-            - --peer-trusted-ca-file=/certs/ca.pem
+            - --peer-trusted-ca-file=/certs/peer-ca.pem
             - --auto-compaction-retention=8h
           # Changes to this ConfigMap apply when a pod next starts. Unlike changes to this
           # manifest, they do not trigger a rolling restart.
@@ -118,7 +118,13 @@ spec:
             - {name: certs, mountPath: /certs, readOnly: true}
       volumes:
         - name: certs
-          secret: {secretName: kvorum-certs, defaultMode: 0440}
+          projected:
+            defaultMode: 0440
+            # A Secret from kvorum 0.5.0 or earlier has one CA for both ports. If the Secret has
+            # peer-ca.pem, the second source overrides the first.
+            sources:
+              - secret: {name: kvorum-certs, items: [{key: ca.pem, path: peer-ca.pem}]}
+              - secret: {name: kvorum-certs}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -44,17 +44,34 @@ std::vector<Json> ReadManifest(const std::string& name) {
 struct Container {
   std::vector<std::string> command;  // Excludes the program name, which is etcd.
   std::map<std::string, std::string> variables;
+  std::string script;  // If not empty, a shell runs this, which ends with "exec etcd".
 };
+
+// Certificates of 0.5.0 and earlier have a single CA.
+enum class Cas { kTwo, kSingle };
 
 class ManifestsTest : public ::testing::Test {
  protected:
   // Creates certificates as the docs describe, except that all members share one address.
-  void MakeCertificates(const std::vector<std::string>& members) {
+  void MakeCertificates(const std::vector<std::string>& members, Cas cas) {
     std::vector<std::string> argv = {KVORUM_SOURCE_DIR "/deploy/certs/kvorum-certs", "--dir",
                                      Path("certs"), "init"};
+    if (cas == Cas::kSingle) argv.emplace_back("--single-ca");
     for (const std::string& member : members) argv.push_back(member + "=127.0.0.1");
     const CommandResult result = RunCommand(argv);
     ASSERT_EQ(result.exit_code, 0) << result.err;
+    if (cas == Cas::kTwo) return;
+    for (const std::string& member : members) {
+      fs::remove(Path("certs/members/" + member + "/peer-ca.pem"));
+      fs::remove(Path("certs/members/" + member + "/peer-crl.der"));
+    }
+  }
+  // Returns true if the first member's peer port accepts the "server" or "peer" certificate.
+  bool PeerPortAccepts(const std::string& member, const std::string& kind) {
+    const std::string files = Path("certs/members/" + member + "/" + kind);
+    return RunCommand({"curl", "-sfk", "--cert", files + ".pem", "--key", files + "-key.pem",
+                       "https://" + Address("0:2380") + "/members"})
+               .exit_code == 0;
   }
   std::string Path(const std::string& name) const { return dir_.path() + "/" + name; }
 
@@ -91,6 +108,10 @@ class ManifestsTest : public ::testing::Test {
       };
       std::vector<std::string> argv = {ServerBinary()};
       for (const std::string& word : containers[i].command) argv.push_back(here(word));
+      if (!containers[i].script.empty()) {
+        argv = {"sh", "-c", here(containers[i].script), ServerBinary()};
+        ReplaceText(&argv[2], "exec etcd", "exec \"$0\"");
+      }
       std::vector<std::string> variables = {"ETCDCTL_API=3"};
       for (const auto& [name, value] : containers[i].variables) {
         variables.push_back(name + "=" + here(value));
@@ -121,23 +142,28 @@ class ManifestsTest : public ::testing::Test {
   std::vector<std::unique_ptr<Process>> members_;
 };
 
-class ComposeTest : public ManifestsTest, public ::testing::WithParamInterface<size_t> {};
+class ComposeTest : public ManifestsTest,
+                    public ::testing::WithParamInterface<std::pair<size_t, Cas>> {};
 
 TEST_P(ComposeTest, MembersFormACluster) {
+  const auto [size, cas] = GetParam();
   const Json compose =
-      ReadManifest("deploy/compose/" + std::to_string(GetParam()) + "-members.yaml").at(0);
+      ReadManifest("deploy/compose/" + std::to_string(size) + "-members.yaml").at(0);
   std::vector<Container> containers;
   std::vector<std::string> names;
   for (const auto& [name, service] : compose.at("services").items()) {
     names.push_back(name);
     containers.push_back(
-        {.variables = service.at("environment").get<std::map<std::string, std::string>>()});
+        {.variables = service.at("environment").get<std::map<std::string, std::string>>(),
+         .script = service.at("command").at(2).get<std::string>()});
     EXPECT_TRUE(service.at("read_only").get<bool>());
     EXPECT_TRUE(compose.at("volumes").contains(name));
   }
-  ASSERT_EQ(names.size(), GetParam());
-  MakeCertificates(names);
+  ASSERT_EQ(names.size(), size);
+  MakeCertificates(names, cas);
   Start(containers, names, {{"/certs/", Path("certs/members/")}});
+  EXPECT_TRUE(PeerPortAccepts("m2", "peer"));
+  EXPECT_EQ(PeerPortAccepts("m2", "server"), cas == Cas::kSingle);
   EXPECT_THAT(Etcdctl(0, {"put", "a", "1"}), "OK\n");
   const Json& health = compose.at("services").at(names.back()).at("healthcheck").at("test");
   ASSERT_EQ(health.at(0), "CMD");
@@ -146,7 +172,9 @@ TEST_P(ComposeTest, MembersFormACluster) {
   Etcdctl(0, {"endpoint", "health", "--cluster"});
 }
 
-INSTANTIATE_TEST_SUITE_P(Deploy, ComposeTest, ::testing::Values(3, 5));
+INSTANTIATE_TEST_SUITE_P(Deploy, ComposeTest,
+                         ::testing::Values(std::pair(3uz, Cas::kTwo), std::pair(5uz, Cas::kTwo),
+                                           std::pair(3uz, Cas::kSingle)));
 
 // Expands pod fields into environment variables, and variables into the command, as Kubernetes
 // does.
@@ -171,7 +199,26 @@ Container ContainerOf(const Json& pod, const std::map<std::string, std::string>&
   return container;
 }
 
-TEST_F(ManifestsTest, StatefulSet) {
+// Fills a projected volume from the files of one Secret. As in the kubelet, later sources override
+// earlier ones.
+void ProjectSecret(const Json& volume, const fs::path& secret, const fs::path& to) {
+  constexpr auto kOverwrite = fs::copy_options::overwrite_existing;
+  fs::create_directory(to);
+  for (const Json& source : volume.at("projected").at("sources")) {
+    const Json items = source.at("secret").value("items", Json::array());
+    if (items.empty()) fs::copy(secret, to, kOverwrite | fs::copy_options::recursive);
+    for (const Json& item : items) {
+      fs::copy(secret / item.at("key").get<std::string>(), to / item.at("path").get<std::string>(),
+               kOverwrite);
+    }
+  }
+}
+
+class StatefulSetTest : public ManifestsTest, public ::testing::WithParamInterface<Cas> {};
+
+INSTANTIATE_TEST_SUITE_P(Deploy, StatefulSetTest, ::testing::Values(Cas::kTwo, Cas::kSingle));
+
+TEST_P(StatefulSetTest, MembersFormACluster) {
   const Json set = ReadManifest("deploy/kubernetes/kvorum.yaml").at(2);
   ASSERT_EQ(set.at("kind"), "StatefulSet");
   const Json& pod = set.at("spec").at("template").at("spec");
@@ -183,8 +230,11 @@ TEST_F(ManifestsTest, StatefulSet) {
         ContainerOf(pod, {{"metadata.name", name}, {"metadata.namespace", "default"}}));
     hosts.push_back(name + ".kvorum.default.svc");
   }
-  MakeCertificates({"kvorum"});
-  Start(containers, hosts, {{"/certs", Path("certs/members/kvorum")}});
+  MakeCertificates({"kvorum"}, GetParam());
+  ProjectSecret(pod.at("volumes").at(0), Path("certs/members/kvorum"), Path("volume"));
+  Start(containers, hosts, {{"/certs", Path("volume")}});
+  EXPECT_TRUE(PeerPortAccepts("kvorum", "peer"));
+  EXPECT_EQ(PeerPortAccepts("kvorum", "server"), GetParam() == Cas::kSingle);
   Etcdctl(0, {"endpoint", "health", "--cluster"});
   const Json& probes = pod.at("containers").at(0);
   for (const std::string probe : {"startupProbe", "livenessProbe", "readinessProbe"}) {
@@ -194,7 +244,7 @@ TEST_F(ManifestsTest, StatefulSet) {
 }
 
 TEST_F(ManifestsTest, KubeadmStaticPod) {
-  MakeCertificates({"node-1"});
+  MakeCertificates({"node-1"}, Cas::kSingle);
   fs::create_directories(Path("pki"));
   const std::string made = Path("certs/members/node-1/");
   for (const std::string name : {"server", "peer"}) {

@@ -62,9 +62,11 @@ class CertsTest : public ::testing::Test {
     const std::string line = Openssl({"x509", "-in", Path(certificate), "-noout", "-serial"});
     return line.substr(7, line.size() - 8);  // serial=...\n
   }
-  std::string List() const {
-    return Openssl({"crl", "-inform", "DER", "-in", Path("members/m1/crl.der"), "-noout", "-text",
-                    "-CAfile", Path("members/m1/ca.pem")});
+  // Returns the CRL of the client port, or with the prefix "peer-" that of the peer port.
+  std::string List(const std::string& prefix = "") const {
+    const std::string files = Path("members/m1/" + prefix);
+    return Openssl({"crl", "-inform", "DER", "-in", files + "crl.der", "-noout", "-text", "-CAfile",
+                    files + "ca.pem"});
   }
   // Returns the output of `openssl verify` with these options and the CA bundle `authorities`.
   std::string Verify(const std::string& authorities, const std::string& certificate,
@@ -85,8 +87,8 @@ class CertsTest : public ::testing::Test {
 TEST_F(CertsTest, MembersGetServerAndPeerCertificates) {
   Init();
   for (const std::string member : {"m1", "m2", "m3"}) {
-    const std::string ca = "members/" + member + "/ca.pem";
     for (const std::string name : {"server", "peer"}) {
+      const std::string ca = "members/" + member + (name == "peer" ? "/peer-ca.pem" : "/ca.pem");
       // NOLINTNEXTLINE(performance-inefficient-string-concatenation)
       const std::string certificate = "members/" + member + "/" + name + ".pem";
       EXPECT_THAT(Verify(ca, certificate, {"-purpose", "sslserver"}), EndsWith(": OK\n"));
@@ -108,8 +110,8 @@ TEST_F(CertsTest, NamesOfSeveralKindsAreInTheCertificates) {
               AllOf(HasSubstr("IP Address:FD00:0:0:0:0:0:0:3, "),
                     HasSubstr("IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1, DNS:localhost")));
   const std::string m2 = "members/m2/peer.pem";
-  EXPECT_THAT(Verify("members/m2/ca.pem", m2, {"-verify_ip", "10.0.0.2"}), EndsWith(": OK\n"));
-  EXPECT_THAT(Verify("members/m2/ca.pem", m2, {"-verify_ip", "127.0.0.1"}),
+  EXPECT_THAT(Verify("members/m2/peer-ca.pem", m2, {"-verify_ip", "10.0.0.2"}), EndsWith(": OK\n"));
+  EXPECT_THAT(Verify("members/m2/peer-ca.pem", m2, {"-verify_ip", "127.0.0.1"}),
               HasSubstr("IP address mismatch"));
 }
 
@@ -124,12 +126,64 @@ TEST_F(CertsTest, ClientCertificateIsClientOnlyWithItsNameAsCommonName) {
   EXPECT_THAT(Text(certificate), AllOf(HasSubstr("CN = root"), Not(HasSubstr("Alternative"))));
 }
 
+TEST_F(CertsTest, ThePeerCaRejectsTheCertificatesOfTheClientPort) {
+  MustCerts({"init", "m1=10.0.0.1"});
+  MustCerts({"client", "root"});
+  for (const std::string certificate : {"clients/root/client.pem", "members/m1/server.pem"}) {
+    EXPECT_THAT(Verify("members/m1/peer-ca.pem", certificate), HasSubstr("local issuer"));
+  }
+  MustCerts({"revoke", Serial("members/m1/peer.pem")});
+  EXPECT_THAT(List("peer-"), HasSubstr(Serial("members/m1/peer.pem")));
+}
+
+TEST_F(CertsTest, AnExistingDirectoryKeepsItsSingleCa) {
+  MustCerts({"init", "--single-ca", "m1=10.0.0.1"});
+  // Without these two files, the directory equals one of 0.5.0.
+  fs::remove(Path("members/m1/peer-ca.pem"));
+  fs::remove(Path("members/m1/peer-crl.der"));
+  MustCerts({"init", "m2=10.0.0.2"});
+  MustCerts({"new-ca"});
+  MustCerts({"renew", "members/m1/peer"});
+  MustCerts({"revoke", "members/m2/peer"});
+  for (const std::string certificate : {"members/m1/peer.pem", "members/m2/peer.pem"}) {
+    EXPECT_THAT(Verify("members/m1/ca.pem", certificate), EndsWith(": OK\n"));
+  }
+  EXPECT_THAT(List(), HasSubstr(Serial("members/m2/peer.pem")));
+  EXPECT_EQ(Read("members/m1/peer-ca.pem"), Read("members/m1/ca.pem"));
+  EXPECT_EQ(Read("members/m1/peer-crl.der"), Read("members/m1/crl.der"));
+}
+
+TEST_F(CertsTest, APeerCaIsAddedByARotation) {
+  MustCerts({"init", "--single-ca", "m1=10.0.0.1", "m2=10.0.0.2"});
+  MustCerts({"client", "root", "thief"});
+  MustCerts({"revoke", "members/m2/peer"});
+  fs::copy(Path("members/m1"), Path("old"));
+  MustCerts({"new-ca", "--peer"});
+  EXPECT_THAT(Verify("members/m1/peer-ca.pem", "old/peer.pem"), EndsWith(": OK\n"));
+  MustCerts({"revoke", "clients/thief/client"});
+  EXPECT_THAT(List("peer-"), AllOf(HasSubstr(Serial("members/m2/peer.pem")),
+                                   HasSubstr(Serial("clients/thief/client.pem"))));
+  MustCerts({"renew", "--all"});
+  MustCerts({"retire-ca"});
+  EXPECT_THAT(Verify("members/m1/peer-ca.pem", "members/m1/peer.pem"), EndsWith(": OK\n"));
+  EXPECT_THAT(Verify("members/m1/peer-ca.pem", "clients/root/client.pem"),
+              HasSubstr("local issuer"));
+  EXPECT_EQ(Read("members/m1/ca.pem"), Read("old/ca.pem"));
+}
+
+TEST_F(CertsTest, ADirectoryForOnePortGetsNoSecondCa) {
+  MustCerts({"init", "--only", "peer", "m1=10.0.0.1"});
+  EXPECT_EQ(Certs({"new-ca", "--peer"}).exit_code, 1);
+  EXPECT_FALSE(fs::exists(Path("ca/peer")));
+}
+
 TEST_F(CertsTest, KeysAreOwnerOnly) {
   Init();
   MustCerts({"client", "root"});
   const fs::perms owner = fs::perms::owner_read | fs::perms::owner_write;
-  for (const std::string key : {"ca/authority.pem", "members/m1/server-key.pem",
-                                "members/m1/peer-key.pem", "clients/root/client-key.pem"})
+  for (const std::string key :
+       {"ca/authority.pem", "ca/peer/authority.pem", "members/m1/server-key.pem",
+        "members/m1/peer-key.pem", "clients/root/client-key.pem"})
     EXPECT_EQ(Mode(key), owner) << key;
   for (const std::string directory : {"", "ca", "ca/issued", "members/m1", "clients/root"})
     EXPECT_EQ(Mode(directory), fs::perms::owner_all) << directory;
@@ -147,7 +201,7 @@ TEST_F(CertsTest, KeepsExistingFiles) {
   MustCerts({"init", "m4=10.0.0.4"});
   EXPECT_EQ(Read("ca/authority.pem"), authority);
   EXPECT_EQ(Read("members/m3/server.pem"), certificate);
-  EXPECT_THAT(Verify("members/m1/ca.pem", "members/m4/peer.pem"), EndsWith(": OK\n"));
+  EXPECT_THAT(Verify("members/m1/peer-ca.pem", "members/m4/peer.pem"), EndsWith(": OK\n"));
   const CommandResult moved = Certs({"init", "m3=10.0.0.33"});
   EXPECT_EQ(moved.exit_code, 1);
   EXPECT_THAT(moved.err, HasSubstr("use renew members/m3/server=ADDRESS"));
@@ -162,7 +216,7 @@ TEST_F(CertsTest, InterruptedRunIsCompletedWithItsKey) {
   fs::create_directory(Path("ca/.new.abcdef"));
   Init();
   EXPECT_EQ(Read("members/m2/peer-key.pem"), key);
-  EXPECT_THAT(Verify("members/m1/ca.pem", "members/m2/peer.pem"), EndsWith(": OK\n"));
+  EXPECT_THAT(Verify("members/m1/peer-ca.pem", "members/m2/peer.pem"), EndsWith(": OK\n"));
   EXPECT_EQ(Read("members/m2/crl.der"), Read("members/m1/crl.der"));
   EXPECT_FALSE(fs::exists(Path("ca/.new.abcdef")));
 }
@@ -227,7 +281,7 @@ TEST_F(CertsTest, RevokingANameRevokesItsEarlierCertificatesAndNoOthers) {
   }
   for (size_t revoked = 0; revoked < names.size(); ++revoked) {
     MustCerts({"revoke", names[revoked]});
-    const std::string crl = List();
+    const std::string crl = List() + List("peer-");
     for (size_t i = 0; i < names.size(); ++i) {
       for (const std::string& serial : serials[names[i]]) {
         EXPECT_EQ(crl.find(serial) != std::string::npos, i <= revoked) << names[i];
@@ -270,7 +324,8 @@ TEST_F(CertsTest, OldAndNewCaAreTrustedUntilTheOldCaIsRetired) {
   MustCerts({"revoke", "members/m3/peer"});
   MustCerts({"new-ca"});
   EXPECT_THAT(Verify("members/m1/ca.pem", "old/server.pem"), EndsWith(": OK\n"));
-  EXPECT_THAT(List(), HasSubstr(Serial("members/m3/peer.pem"))) << "of the old one, by the new one";
+  EXPECT_THAT(List("peer-"), HasSubstr(Serial("members/m3/peer.pem")))
+      << "of the old one, by the new one";
   const CommandResult early = Certs({"retire-ca"});
   EXPECT_EQ(early.exit_code, 1);
   EXPECT_THAT(early.err, AllOf(HasSubstr("members/m2/peer"), Not(HasSubstr("members/m3/peer"))));
@@ -280,6 +335,8 @@ TEST_F(CertsTest, OldAndNewCaAreTrustedUntilTheOldCaIsRetired) {
   MustCerts({"retire-ca"});
   EXPECT_THAT(Verify("clients/root/ca.pem", "members/m1/server.pem"), EndsWith(": OK\n"));
   EXPECT_THAT(Verify("clients/root/ca.pem", "old/server.pem"), Not(EndsWith(": OK\n")));
+  EXPECT_THAT(Verify("members/m2/peer-ca.pem", "members/m1/peer.pem"), EndsWith(": OK\n"));
+  EXPECT_THAT(Verify("members/m2/peer-ca.pem", "old/peer.pem"), Not(EndsWith(": OK\n")));
 }
 
 TEST_F(CertsTest, ValidityIsAsRequestedButCappedByTheCa) {
@@ -308,6 +365,7 @@ TEST_F(CertsTest, RejectsInvalidArgumentsBeforeCreatingFiles) {
        {Words{"client"}, Words{"client", "a/b"}, Words{"renew"}, Words{"renew", "members/m2/peer"},
         Words{"renew", "members/m1/peer=a b"}, Words{"renew", "ca/authority"},
         Words{"revoke", "ca/authority"}, Words{"revoke", Serial("ca/authority.pem")},
+        Words{"revoke", Serial("ca/peer/authority.pem")}, Words{"new-ca", "peer"},
         Words{"revoke", "ABCDEF"}, Words{"revoke"}}) {
     const CommandResult result = Certs(args);
     EXPECT_EQ(result.exit_code, 1) << args[0];
@@ -325,7 +383,7 @@ TEST_F(CertsTest, OverviewMarksRevokedAndOldCertificates) {
   MustCerts({"renew", "members/m1/server"});
   std::istringstream lines(Certs({"list"}).out);
   for (std::string line; std::getline(lines, line);) {
-    const bool is_new = line.find("authority ") == 3 || line.find("members/m1/server ") == 0;
+    const bool is_new = line.starts_with("ca/") || line.find("members/m1/server ") == 0;
     EXPECT_EQ(line.find("signed by an old CA") == std::string::npos, is_new) << line;
   }
 }

@@ -20,10 +20,11 @@ type Authority struct {
 }
 
 // NewAuthority makes certificates of three members, reached at 127.0.0.1, and of a client named root.
+// One CA signs them all, as in kubeadm and most other distributions.
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
 	a := &Authority{filepath.Join(t.TempDir(), "certs"), t}
-	a.Run("init", "m1=127.0.0.1,10.0.0.1,192.168.7.1", "m2=127.0.0.1,10.0.0.2,192.168.7.2",
+	a.Run("init", "--single-ca", "m1=127.0.0.1,10.0.0.1,192.168.7.1", "m2=127.0.0.1,10.0.0.2,192.168.7.2",
 		"m3=127.0.0.1,10.0.0.3,192.168.7.3")
 	a.Run("client", "root")
 	return a
@@ -42,8 +43,8 @@ func (a *Authority) Run(args ...string) {
 // Path is that of one of its files.
 func (a *Authority) Path(name string) string { return filepath.Join(a.Dir, name) }
 
-// Site is that of a member, counted from 0: TLS for clients and between members, with files of both kinds
-// as docs/tls.md has them. No flag demands certificates of those who connect; the authorities do.
+// Site is that of a member, counted from 0: TLS for clients and between members, with a CA and a CRL for
+// each port. No flag demands certificates of those who connect; the authorities do.
 func (a *Authority) Site(member int) Site {
 	dir := a.Path(fmt.Sprintf("members/m%d", member+1))
 	return Site{

@@ -159,6 +159,11 @@ func TestTLSAndLogInByCertificate(t *testing.T) {
 	if said := m.Run(0, connect); strings.Count(said, ":2379 │") != 3 || !strings.Contains(said, `"health":"true"`) {
 		t.Errorf("three members in good health: %s", said)
 	}
+	// A server certificate has the clients' CA, and passes the peer port's check of the source address.
+	const peerPort = "cd /etc/kvorum/tls\ncurl -fsS --cacert peer-ca.pem https://10.0.0.1:2380/members "
+	m.Run(2, peerPort+"--cert peer.pem --key peer-key.pem")
+	m.Run(2, peerPort+"--cert server.pem --key server-key.pem || exit 0\nexit 1")
+	m.Run(0, asRoot+"! curl -fsSk --cert $ETCDCTL_CERT --key $ETCDCTL_KEY https://10.0.0.1:2380/members")
 
 	m.Run(0, asRoot+"etcdctl user add root:lost\n"+peers.CodeBlocks(t, "authentication.md", "Log in by certificate")[0]+
 		"etcdctl auth enable")
