@@ -67,8 +67,10 @@ kvorum_library(kvorum_server
     bootstrap/open_store.cc
     bootstrap/prebuilt_backend.cc
     bootstrap/received_snapshot.cc
+    bootstrap/recorded_members.cc
     bootstrap/replicated_state.cc
     bootstrap/restored_directory.cc
+    bootstrap/serving_quorum.cc
     bootstrap/snapshot_members.cc
     bootstrap/stale_copy.cc
     bootstrap/start_plan.cc

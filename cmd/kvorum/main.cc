@@ -3,6 +3,7 @@
 
 #include <absl/cleanup/cleanup.h>
 #include <absl/synchronization/mutex.h>
+#include <sysexits.h>
 
 #include <atomic>
 #include <cstdio>
@@ -52,6 +53,7 @@
 #include "server/bootstrap/cluster_exists.h"
 #include "server/bootstrap/data_lock.h"
 #include "server/bootstrap/member_directories.h"
+#include "server/bootstrap/serving_quorum.h"
 #include "server/compaction/auto_compactor.h"
 #include "server/discovery/find_cluster.h"
 #include "server/exit_on_corruption.h"
@@ -73,7 +75,9 @@ constexpr char kTooFewDescriptors[] =
 // etcd labels every such failure "discovery failed", which misleads for all but one cause.
 int FailStart(const Status& status) {
   log::Write(log::Level::kFatal, "failed to start", {{"error", status}});
-  return EXIT_FAILURE;
+  // The systemd unit does not restart after this code. A restart loop would obey the flag, on
+  // outdated data, as soon as the other members lose their quorum for a moment.
+  return server::IsServingQuorumRefusal(status) ? EX_CONFIG : EXIT_FAILURE;
 }
 
 // Returns false if no descriptor is left for a client connection.
@@ -246,8 +250,10 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
                     const std::vector<std::string>& args, StopSignals& signals,
                     RecoveryRestart& restart) {
   const server::discovery::Options& discovery = flags.discovery;
-  // This comes first, because automatic TLS writes to the data directory.
+  // These come first, because automatic TLS writes to the data directory.
   RETURN_IF_ERROR(server::CheckClusterExists(config, PosixEnv()));
+  if (!restart.confirmed)
+    RETURN_IF_ERROR(CheckForceNewCluster(config, PosixEnv(), ProxiesOf(flags)));
   RETURN_IF_ERROR(PreparePeerTls(&config));
   RETURN_IF_ERROR(PrepareClientTls(&config));
   api::FrontEndOptions front_options = FrontEndOptionsOf(config, flags);

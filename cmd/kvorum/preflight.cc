@@ -8,6 +8,7 @@
 #include "net/tls/session/context.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/etcd_files.h"
+#include "server/bootstrap/serving_quorum.h"
 #include "server/bootstrap/start_plan.h"
 #include "server/bootstrap/takeover_plan.h"
 #include "server/peer/requests/peer_client.h"
@@ -91,18 +92,24 @@ void CheckDiskSpace(Env& env, const server::DataPaths& paths, const server::Take
                                      ". Enlarge the volume, or compact and defragment etcd"));
 }
 
-// Invalid TLS settings are reported with the configuration.
-void QueryPeers(server::Config config, const std::shared_ptr<http::ProxySelector>& proxies,
-                server::TakeoverPlan* plan) {
-  if (!PreparePeerTls(&config, tls::IfMissing::kSkip).ok()) return;
+// Returns null if the TLS settings are invalid, which is reported with the configuration.
+std::unique_ptr<server::peer::PeerClient> NewPeerClient(
+    server::Config config, const std::shared_ptr<http::ProxySelector>& proxies) {
+  if (!PreparePeerTls(&config, tls::IfMissing::kSkip).ok()) return nullptr;
   const auto context = tls::Context::New(config.peer_tls);
-  if (!context.ok()) return;
-  server::peer::PeerClient client(
-      {.dial = {
-           .local_address = config.member_local_address, .tls = *context, .proxies = proxies}});
+  if (!context.ok()) return nullptr;
+  return std::make_unique<server::peer::PeerClient>(server::peer::PeerClient::Options{
+      .dial_timeout = config.request_timeout(),  // The timeout of each request also applies.
+      .dial = {.local_address = config.member_local_address, .tls = *context, .proxies = proxies}});
+}
+
+void QueryPeers(const server::Config& config, const std::shared_ptr<http::ProxySelector>& proxies,
+                server::TakeoverPlan* plan) {
+  const auto client = NewPeerClient(config, proxies);
+  if (client == nullptr) return;
   server::CheckRunningPeers(
       [&client](const std::vector<std::string>& urls, Duration timeout) -> StatusOr<std::string> {
-        ASSIGN_OR_RETURN(server::peer::Versions versions, client.GetVersions(urls, timeout));
+        ASSIGN_OR_RETURN(server::peer::Versions versions, client->GetVersions(urls, timeout));
         return std::move(versions.server);
       },
       plan);
@@ -110,7 +117,25 @@ void QueryPeers(server::Config config, const std::shared_ptr<http::ProxySelector
 
 }  // namespace
 
-PreflightReport CheckForTakeover(server::Config config, Env& env,
+Status CheckForceNewCluster(const server::Config& config, Env& env,
+                            const std::shared_ptr<http::ProxySelector>& proxies) {
+  if (!config.force_new_cluster) return absl::OkStatus();
+  // The start itself handles a missing or damaged directory.
+  const auto recorded = server::ReadRecordedMembers(env, server::DataPaths::Of(config));
+  const auto client = recorded.ok() ? NewPeerClient(config, proxies) : nullptr;
+  if (client == nullptr) return absl::OkStatus();
+  using Urls = server::Peers::Urls;
+  const auto members = [&client](const Urls& urls, Duration timeout) {
+    return client->GetMembers(urls, timeout, server::Peers::Silence::kExpected);
+  };
+  const auto read = [&client](const Urls& urls, Duration timeout) {
+    return client->LinearizableRead(urls, timeout);
+  };
+  return server::CheckNoServingQuorum(
+      config, *recorded, {.members = members, .linearizable_read = read}, SystemClock());
+}
+
+PreflightReport CheckForTakeover(const server::Config& config, Env& env,
                                  const std::shared_ptr<http::ProxySelector>& proxies) {
   const server::DataPaths paths = server::DataPaths::Of(config);
   PreflightReport report{.facts = {"Data directory: " + paths.data}, .obstacles = {}};
@@ -118,6 +143,9 @@ PreflightReport CheckForTakeover(server::Config config, Env& env,
     report.obstacles.push_back(StrCat("there is no WAL in ", paths.wal,
                                       ". Set --data-dir and --wal-dir as they are set for etcd"));
     return report;
+  }
+  if (const Status forced = CheckForceNewCluster(config, env, proxies); !forced.ok()) {
+    report.obstacles.emplace_back(ToStd(forced.message()));
   }
   const bool running = wal::IsLocked(env, paths.wal);
   StatusOr<std::optional<server::TakeoverPlan>> planned = PlanIfNeeded(config, env, paths, running);
@@ -138,7 +166,7 @@ PreflightReport CheckForTakeover(server::Config config, Env& env,
   report.facts.push_back(StrCat("Route: ", RouteOf(plan)));
   CheckDiskSpace(env, paths, plan, config.keep_snap_db, &report);
   // The peers of a running etcd 3.4 are expected to run too.
-  if (!running || !NeedsFullStop(plan)) QueryPeers(std::move(config), proxies, &plan);
+  if (!running || !NeedsFullStop(plan)) QueryPeers(config, proxies, &plan);
   if (running) {
     report.facts.emplace_back(
         "Not checked: the last WAL entries and the integrity of the files, because etcd is "

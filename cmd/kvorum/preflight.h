@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/files/env.h"
+#include "base/status.h"
 #include "server/config.h"
 
 namespace kvorum {
@@ -20,8 +21,13 @@ struct PreflightReport {
   std::vector<std::string> obstacles;  // Each states a cause and its remedy.
 };
 
-// Checks the data directory, the free disk space and the versions of the running peers.
-PreflightReport CheckForTakeover(server::Config config, Env& env,
+// Refuses --force-new-cluster while the other voters serve (server/bootstrap/serving_quorum.h). A
+// start calls it too, before it binds the peer port, at which the check must not find this process.
+Status CheckForceNewCluster(const server::Config& config, Env& env,
+                            const std::shared_ptr<http::ProxySelector>& proxies);
+
+// Checks the data directory, the free disk space and the running peers.
+PreflightReport CheckForTakeover(const server::Config& config, Env& env,
                                  const std::shared_ptr<http::ProxySelector>& proxies);
 
 }  // namespace kvorum

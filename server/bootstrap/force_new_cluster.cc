@@ -63,9 +63,9 @@ Status CheckChanges(const std::vector<raftpb::ConfChange>& changes, MemberTable 
   return absl::OkStatus();
 }
 
-// Warns at every start with the flag. If the flag is left in a systemd unit, every restart removes
-// the members that were added since. `former` is the committed membership, which still has the
-// members whose removal was pending.
+// Warns at every start with the flag. If the flag is left in a systemd unit, a restart without a
+// serving quorum removes the members that were added since. `former` is the committed membership,
+// which still has the members whose removal was pending.
 void LogRemovals(const ForceDeps& deps, MemberTable former, bool is_alone) {
   for (const auto& [id, member] : deps.members.members) former.members[id] = member;
   std::vector<std::string> removed;
@@ -77,12 +77,12 @@ void LogRemovals(const ForceDeps& deps, MemberTable former, bool is_alone) {
   if (is_alone) {
     LOG_WARN(
         "--force-new-cluster is set, but this is already a single-member cluster; remove the flag, "
-        "or the next start will remove any members added in the meantime",
+        "or a later start can remove any members added in the meantime",
         {"local-member-id", HexId(deps.self)});
   } else {
     LOG_WARN(
         "--force-new-cluster removes all other members from the cluster; remove the flag now, or "
-        "every restart will remove them again",
+        "a later start can remove them again",
         {"local-member-id", HexId(deps.self)}, {"removed-members", removed});
   }
 }

@@ -22,6 +22,7 @@
 //   - A learner is promoted first. etcd panics because no voter is left.
 //   - The start is refused if the backend has applied an entry that differs from the WAL's, or if
 //     the cluster has removed this member.
+//   - The process refuses the flag while the other voters serve (serving_quorum.h).
 
 #include <string>
 #include <vector>

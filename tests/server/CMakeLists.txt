@@ -129,6 +129,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     bootstrap/force_new_cluster_test.cc
     bootstrap/forced_snapshot_test.cc
     bootstrap/older_backend_test.cc
+    bootstrap/serving_quorum_test.cc
     calls/quorum_probe_test.cc
     cluster_leases_test.cc
     cluster_members_test.cc

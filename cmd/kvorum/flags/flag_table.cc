@@ -462,7 +462,8 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        {.was_experimental = true}},
 
       {kUnsafe, "force-new-cluster", &config.force_new_cluster,
-       "Start a single-member cluster from this member's data, and remove all other members."},
+       "Start a single-member cluster from this member's data, and remove all other members. "
+       "Refused while a quorum of the other voters serves."},
       {kUnsafe, "force-new-cluster-bump-revision", &config.force_new_cluster_bump_revision,
        "kvorum only: amount by which --force-new-cluster raises the revision when it removes "
        "members. Earlier revisions are marked as compacted."},

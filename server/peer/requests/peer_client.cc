@@ -312,6 +312,13 @@ StatusOr<Peers::Cluster> PeerClient::GetMembers(const Urls& urls, Duration timeo
   return result;
 }
 
+Status PeerClient::LinearizableRead(const Urls& urls, Duration timeout) {
+  const auto take = [](const http::Reply& reply) {
+    return reply.status == http::kOk ? absl::OkStatus() : UnexpectedStatus(reply);
+  };
+  return QueryEach(urls, {.method = "GET", .path = "/downgrade/enabled"}, timeout, take, "");
+}
+
 StatusOr<Versions> PeerClient::GetVersions(const Urls& urls, Duration timeout) {
   Versions result;
   RETURN_IF_ERROR(QueryEach(urls, {.method = "GET", .path = "/version"}, timeout,

@@ -74,6 +74,9 @@ class PeerClient {
                                       Peers::Silence silence = Peers::Silence::kLogged);
   // GET /version. Undecided versions are returned verbatim, as "not_decided" and "unknown".
   StatusOr<Versions> GetVersions(const Urls& urls, Duration timeout);
+  // Returns OK if the member completes a linearizable read. It uses GET /downgrade/enabled, which
+  // etcd since 3.5 and every kvorum serve after such a read, and without authentication.
+  Status LinearizableRead(const Urls& urls, Duration timeout);
 
   // GET /members/hashkv. kCompacted, kFutureRevision and kClusterIdMismatch are returned in the
   // Response, and all other failures in the Status.

@@ -199,6 +199,13 @@ func (s *Server) launch() {
 // AddFlags gives further flags to the next start; of equal ones the last counts.
 func (s *Server) AddFlags(flags ...string) { s.args = append(s.args, flags...) }
 
+// Preflight runs the server's command line with --preflight, and returns its output and result.
+func (s *Server) Preflight() (output string, passed bool) {
+	command := slices.Concat(s.enter, []string{s.binary}, s.args, []string{"--preflight"})
+	out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
+	return string(out), err == nil
+}
+
 // Wrap makes later starts run the server as the last arguments of this command.
 func (s *Server) Wrap(command ...string) { s.enter = slices.Concat(s.enter, command) }
 
