@@ -8,6 +8,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "features/backup/catalog/bootstrap_record.h"
 #include "features/backup/catalog/catalog.h"
 #include "features/backup/restore/latest_timeline.h"
 #include "features/backup/restore/missing_entries.h"
@@ -108,6 +109,15 @@ StatusOr<int64_t> BumpAmount(backup::ObjectStore& store, int64_t restored, int64
   return ((lost + requested / 2) / requested + 1) * requested;
 }
 
+// Returns the name of the bootstrap record of `options`, or "" if they may stay set.
+std::string OneTimeSettings(const BootstrapFlags& options) {
+  if (options.mode == BootstrapFlags::Mode::kEmpty) return "empty";
+  const std::string timeline =
+      options.timeline.empty() ? BootstrapFlags::kLatestTimeline : options.timeline;
+  if (timeline == BootstrapFlags::kLatestTimeline && options.revision == 0) return "";
+  return StrCat("restore-", timeline, "-", options.revision);
+}
+
 std::string ProgressText(const backup::RestoreProgress& progress) {
   using Phase = backup::RestoreProgress::Phase;
   const std::string amount =
@@ -127,10 +137,44 @@ std::string ProgressText(const backup::RestoreProgress& progress) {
 
 }  // namespace
 
+Status BackupBootstrap::CheckNotUsedBefore(const std::vector<std::string>& timelines) const {
+  const std::string settings = OneTimeSettings(options_);
+  if (for_command_ || settings.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool used, backup::HasCreatedCluster(*target_.store, settings, timelines));
+  if (!used) return absl::OkStatus();
+  return absl::FailedPreconditionError(StrCat(
+      options_.mode == BootstrapFlags::Mode::kEmpty ? "--backup-bootstrap=empty has"
+                                                    : "this timeline and revision have",
+      " already created a cluster, and the backup has since continued in timeline ",
+      timelines.back(),
+      ". To keep those writes, set --backup-bootstrap=restore and "
+      "--backup-restore-timeline=latest, without --backup-restore-revision. To start without them, "
+      "delete ",
+      backup::BootstrapRecordDirectory(settings), " at --backup-url"));
+}
+
+// A failure must not prevent the bootstrap, because an empty start needs no working target.
+void BackupBootstrap::RecordBootstrap() {
+  const std::string settings = OneTimeSettings(options_);
+  if (settings.empty()) return;
+  const StatusOr<std::vector<std::string>> timelines = backup::ListTimelines(*target_.store);
+  const Status written = timelines.ok()
+                             ? backup::WriteBootstrapRecord(*target_.store, settings, *timelines)
+                             : timelines.status();
+  if (written.ok()) return;
+  LOG_WARN(
+      "failed to record this bootstrap at --backup-url; remove --backup-bootstrap=empty, or the "
+      "timeline and revision to restore, before the next total loss",
+      {"error", written});
+}
+
 StatusOr<std::string> BackupBootstrap::ChoosePoint() {
-  if (options_.mode == BootstrapFlags::Mode::kEmpty) return "";
   backup::ObjectStore& store = *target_.store;
   const StatusOr<std::vector<std::string>> timelines = backup::ListTimelines(store);
+  if (options_.mode == BootstrapFlags::Mode::kEmpty) {
+    if (timelines.ok()) RETURN_IF_ERROR(CheckNotUsedBefore(*timelines));
+    return "";
+  }
   if (!timelines.ok()) {
     return absl::UnavailableError(
         StrCat("cannot determine whether a backup exists: ", timelines.status().message()));
@@ -157,6 +201,7 @@ StatusOr<std::string> BackupBootstrap::ChoosePoint() {
   }
   const FlagNames& flags = for_command_ ? kCommandFlagNames : kServerFlagNames;
   ASSIGN_OR_RETURN(timeline_, ChooseTimeline(store, *timelines, options_.timeline, flags));
+  RETURN_IF_ERROR(CheckNotUsedBefore(*timelines));
   if (options_.revision > 0) {
     point_ = {.revision = Revision(options_.revision)};
     // The restore would notice it only after the operator has confirmed.

@@ -1,12 +1,16 @@
 #pragma once
 // BackupBootstrap applies --backup-bootstrap and the --backup-restore-* flags to the backup at the
 // target, for a member that is about to found a cluster.
+//
+// An empty start, a named timeline and a revision are meant for one bootstrap. If they were left in
+// the configuration, the next total loss would drop all writes since then, so they are refused.
 
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/files/env.h"
@@ -32,11 +36,15 @@ class BackupBootstrap final : public join::BackupSource {
   StatusOr<std::string> ChoosePoint() override;
   StatusOr<join::RestoredFile> Restore(const std::string& dir,
                                        const OnProgress& on_progress) override;
+  void RecordBootstrap() override;
   std::unique_ptr<BackupSource> ForCommand(const server::LocalCommand& command) const override;
   StatusOr<std::map<std::string, std::string>> DescribeTimelines() override;
   std::string timeline() const override { return timeline_; }
 
  private:
+  // Fails if the settings are meant for one bootstrap, and have already created a cluster.
+  Status CheckNotUsedBefore(const std::vector<std::string>& timelines) const;
+
   const backup::Options::Bootstrap options_;
   const backup::Target& target_;
   Env& env_;

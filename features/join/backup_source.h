@@ -37,6 +37,9 @@ class BackupSource {
   // Builds a backend in the empty directory `dir`.
   // REQUIRES: the last call of ChoosePoint has returned a point.
   virtual StatusOr<RestoredFile> Restore(const std::string& dir, const OnProgress& on_progress) = 0;
+  // Called before the member becomes a founder with the last choice. Records that settings which
+  // are meant for one bootstrap have been used.
+  virtual void RecordBootstrap() = 0;
 
   // Returns a source that restores what the flags of `kvorumutl recover-from-backup` select. It
   // never chooses an empty start.

@@ -483,6 +483,8 @@ StatusOr<Duration> Joiner::Act(const Decision& decision) {
       view_.proposed = decision.plan.members;
       break;
     case Decision::Kind::kCreate:
+      if (deps_.hooks.backup != nullptr && !decision.plan.joins)
+        deps_.hooks.backup->RecordBootstrap();
       RETURN_IF_ERROR(CreateLog(decision.plan, decision.restores));
       break;
     case Decision::Kind::kStart:

@@ -44,6 +44,15 @@ class BackupBootstrapTest : public ::testing::Test {
   StatusOr<std::string> Choose(const Flags& flags) {
     return BackupBootstrap(flags, &target_, &PosixEnv(), &SystemClock()).ChoosePoint();
   }
+  void DeleteAll() {
+    absl::MutexLock lock(&bucket_->mutex);
+    bucket_->objects.clear();
+  }
+  void Found(const Flags& flags) {
+    BackupBootstrap source(flags, &target_, &PosixEnv(), &SystemClock());
+    ASSERT_TRUE(source.ChoosePoint().ok());
+    source.RecordBootstrap();
+  }
   std::string ErrorOf(const Flags& flags) { return std::string(Choose(flags).status().message()); }
 
   const std::shared_ptr<backup::MemoryBucket> bucket_ = std::make_shared<backup::MemoryBucket>();
@@ -101,6 +110,45 @@ TEST_F(BackupBootstrapTest, WritesInAGapAtTheEndAreNotDroppedSilently) {
   EXPECT_THAT(ErrorOf({.mode = kRestore}), HasSubstr("--backup-restore-revision=9"));
   AddSegment(kOlder, 10, 500);
   EXPECT_THAT(Choose({.mode = kRestore}).value(), HasSubstr("entry 500"));
+}
+
+TEST_F(BackupBootstrapTest, OneTimeSettingsCreateOnlyOneCluster) {
+  for (const Flags& flags :
+       {Flags{.mode = Flags::Mode::kEmpty}, Flags{.mode = kRestore, .timeline = kOlder},
+        Flags{.mode = kRestore, .timeline = kOlder, .revision = 7},
+        Flags{.mode = kRestore, .timeline = "latest", .revision = 7}}) {
+    DeleteAll();
+    AddBase(kOlder, 4);
+    Found(flags);
+    EXPECT_EQ(ErrorOf(flags), "") << "a slower founder, or a repetition of a failed bootstrap";
+    AddBase(kNewer, 4);
+    EXPECT_THAT(ErrorOf(flags), HasSubstr("already created a cluster"));
+    EXPECT_THAT(Choose({.mode = kRestore, .timeline = "latest"}).value(), HasSubstr(kNewer));
+    EXPECT_EQ(ErrorOf({.mode = kRestore, .timeline = kOlder, .revision = 6}), "");
+  }
+}
+
+TEST_F(BackupBootstrapTest, RestoringTheLatestTimelineMayStaySet) {
+  const Flags flags{.mode = kRestore, .timeline = "latest"};
+  AddBase(kOlder, 4);
+  Found(flags);
+  AddBase(kNewer, 4);
+  EXPECT_THAT(Choose(flags).value(), HasSubstr(kNewer));
+}
+
+// The literal names are those of layout 1.
+TEST_F(BackupBootstrapTest, ReadsStoredBootstrapRecordsExceptForACommand) {
+  AddBase(kOlder, 4);
+  AddSegment(kOlder, 5, 9);
+  Add("v1/bootstrap/empty/0");
+  Add("v1/bootstrap/restore-20260101T000000Z-0000000a-7/20260101T000000Z-0000000a");
+  EXPECT_THAT(ErrorOf({.mode = Flags::Mode::kEmpty}), HasSubstr("delete v1/bootstrap/empty at"));
+  EXPECT_THAT(Choose({.mode = kRestore}).value(), HasSubstr("entry 9"));
+  AddBase(kNewer, 4);
+  EXPECT_THAT(ErrorOf({.mode = kRestore, .timeline = kOlder, .revision = 7}), HasSubstr(kNewer));
+  const BackupBootstrap source({}, &target_, &PosixEnv(), &SystemClock());
+  const auto command = source.ForCommand({.flags = {{"timeline", kOlder}, {"to-revision", "7"}}});
+  EXPECT_THAT(command->ChoosePoint().value(), HasSubstr("revision 7"));
 }
 
 TEST_F(BackupBootstrapTest, ACommandIgnoresTheServersFlagsAndNeverGuesses) {

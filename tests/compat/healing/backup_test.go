@@ -165,11 +165,21 @@ func TestEmptyStartKeepsTheEarlierTimeline(t *testing.T) {
 	}
 	m.putBackedUp("key", "second")
 
+	c.relaunchEmpty() // The flag is still set.
+	m.awaitDetail("backup_failed", "--backup-bootstrap=empty has already created a cluster")
+
 	c.relaunchEmpty(restoreBackup)
 	m.awaitDetail("backup_failed", "2 timelines")
 	c.relaunchEmpty("--backup-restore-timeline=latest")
 	m.expectValue("key", "second")
 	c.relaunchEmpty("--backup-restore-timeline=" + timelines[0].Name())
+	m.expectValue("key", "first")
+	m.putBackedUp("key", "third")
+
+	c.relaunchEmpty() // The timeline is still set.
+	record := "v1/bootstrap/restore-" + timelines[0].Name() + "-0"
+	m.awaitDetail("backup_failed", "delete "+record)
+	peers.Must(t, os.RemoveAll(filepath.Join(target, record)))
 	m.expectValue("key", "first")
 }
 

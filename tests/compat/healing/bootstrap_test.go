@@ -109,6 +109,21 @@ func TestStaleListOfOneCreatesNoSecondCluster(t *testing.T) {
 	})
 }
 
+// The members that have joined since contact the first one before it may bootstrap.
+func TestLeftoverAutoJoinBootstrapRejoinsARunningCluster(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, "--auto-join-bootstrap", "--max-learners=2").start()
+	first := c.members[0]
+	first.put("key", "value")
+	launch(c.newMember(), c.newMember())
+	awaitVoters(t, c.members...)
+
+	first.wipe()
+	first.Launch()
+	awaitVoters(t, c.members...)
+	first.expectValue("key", "value")
+}
+
 func TestTwoWipedMembersWaitForTheSurvivor(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, "--max-learners=2").start()

@@ -26,6 +26,7 @@ class FakeBackup final : public BackupSource {
     RETURN_IF_ERROR(mvcc::CreateStoreDir({.env = env_->get(), .member_dir = dir}, 0).status());
     return file;
   }
+  void RecordBootstrap() override {}
   std::unique_ptr<BackupSource> ForCommand(const server::LocalCommand&) const override {
     return std::make_unique<FakeBackup>(*this);
   }
