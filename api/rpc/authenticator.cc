@@ -45,6 +45,11 @@ Error Authenticator::Recheck(const AuthInfo& user) const {
   return user.revision == 0 && enabled() ? Error::kUserEmpty : Error::kOk;
 }
 
+bool Authenticator::HasNewPassword(const CallContext& context, const AuthInfo& user) const {
+  return user.revision != 0 && TokenOf(context) && auth().PredatesPassword(user) &&
+         auth().FindUser(user.username);
+}
+
 // A token that another member just issued may come from an entry that is not applied here yet.
 Task<Error> Authenticator::Identify(Source call, AuthInfo* user) {
   if (!enabled()) co_return Error::kOk;

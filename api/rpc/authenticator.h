@@ -8,7 +8,8 @@
 // A read is authorized after its read index, because permissions may have changed by then, and is
 // checked again when it finishes (Recheck). A write carries its user in the Raft entry (AttachUser)
 // and is authorized when it is applied. Any other RPC checks its permission after its last wait,
-// because a client can prolong most waits.
+// because a client can prolong most waits. A stream that outlasts its token keeps its user, and is
+// checked again after each auth change (StreamCall::on_users_changed).
 //
 // Thread-safe. Follows etcd server/etcdserver/server.go AuthInfoFromCtx,
 // server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go doSerialize.
@@ -85,6 +86,9 @@ class Authenticator {
   // Returns an error if a permission check that `user` has passed is no longer valid, because users
   // or roles have changed or authentication has been enabled. Clients then log in and retry.
   server::Error Recheck(const server::AuthInfo& user) const;
+  // Returns true if a token has identified `user`, whose password has changed since. That includes
+  // a user who was deleted and added again, but not one who no longer exists.
+  bool HasNewPassword(const CallContext& context, const server::AuthInfo& user) const;
   // Returns an error unless the RPC's user has the root role now. Does not wait for Raft.
   server::Error CheckRootNow(const CallContext& context) const {
     return enabled() ? auth().MayAdminister(IdentifyNow(context)) : server::Error::kOk;

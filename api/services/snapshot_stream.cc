@@ -45,11 +45,22 @@ Task<grpc::Status> SnapshotStream::Run() {
   Error error = co_await OpenFile();
   // The client may have opened the stream long before it sent its request. This check follows the
   // export's revision, so the file contains nothing that was written after a revocation.
-  if (error == Error::kOk) error = authenticator_.CheckRootNow(call_.context);
+  const server::AuthInfo user = authenticator_.IdentifyNow(call_.context);
+  if (error == Error::kOk) error = CheckUser(user);
+  call_.on_users_changed = [this, &user] {
+    if (const Error denied = CheckUser(user); denied != Error::kOk) call_.Stop(denied);
+  };
   if (error == Error::kOk) error = co_await PlanFile();
   if (error == Error::kOk) error = co_await SendFile();
+  call_.on_users_changed = nullptr;
   co_await CloseFile();
   co_return ToStatus(error);
+}
+
+Error SnapshotStream::CheckUser(const server::AuthInfo& user) const {
+  if (!authenticator_.enabled()) return Error::kOk;
+  if (authenticator_.HasNewPassword(call_.context, user)) return Error::kInvalidAuthToken;
+  return server_.auth().MayAdminister(user);
 }
 
 // Runs on the read pool, because pinning the records takes the store's lock.

@@ -47,6 +47,8 @@ class SnapshotStream {
 
   Task<server::Error> OnLowPriorityPool(std::function<server::Error()> work);
   Task<server::Error> OpenFile();
+  // Returns an error if `user`, who began the transfer, has lost the root role or the password.
+  server::Error CheckUser(const server::AuthInfo& user) const;
   Task<server::Error> PlanFile();
   Task<server::Error> SendFile();
   Task<server::Error> SendBatches();

@@ -118,6 +118,7 @@ grpc::Status WaiterQueue::StatusOfWrite(Error error) const {
 
 void WaiterQueue::BeginWaiting(std::string own_key) {
   waiting_ = true;
+  login_ = user_;
   own_key_ = std::move(own_key);
   call_.on_users_changed = [this] { CheckStillPermitted(); };
   CheckStillPermitted();  // The notification may have preceded the callback.
@@ -139,9 +140,10 @@ Error WaiterQueue::CheckCurrentPermissions() {
     const server::AuthInfo user = authenticator_.IdentifyNow(call_.context);
     const bool has_stale_token = TokenOf(call_.context) && authenticator_.IsStale(user);
     if (user.revision == 0 || has_stale_token) return Error::kPermissionDenied;
-    user_ = user;
+    login_ = user_ = user;
   }
   user_.revision = auth.revision();
+  if (authenticator_.HasNewPassword(call_.context, login_)) return Error::kInvalidAuthToken;
   const Error error = auth.MayRead(user_, prefix_, prefix_end_);
   return error != Error::kOk || own_key_.empty() ? error : auth.MayWrite(user_, own_key_, {});
 }

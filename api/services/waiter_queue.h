@@ -72,9 +72,10 @@ class WaiterQueue {
 
   // Stops checking the token, which has authorized an earlier request. From now on only the user's
   // current permissions count: the RPC is stopped when the user may no longer read the contenders,
-  // or write `own_key` if that is not empty.
+  // or write `own_key` if that is not empty. A new password stops it too.
   void BeginWaiting(std::string own_key);
-  // Returns kPermissionDenied, and stops the RPC, if the user has lost those permissions.
+  // Stops the RPC and returns kPermissionDenied if the user has lost those permissions, or
+  // kInvalidAuthToken if the password has changed.
   // REQUIRES: BeginWaiting has been called.
   server::Error CheckStillPermitted();
 
@@ -122,6 +123,7 @@ class WaiterQueue {
   const std::string prefix_;
   const std::string prefix_end_;
   server::AuthInfo user_;
+  server::AuthInfo login_;  // While waiting, `user_` at the revision at which it was identified.
   bool waiting_ = false;
   std::string own_key_;
   int64_t granted_lease_ = 0;

@@ -165,6 +165,12 @@ class WatchSession {
   // this function is called again for it.
   void EndForbidden() {
     if (user_.revision == 0) user_ = authenticator_.IdentifyNow(call_.context);
+    // A client that has the new password logs in again and resumes its watches.
+    if (authenticator_.HasNewPassword(call_.context, user_)) {
+      return call_.Stop(
+          grpc::Status(grpc::StatusCode::UNAVAILABLE,
+                       "etcdserver: the password was changed; reopen the watch stream"));
+    }
     stream_->CancelIf(
         [&auth = auth_, name = user_.username](std::string_view key, std::string_view range_end) {
           if (!auth.IsReadRevoked(name, key, range_end)) return std::string();

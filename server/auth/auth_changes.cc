@@ -152,22 +152,20 @@ Error AuthStore::DeleteUser(const etcdserverpb::AuthUserDeleteRequest& request,
 
 Error AuthStore::ChangePassword(const etcdserverpb::AuthUserChangePasswordRequest& request,
                                 mvcc::Batch& batch) {
-  {
-    ShardedWriterLock lock(&mutex_);
-    const auto it = users_.find(request.name());
-    if (it == users_.end()) return Error::kUserNotFound;
-    authpb::User user = it->second;
-    user.clear_password();
-    if (!user.options().no_password()) {
-      const Error error =
-          ReadPassword(request.password(), request.hashedpassword(), user.mutable_password());
-      if (error != Error::kOk) return error;
-    }
-    Put(user, batch);
-    CountChange(batch);
-    password_revisions_[request.name()] = revision();
+  std::optional<authpb::User> user = FindUser(request.name());
+  if (!user) return Error::kUserNotFound;
+  user->clear_password();
+  if (!user->options().no_password()) {
+    const Error error =
+        ReadPassword(request.password(), request.hashedpassword(), user->mutable_password());
+    if (error != Error::kOk) return error;
   }
+  // Tokens are revoked first, so that none of them opens a stream at the new revision.
   tokens_->InvalidateUser(request.name());
+  ShardedWriterLock lock(&mutex_);
+  Put(*user, batch);
+  CountChange(batch);
+  password_revisions_[request.name()] = revision();
   LOG_INFO("changed a password of a user", {"user-name", request.name()});
   return Error::kOk;
 }

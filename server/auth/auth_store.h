@@ -103,6 +103,8 @@ class AuthStore {
   // Resolves a client's token, with or without a "Bearer " prefix, to its user. Returns
   // kInvalidAuthToken for an invalid token and kAuthOldRevision for a revoked JWT.
   Error FindToken(std::string_view token, AuthInfo* user) const;
+  // Returns true if the user was deleted or got a new password after `user.revision`, or may have.
+  bool PredatesPassword(const AuthInfo& user) const;
   // Returns the index that this member must have applied before it can know the token.
   Index EntryOfToken(std::string_view token) const;
 
@@ -141,9 +143,6 @@ class AuthStore {
     Access reads;
     Access writes;
   };
-
-  // Returns true if the user was deleted or got a new password after `user.revision`, or may have.
-  bool PredatesPassword(const AuthInfo& user) const;
 
   Error May(const AuthInfo& user, Access Permitted::* what, std::string_view key,
             std::string_view end) const;

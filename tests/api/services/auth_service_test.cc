@@ -82,6 +82,15 @@ class AuthServiceTest : public FrontEndTest {
     ASSERT_EQ(server_.users.Enable(rows_), Error::kOk);
   }
 
+  // Sets the password to "pw" again, which revokes the user's tokens.
+  void ChangePassword(const std::string& name) {
+    ASSERT_EQ(server_.users.ChangePassword(
+                  Make<etcdserverpb::AuthUserChangePasswordRequest>(
+                      "name: '" + name + "' hashedPassword: '" + kHashOfPw + "'"),
+                  rows_),
+              Error::kOk);
+  }
+
   grpc::Status LogIn(const std::string& name, const std::string& password,
                      std::string* token = nullptr) {
     etcdserverpb::AuthenticateRequest request;
@@ -472,6 +481,59 @@ TEST_F(AuthServiceTest, KeysThatALeaseGainsAfterThePermissionCheckAreNotRevealed
   EXPECT_TRUE(time_to_live().ok());
 }
 
+class SnapshotUnderAuthTest : public AuthServiceTest {
+ protected:
+  // Calls `change` during a transfer to the user "admin", and returns the status of the transfer.
+  grpc::Status TransferAcross(const std::function<void()>& change) {
+    Enable();
+    AddUser("admin", "unused");
+    EXPECT_EQ(
+        server_.users.GrantRole(
+            Make<etcdserverpb::AuthUserGrantRoleRequest>("user: 'admin' role: 'root'"), rows_),
+        Error::kOk);
+    server_.database_bytes = 64 << 20;  // More than the flow control windows hold.
+    const auto context = With(TokenFor("admin"));
+    const auto stream = etcdserverpb::Maintenance::NewStub(channel_)->Snapshot(context.get(), {});
+    etcdserverpb::SnapshotResponse chunk;
+    EXPECT_TRUE(stream->Read(&chunk));
+    // The end of this watch, on the same connection, shows that the streams have been notified.
+    const auto watch_context = With(TokenFor("reader"));
+    const auto watch = etcdserverpb::Watch::NewStub(channel_)->Watch(watch_context.get());
+    etcdserverpb::WatchResponse response;
+    EXPECT_TRUE(watch->Write(Make<etcdserverpb::WatchRequest>("create_request { key: 'a' }")) &&
+                watch->Read(&response));
+    change();
+    EXPECT_EQ(server_.users.DeleteUser(Make<etcdserverpb::AuthUserDeleteRequest>("name: 'reader'"),
+                                       rows_),
+              Error::kOk);
+    EXPECT_TRUE(watch->Read(&response) && response.canceled());
+    while (stream->Read(&chunk)) {
+    }
+    return stream->Finish();
+  }
+};
+
+TEST_F(SnapshotUnderAuthTest, StopsWhenTheRootRoleIsRevoked) {
+  const auto revoke = [this] {
+    server_.users.RevokeRole(
+        Make<etcdserverpb::AuthUserRevokeRoleRequest>("name: 'admin' role: 'root'"), rows_);
+  };
+  EXPECT_EQ(TransferAcross(revoke).error_code(), StatusCode::PERMISSION_DENIED);
+}
+
+TEST_F(SnapshotUnderAuthTest, StopsWhenThePasswordChanges) {
+  EXPECT_EQ(TransferAcross([this] { ChangePassword("admin"); }).error_code(),
+            StatusCode::UNAUTHENTICATED);
+}
+
+TEST_F(SnapshotUnderAuthTest, OutlastsItsTokenAndChangesToOtherUsers) {
+  const auto change = [this] {
+    server_.users.tokens().InvalidateUser("admin");  // As if the token had expired.
+    ChangePassword("root");
+  };
+  EXPECT_EQ(TransferAcross(change).error_code(), StatusCode::OK);
+}
+
 class WatchUnderAuthTest : public AuthServiceTest {
  protected:
   static etcdserverpb::WatchRequest Create(const std::string& text) {
@@ -533,6 +595,28 @@ TEST_F(WatchUnderAuthTest, IsCancelledWhenItsRoleIsRevoked) {
   ASSERT_TRUE(watch->Read(&response));
   EXPECT_TRUE(response.canceled());
   EXPECT_EQ(response.watch_id(), in_dir);
+}
+
+TEST_F(WatchUnderAuthTest, OnlyItsOwnUsersNewPasswordClosesAStream) {
+  Enable();
+  const auto stub = etcdserverpb::Watch::NewStub(channel_);
+  const auto context = With(TokenFor("reader"));
+  const auto other_context = With(TokenFor("root"));
+  context->set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(20));
+  const auto watch = stub->Watch(context.get());
+  const auto other = stub->Watch(other_context.get());
+  etcdserverpb::WatchResponse response;
+  ASSERT_TRUE(watch->Write(Create("key: 'a'")) && watch->Read(&response));
+  ASSERT_TRUE(other->Write(Create("key: 'a'")) && other->Read(&response));
+  const int64_t other_id = response.watch_id();
+  server_.users.tokens().InvalidateUser("root");  // As if the token had expired.
+  ChangePassword("reader");
+  ASSERT_FALSE(watch->Read(&response));
+  EXPECT_EQ(watch->Finish().error_code(), StatusCode::UNAVAILABLE) << "so that the client logs in";
+  etcdserverpb::WatchRequest cancel;
+  cancel.mutable_cancel_request()->set_watch_id(other_id);
+  ASSERT_TRUE(other->Write(cancel) && other->Read(&response));
+  EXPECT_EQ(response.cancel_reason(), "");
 }
 
 // Two streams of one connection get their requests in the same round of the event loop, and the

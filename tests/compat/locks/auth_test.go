@@ -74,8 +74,8 @@ func TestWaitersAndObserversOutliveTheirToken(t *testing.T) {
 		"UserAdd": {"10m", func(root client) {
 			root.must(root.UserAdd(root.ctx(), &pb.AuthUserAddRequest{Name: "other", Password: "other"}))
 		}},
-		"PasswordChange": {"", func(root client) {
-			root.must(root.UserChangePassword(root.ctx(), &pb.AuthUserChangePasswordRequest{Name: "app", Password: "new"}))
+		"AnotherUsersPassword": {"10m", func(root client) {
+			root.must(root.UserChangePassword(root.ctx(), &pb.AuthUserChangePasswordRequest{Name: "root", Password: "root"}))
 		}},
 	} {
 		t.Run(cause, func(t *testing.T) {
@@ -105,6 +105,28 @@ func TestWaitersAndObserversOutliveTheirToken(t *testing.T) {
 			observer.expectLeader("q/3")
 			c.as("root").revoke(3)
 			candidate.expectSuccess()
+		})
+	}
+}
+
+func TestAPasswordChangeStopsWaitersAndObservers(t *testing.T) {
+	t.Parallel()
+	for tokens, flag := range map[string]string{"Simple": "--auth-token=simple", "JWT": jwtFlag(t, "10m")} {
+		t.Run(tokens, func(t *testing.T) {
+			t.Parallel()
+			c := startMember(t, cheapPasswords, flag)
+			c.enableAuth()
+			root, app := c.as("root"), c.as("app")
+			root.hold(lock)
+			locker, candidate := app.enqueue(lock, 2), app.enqueue(campaign, 3)
+			observer := app.observe()
+			observer.expectLeader("q/1")
+			root.must(root.UserChangePassword(root.ctx(), &pb.AuthUserChangePasswordRequest{Name: "app", Password: "new"}))
+			c.as("root").awaitQueue("q/1")
+			locker.expectError("invalid auth token")
+			candidate.expectError("invalid auth token")
+			_, err := observer.stream.Recv()
+			expectError(t, err, "invalid auth token")
 		})
 	}
 }
