@@ -37,7 +37,8 @@ GrpcLoop::GrpcLoop(ServiceLoop* rpcs, const ServiceContext* context,
   };
   const server::Config& config = context_.server->config();
   rpcs_.registry.StartMonitor(std::chrono::milliseconds(config.election_timeout_ms),
-                              std::bind_front(&GrpcLoop::DrainConnections, this));
+                              std::bind_front(&GrpcLoop::DrainConnections, this),
+                              std::bind_front(&GrpcLoop::DrainDistrusted, this));
   evictor_.Start();
 }
 
@@ -87,6 +88,13 @@ void GrpcLoop::DrainConnections(Duration shedding_for) {
   const TimePoint now = SystemClock().Now();
   ForEachConnection([&](GrpcConnection& connection) {
     if (now - connection.started() >= pause) connection.Drain(kShedPingTimeout);
+  });
+}
+
+void GrpcLoop::DrainDistrusted() {
+  if (!tls::AnySessionIsDraining()) return;
+  ForEachConnection([](GrpcConnection& connection) {
+    if (connection.is_distrusted()) connection.Drain(kShedPingTimeout);
   });
 }
 

@@ -48,6 +48,8 @@ class GrpcLoop final : public LocalCaller {
  private:
   void BeginCall(GrpcConnection::Begun call);
   void DrainConnections(Duration shedding_for);
+  // Sends GOAWAY to the clients whose CA has left the bundle, so that they reconnect in time.
+  void DrainDistrusted();
 
   ServiceLoop& rpcs_;
   const ServiceContext& context_;

@@ -35,7 +35,8 @@ Detached StreamRegistry::StopAll(Error error, Finite finite) {
 }
 
 Detached StreamRegistry::StartMonitor(Duration election_timeout,
-                                      std::function<void(Duration)> drain) {
+                                      std::function<void(Duration)> drain,
+                                      std::function<void()> on_tick) {
   const EventLoop::Hold hold(loop_);
   co_await loop_->Switch();
   const Duration tick = std::min(election_timeout, kTickMax);
@@ -60,6 +61,7 @@ Detached StreamRegistry::StartMonitor(Duration election_timeout,
     }
     if (leaderless) StopLeaderless();
     NotifyAuthChange();
+    on_tick();
   }
 }
 

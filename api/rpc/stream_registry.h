@@ -55,7 +55,9 @@ class StreamRegistry {
   Detached StopAll(server::Error error, Finite finite = Finite::kStop);
 
   // `drain` runs on the event loop, and receives the time for which clients have been sent away.
-  Detached StartMonitor(Duration election_timeout, std::function<void(Duration)> drain);
+  // `on_tick` runs there at least once per kTickMax.
+  Detached StartMonitor(Duration election_timeout, std::function<void(Duration)> drain,
+                        std::function<void()> on_tick);
 
   // Calls `visit(const StreamCall&)` for each open stream. Runs on the event loop's thread.
   template <typename Visitor>

@@ -209,7 +209,10 @@ GrpcConnection::GrpcConnection(const Settings* settings, int fd, std::unique_ptr
       session_(&settings->session, this, http_.get()) {}
 
 GrpcConnection::~GrpcConnection() {
-  if (!closed_) close(fd_);  // never started
+  if (closed_) return;
+  // The connection was never started.
+  if (tls_ != nullptr) tls_->Detach();
+  close(fd_);
 }
 
 void GrpcConnection::Start(std::string_view read) {
@@ -489,6 +492,11 @@ void GrpcConnection::OnDrainTimeout() {
   }
 }
 
+bool GrpcConnection::is_distrusted() {
+  absl::MutexLock lock(&mutex_);
+  return tls_ != nullptr && tls_->draining();
+}
+
 bool GrpcConnection::accepts_calls() {
   absl::MutexLock lock(&mutex_);
   return !closing_ && !close_sent_ && session_.accepts_calls();
@@ -571,6 +579,7 @@ void GrpcConnection::Close() {
     broken_ = true;
     session_.EndAll();
     settings_.loop->Unwatch(fd_);
+    if (tls_ != nullptr) tls_->Detach();
     close(fd_);
   }
   queued_.clear();

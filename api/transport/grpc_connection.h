@@ -93,6 +93,8 @@ class GrpcConnection final : public IoHandler,
   // Starts a graceful shutdown. Calls are accepted until the client acknowledges the first GOAWAY,
   // or `ping_timeout` passes without progress. The connection closes after its last response.
   void Drain(Duration ping_timeout);
+  // Returns true if the client's CA has left the bundle; see tls::Session::draining.
+  bool is_distrusted();
   // Returns whether the client may still start a call.
   bool accepts_calls();
   // Returns whether the client may still start a call, or has one that may need the server.

@@ -95,8 +95,9 @@ class Connection final : public ClientConnection, public std::enable_shared_from
 
   bool reusable() const override {
     return !closed_ && http_.has_parser() && http_.parser().is_done() &&
-           http_.parser().keep_alive();
+           http_.parser().keep_alive() && !draining();
   }
+  bool draining() const override { return http_.draining(); }
 
   void Close() override {
     closed_ = true;

@@ -69,6 +69,8 @@ class ClientConnection : public Closable {
   virtual void ReadSome(Duration timeout, std::function<void(StatusOr<std::string>)> done) = 0;
   // Returns true if the response is fully read and the connection can carry another request.
   virtual bool reusable() const = 0;
+  // Returns true if the connection will be closed soon; see tls::Session::draining.
+  virtual bool draining() const = 0;
 };
 
 }  // namespace kvorum::http

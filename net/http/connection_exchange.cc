@@ -44,7 +44,7 @@ ConnectionExchange::ConnectionExchange(std::shared_ptr<ServerConnection> connect
       request_(std::move(request)),
       is_head_(request_.method == "HEAD"),
       is_http_10_(parser().get().version() < 11),
-      keep_alive_(parser().keep_alive()),
+      keep_alive_(parser().keep_alive() && !connection_->stream_.draining()),
       expects_continue_(ExpectsContinue(request_)) {
   ++connection_->server_->exchanges;
 }

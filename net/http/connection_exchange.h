@@ -21,6 +21,7 @@ class ConnectionExchange final : public Exchange,
   ~ConnectionExchange() override;
 
   const Request& request() const override { return request_; }
+  bool draining() const override { return connection_->stream_.draining(); }
   void ReadBody(std::function<void(BodyChunk)> done) override;
   void OnGone(std::function<void()> gone) override;
   void AddHeaders(const Headers& headers) override;

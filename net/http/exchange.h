@@ -38,6 +38,8 @@ class Exchange {
   virtual ~Exchange() = default;
 
   virtual const Request& request() const = 0;
+  // Returns true if an HTTP/1.1 connection will be closed soon; see tls::Session::draining.
+  virtual bool draining() const { return false; }
 
   // Reads the next chunk of the request body, at most kChunkBytes. First sends "100 Continue" if
   // the client expects it.

@@ -66,6 +66,7 @@ class MessageStream {
   Stream::Socket& socket() { return stream_.socket(); }
   // Returns null for a plaintext connection.
   const tls::Session* session() { return stream_.session(); }
+  bool draining() const { return stream_.draining(); }
   // Closes the connection, which fails the pending operations.
   void Close() {
     owner_.reset();

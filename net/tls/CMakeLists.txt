@@ -21,6 +21,7 @@ kvorum_library(kvorum_tls
     session/groups.cc
     session/key_usage.cc
     session/material.cc
+    session/open_sessions.cc
     session/rejection.cc
     session/reload_status.cc
     session/reloader.cc

@@ -15,7 +15,8 @@
 // Guarantees to callers:
 //   1. A changed certificate, key, CA bundle or CRL takes effect at the next handshake. (etcd does
 //      not reload the CA bundle.) An unusable key pair or CA bundle leaves the previous one in use,
-//      and an unusable CRL rejects certificates. Established connections are not affected.
+//      and an unusable CRL rejects certificates. An established connection is closed only if a
+//      valid CRL or CA bundle withdraws its peer's certificate (session/open_sessions.h).
 //   2. A handshake never blocks on the network or on DNS. The checks that need DNS are in verify/.
 //   3. Any invalid input results in an error with the Go message that etcd logs (go_errors.h).
 //   4. Session resumption is disabled, so every connection's certificate is verified.
@@ -42,7 +43,7 @@ struct Options {
   // The CA bundle. If it is set, clients must present a certificate signed by one of these CAs
   // (mTLS), and so must the servers that we connect to.
   std::string trusted_ca_file;
-  std::string crl_file;  // A CRL in DER format.
+  std::string crl_file;  // A CRL in DER format, for both incoming and outgoing connections.
   // Requires a client certificate. Without trusted_ca_file, it is verified against the system CAs.
   bool client_cert_auth = false;
   // At most one of these two may be set. The peer's certificate must have one of the listed names,

@@ -172,7 +172,7 @@ const std::vector<LibraryBoundary>& LibraryBoundaries() {
         "net/tls/files/system_cas.h", "net/tls/session/client_hello.h",
         "net/tls/session/material.h", "net/tls/x509/names.h", "net/tls/files/pem.h",
         "net/tls/session/session_impl.h", "net/tls/session/reloader.h",
-        "net/tls/session/socket_bio.h"},
+        "net/tls/session/socket_bio.h", "net/tls/session/open_sessions.h"},
        {"net/tls/"}},
       {"OpenSSL", {"net/tls/openssl_ptr.h"}, {"net/tls/", "server/auth/"}},
       {"nghttp2", {"nghttp2/"}, {"api/http/", "api/transport/"}},

@@ -5,8 +5,8 @@
 // It polls the files on its own thread, so it sees a rotated file even if no handshake occurs, and
 // a scrape never waits for the disk. A file's warnings are logged as soon as they are due, and then
 // daily. If a file becomes unusable, its last values remain, so that alerts do not resolve. Each
-// poll also reloads the changed files of every Context, and Collect adds the results
-// (reload_status.h).
+// poll also reloads the changed files of every Context and rechecks its sessions, and Collect adds
+// the results (reload_status.h).
 //
 // Threads: Collect and Certificates are thread-safe. Poll must not be called after Start.
 
@@ -28,6 +28,7 @@ namespace kvorum::tls {
 
 class ExpiryMonitor {
  public:
+  // This is also the time for which a session drains, which must span a peer stream's heartbeat.
   static constexpr Duration kPollInterval = std::chrono::seconds(5);
   static constexpr Duration kWarningInterval = std::chrono::hours(24);
 

@@ -1,5 +1,6 @@
 #include "net/tls/session/material.h"
 
+#include <absl/strings/escaping.h>
 #include <openssl/err.h>
 
 #include <utility>
@@ -107,6 +108,12 @@ Status UseCaBundle(const std::vector<X509Ptr>& cas, Material* material) {
 }  // namespace
 
 bool Material::checks_peer() const { return ChecksPeer(*options, server); }
+
+std::string Material::RevocationOf(X509* certificate) const {
+  const std::string serial = SerialBytes(X509_get0_serialNumber(certificate));
+  if (!revoked_serials.contains(serial)) return "";
+  return "transport: certificate serial " + absl::BytesToHexString(serial) + " revoked";
+}
 
 bool ChecksPeer(const Options& options, bool server) {
   if (server) return !options.trusted_ca_file.empty() || options.client_cert_auth;

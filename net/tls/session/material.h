@@ -15,6 +15,7 @@
 
 namespace kvorum::tls {
 
+class OpenSessions;
 struct Reload;
 
 struct Material {
@@ -27,12 +28,16 @@ struct Material {
   SslCtxPtr ctx;
   // True if at least one TLS 1.2 cipher suite is enabled.
   bool has_tls12_ciphers = false;
-  // The contents of the CRL and the result of loading it. Only servers use them.
+  // The last valid contents of the CRL and, for a server, the result of its last reload.
   std::set<std::string> revoked_serials;
   Status revoked_status;
+  // Shared by all Materials of a Context. Null if it has neither a CA file nor a CRL.
+  std::shared_ptr<OpenSessions> sessions;
 
   // Returns true if the peer must present a certificate that is verified against the CAs.
   bool checks_peer() const;
+  // Returns etcd's error if the CRL lists the certificate, and "" otherwise.
+  std::string RevocationOf(X509* certificate) const;
 };
 
 // The Material for each role of a Context.

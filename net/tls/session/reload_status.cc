@@ -28,6 +28,7 @@ void ReloadChangedFiles() {
   for (const std::shared_ptr<Reloader>& reloader : Reloader::All()) {
     const StatusOr<std::shared_ptr<const Material>> material = reloader->Get(/*server=*/false);
     if (material.ok() && (*material)->reload != nullptr) (*material)->reload->done.Wait();
+    reloader->RecheckSessions();
   }
 }
 

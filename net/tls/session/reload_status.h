@@ -2,7 +2,7 @@
 // Reports whether the TLS files of this process can be loaded, for the metrics and for `kvorumctl
 // status`. The state belongs to the process, because the ports are open before the member is.
 //
-// Threads: all functions are thread-safe.
+// Threads: any thread may call these functions.
 
 #include <string>
 #include <string_view>
@@ -24,7 +24,9 @@ struct FileStatus {
 std::vector<FileStatus> FileStatuses();
 
 // Reloads the changed files of every Context, and blocks until that is done. This reveals a failure
-// or a repair even if no handshake occurs.
+// or a repair even if no handshake occurs. It then drains or closes the sessions whose certificates
+// are no longer accepted, and closes those that the previous call began to drain. Calls must not
+// overlap.
 void ReloadChangedFiles();
 
 // Returns a sentence that says how a file of this kind affects connections while it is unusable.

@@ -6,6 +6,7 @@
 #include "base/log/log.h"
 #include "base/start_thread.h"
 #include "net/tls/session/ciphers.h"
+#include "net/tls/session/open_sessions.h"
 
 namespace kvorum::tls {
 namespace {
@@ -74,6 +75,7 @@ Reloader::Reloader(std::shared_ptr<const Options> options) : options_(std::move(
   for (const auto* paths : {&pair_.paths, &client_pair_.paths, &cas_.paths, &crl_.paths}) {
     paths_.insert(paths_.end(), paths->begin(), paths->end());
   }
+  if (!cas_.paths.empty() || !crl_.paths.empty()) sessions_ = std::make_shared<OpenSessions>();
 }
 
 Reloader::~Reloader() {
@@ -109,6 +111,16 @@ StatusOr<std::shared_ptr<const Material>> Reloader::Get(bool server) {
   if (run_inline) Run();
   return std::make_shared<const Material>(
       Material{.options = options_, .server = server, .reload = std::move(reload)});
+}
+
+void Reloader::RecheckSessions() {
+  if (sessions_ == nullptr) return;
+  Materials current;
+  {
+    absl::MutexLock lock(&mutex_);
+    current = published_.materials;
+  }
+  sessions_->Recheck(current);
 }
 
 std::vector<FileStatus> Reloader::Statuses() const {
@@ -182,11 +194,16 @@ Materials Reloader::Build() const {
     built.server = BuildMaterial({.options = options_,
                                   .server = true,
                                   .revoked_serials = crl_.contents,
-                                  .revoked_status = crl_.status},
+                                  .revoked_status = crl_.status,
+                                  .sessions = sessions_},
                                  pair_.contents, cas_.contents);
   }
   const Source<KeyPair>& pair = client_pair_.paths.empty() ? pair_ : client_pair_;
-  built.client = BuildMaterial({.options = options_}, pair.contents, cas_.contents);
+  // Unlike etcd, a client checks the CRL too. Raft messages flow in both directions on the
+  // connections that a member dials, so a revoked member would otherwise stay in the cluster.
+  built.client =
+      BuildMaterial({.options = options_, .revoked_serials = crl_.contents, .sessions = sessions_},
+                    pair.contents, cas_.contents);
   return built;
 }
 

@@ -3,7 +3,8 @@
 //
 // The key pairs, the CA bundle and the CRL are loaded independently, and each only when its own
 // files have changed. A key pair or CA bundle that fails to load leaves its last valid version in
-// use. A CRL that fails to load rejects every certificate, because it may hold new revocations.
+// use. A CRL that fails to load rejects the certificate of every incoming connection, because it
+// may hold new revocations. Outgoing connections use its last valid version.
 //
 // Threads: thread-safe. A reload runs on a `tls-reload` thread, which exits when it is done. The
 // mutex is a leaf lock, and is never held during I/O or parsing.
@@ -40,6 +41,8 @@ class Reloader {
   // Returns the Material for a new handshake. If a file has changed, it requests a reload and
   // returns a Material that refers to it. Calls only stat(), and never waits for the reload.
   StatusOr<std::shared_ptr<const Material>> Get(bool server) ABSL_LOCKS_EXCLUDED(mutex_);
+  // Checks the established sessions against the loaded files (open_sessions.h).
+  void RecheckSessions() ABSL_LOCKS_EXCLUDED(mutex_);
   // Returns the result of the last attempt to load each file.
   std::vector<FileStatus> Statuses() const ABSL_LOCKS_EXCLUDED(mutex_);
 
@@ -74,6 +77,7 @@ class Reloader {
 
   const std::shared_ptr<const Options> options_;
   std::vector<std::string> paths_;  // The files of all sources. Constant after construction.
+  std::shared_ptr<OpenSessions> sessions_;  // See Material. Constant after construction.
 
   // These belong to New, and then to the thread that has set `running_`.
   bool started_ = false;  // False during the first load.

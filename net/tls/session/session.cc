@@ -128,6 +128,29 @@ void SessionImpl::FinishHandshake() {
   SSL_get0_alpn_selected(ssl_.get(), &name, &length);
   alpn_.assign(reinterpret_cast<const char*>(name), length);
   NoteServerName();
+  Register();
+}
+
+void SessionImpl::Register() {
+  if (material_->sessions == nullptr) return;
+  X509Ptr leaf(SSL_get1_peer_certificate(ssl_.get()));
+  if (!leaf) return;
+  open_ = std::make_shared<OpenSession>();
+  open_->fd = socket_.fd;
+  open_->server = material_->server;
+  open_->checked = material_;
+  open_->chain.push_back(std::move(leaf));
+  // Only a client's list begins with the leaf.
+  const STACK_OF(X509)* const others = SSL_get_peer_cert_chain(ssl_.get());
+  for (int i = material_->server ? 0 : 1; i < sk_X509_num(others); ++i) {
+    X509_up_ref(sk_X509_value(others, i));
+    open_->chain.emplace_back(sk_X509_value(others, i));
+  }
+  material_->sessions->Add(open_);
+}
+
+void SessionImpl::Detach() {
+  if (open_ != nullptr) material_->sessions->Remove(open_);
 }
 
 void SessionImpl::NoteServerName() {
@@ -141,6 +164,8 @@ Progress SessionImpl::Read(char* bytes, size_t size, size_t* n) {
   socket_.short_read = false;
   if (phase_ != Phase::kOpen) return Progress::kFailed;
   if (read_ended_) return Progress::kEnd;
+  // A socket that is shut down still returns the bytes that it has buffered.
+  if (IsIn(OpenSession::State::kClosed)) return Fail("tls: the certificate is no longer accepted");
   // SSL_read returns one record at a time. Continue only while OpenSSL has buffered data.
   while (*n < size && (*n == 0 || SSL_has_pending(ssl_.get()))) {
     ClearErrorQueue();

@@ -1,6 +1,7 @@
 #pragma once
 // Session: a non-blocking TLS connection over one connected socket. The caller owns the socket,
-// which must outlive the session. No method waits for the socket, even if that is a blocking one.
+// which must stay open until the session is detached or destroyed. No method waits for the socket,
+// even if that is a blocking one.
 //
 // An operation that cannot proceed returns kWantRead or kWantWrite. The caller then waits for the
 // socket and retries. Call Handshake until it returns kDone, and then Read and Write in any order.
@@ -54,6 +55,12 @@ class Session {
   virtual bool exhausted() const = 0;
   // Sends close_notify, at most once and on a best-effort basis.
   virtual void SendEnd() = 0;
+  // Call this before closing the socket. Until then, another thread shuts the socket down if the
+  // peer's certificate is withdrawn.
+  virtual void Detach() = 0;
+  // Returns true if the peer's CA has left the bundle. The socket will be shut down in a few
+  // seconds, so the owner should finish its work and move to a new connection.
+  virtual bool draining() const = 0;
 
   // After kFailed, returns Go's message for the error, such as "tls: client didn't provide a
   // certificate", "remote error: tls: bad certificate" or "EOF".
@@ -67,6 +74,9 @@ class Session {
   // Returns the name that the client sent by SNI, even if the handshake failed.
   virtual std::string_view server_name() const = 0;
 };
+
+// Returns true if any session of this process is draining.
+bool AnySessionIsDraining();
 
 // Returns the common name of the peer's certificate if it was verified against the CAs, and ""
 // otherwise. `session` may be null.

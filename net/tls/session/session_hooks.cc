@@ -1,5 +1,6 @@
 // The callbacks through which OpenSSL calls a session during the handshake.
 
+#include <absl/strings/escaping.h>
 #include <absl/synchronization/mutex.h>
 #include <openssl/err.h>
 
@@ -21,23 +22,13 @@ namespace {
 
 constexpr char kNotAllowed[] = "client certificate authentication failed";
 
-std::string Hex(std::string_view bytes) {
-  constexpr char kDigits[] = "0123456789abcdef";
-  std::string text;
-  for (const char c : bytes) {
-    text += kDigits[static_cast<unsigned char>(c) >> 4];
-    text += kDigits[static_cast<unsigned char>(c) & 15];
-  }
-  return text;
-}
-
 // Logs once per certificate that only OpenSSL's rules trust its chain.
 void WarnOfToleratedChain(X509* leaf, const std::string& error) {
   constexpr size_t kRememberedMax = 1024;
   static auto* const mutex = new absl::Mutex;
   static auto* const warned = new std::set<std::pair<std::string, std::string>>;
   const std::string name = CommonName(leaf);
-  const std::string serial = Hex(SerialBytes(X509_get0_serialNumber(leaf)));
+  const std::string serial = absl::BytesToHexString(SerialBytes(X509_get0_serialNumber(leaf)));
   {
     absl::MutexLock lock(mutex);
     if (warned->size() == kRememberedMax) warned->clear();
@@ -193,10 +184,9 @@ bool SessionImpl::CheckRevoked(X509_STORE_CTX* chain) {
   }
   if (material_->revoked_serials.empty()) return true;
   const auto revoked = [&](X509* certificate) {
-    const std::string serial = SerialBytes(X509_get0_serialNumber(certificate));
-    if (!material_->revoked_serials.contains(serial)) return false;
-    Refuse(chain, X509_V_ERR_CERT_REJECTED,
-           "transport: certificate serial " + Hex(serial) + " revoked");
+    std::string revocation = material_->RevocationOf(certificate);
+    if (revocation.empty()) return false;
+    Refuse(chain, X509_V_ERR_CERT_REJECTED, std::move(revocation));
     return true;
   };
   if (revoked(X509_STORE_CTX_get0_cert(chain))) return false;

@@ -10,6 +10,7 @@
 
 #include "net/tls/openssl_ptr.h"
 #include "net/tls/session/material.h"
+#include "net/tls/session/open_sessions.h"
 #include "net/tls/session/session.h"
 #include "net/tls/session/socket_bio.h"
 #include "net/tls/x509/chain.h"
@@ -19,6 +20,7 @@ namespace kvorum::tls {
 class SessionImpl : public Session {
  public:
   SessionImpl(std::shared_ptr<const Material> material, int fd, std::string host);
+  ~SessionImpl() override { Detach(); }
 
   // Installs the session callbacks in the SSL_CTX. Call it once, before the first handshake.
   static void InstallHooks(Material* material);
@@ -33,6 +35,8 @@ class SessionImpl : public Session {
   bool pending() const override;
   bool exhausted() const override;
   void SendEnd() override;
+  void Detach() final;
+  bool draining() const override { return IsIn(OpenSession::State::kDraining); }
   const std::string& error() const override { return error_; }
   std::string TimeoutError() const override;
   std::string_view alpn() const override { return alpn_; }
@@ -59,6 +63,11 @@ class SessionImpl : public Session {
   // Waits for the reload, and calls Init with its Material.
   Status InitAfterReload();
   void FinishHandshake();
+  // Adds this session to the Context's OpenSessions, if its peer has presented a certificate.
+  void Register();
+  bool IsIn(OpenSession::State state) const {
+    return open_ != nullptr && open_->state.load(std::memory_order_relaxed) == state;
+  }
   void NoteServerName();
   // Translates the result of an OpenSSL call that returned `result` <= 0.
   Progress Outcome(int result);
@@ -72,6 +81,7 @@ class SessionImpl : public Session {
   const std::string host_;  // The host of the URL. Empty for servers.
   SocketState socket_;
   SslPtr ssl_;
+  std::shared_ptr<OpenSession> open_;  // Null unless Register has added this session.
   Phase phase_ = Phase::kHandshake;
   bool read_ended_ = false;
   bool awaits_data_ = false;  // The handshake is complete, and no Read has returned data yet.

@@ -79,6 +79,7 @@ void Stream::Handshake(std::unique_ptr<Session> session, std::function<void(Erro
 }
 
 void Stream::Close() {
+  if (session_ != nullptr) session_->Detach();
   const absl::MutexLockMaybe lock(mutex_.get());
   if (session_ != nullptr && socket_.is_open()) session_->SendEnd();
   Error ignored;

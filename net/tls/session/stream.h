@@ -45,6 +45,8 @@ class Stream {
   Socket& socket() { return socket_; }
   // Returns null for a plaintext stream.
   Session* session() { return session_.get(); }
+  // See Session::draining.
+  bool draining() const { return session_ != nullptr && session_->draining(); }
   // Transfers the session to a caller that continues without a Stream. No operation may be pending.
   std::unique_ptr<Session> ReleaseSession() { return std::move(session_); }
 

@@ -17,6 +17,11 @@ ChainResult VerifyChain(X509_STORE_CTX* chain, Usage usage, const std::string& h
   return result;
 }
 
+bool ChecksTime(X509_STORE_CTX* chain) {
+  const X509_VERIFY_PARAM* const how = X509_STORE_CTX_get0_param(chain);
+  return (X509_VERIFY_PARAM_get_flags(how) & X509_V_FLAG_NO_CHECK_TIME) == 0;
+}
+
 // The calls below fail only if memory runs out.
 
 ChainContext::ChainContext(X509_STORE* trusted, const std::vector<X509Ptr>& presented)

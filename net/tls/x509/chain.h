@@ -24,8 +24,12 @@ struct ChainResult {
 };
 
 // Verifies `chain`, which holds the leaf, the certificates that the peer sent and the trusted CAs.
-// Unless `host` is empty, the leaf must also be valid for that host.
+// Unless `host` is empty, the leaf must also be valid for that host. Validity periods are ignored
+// if `chain` has the flag X509_V_FLAG_NO_CHECK_TIME.
 ChainResult VerifyChain(X509_STORE_CTX* chain, Usage usage, const std::string& host);
+
+// Returns false if `chain` has that flag.
+bool ChecksTime(X509_STORE_CTX* chain);
 
 // Holds the argument of VerifyChain outside a handshake.
 class ChainContext {

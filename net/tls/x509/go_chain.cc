@@ -152,7 +152,7 @@ class PathSearch {
       return Refused("x509: unhandled critical extension");
     }
     std::string error = ValidityError(certificate, now_);
-    if (error.empty()) return {};
+    if (error.empty() || !ChecksTime(chain_)) return {};
     return ChainResult{Verdict::kExpired, std::move(error)};
   }
 

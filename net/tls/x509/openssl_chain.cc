@@ -17,10 +17,10 @@ int TrustFor(Usage usage) {
   return usage == Usage::kClientAuth ? X509_TRUST_SSL_CLIENT : X509_TRUST_SSL_SERVER;
 }
 
-bool IsCurrentAndUnderstood(X509* certificate) {
-  return (X509_get_extension_flags(certificate) & EXFLAG_CRITICAL) == 0 &&
-         X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
-         X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
+bool IsCurrentAndUnderstood(X509_STORE_CTX* chain, X509* certificate) {
+  if ((X509_get_extension_flags(certificate) & EXFLAG_CRITICAL) != 0) return false;
+  return !ChecksTime(chain) || (X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
+                                X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0);
 }
 
 bool IsStrong(X509* certificate) {
@@ -62,7 +62,7 @@ bool IsSignedByNamesake(X509_STORE_CTX* chain, Usage usage) {
   cas.resize(std::min(cas.size(), kNamesakesMax));
   return IsStrong(leaf) && std::any_of(cas.begin(), cas.end(), [&](const X509Ptr& owner) {
            X509* const ca = owner.get();
-           return X509_cmp(ca, leaf) != 0 && IsStrong(ca) && IsCurrentAndUnderstood(ca) &&
+           return X509_cmp(ca, leaf) != 0 && IsStrong(ca) && IsCurrentAndUnderstood(chain, ca) &&
                   X509_check_ca(ca) != 0 && ConstraintsAllow(ca, leaf) &&
                   X509_check_trust(ca, TrustFor(usage), 0) != X509_TRUST_REJECTED &&
                   X509_verify(leaf, X509_get0_pubkey(ca)) == 1 && IsAllowedPath({leaf, ca}, usage);
@@ -73,7 +73,7 @@ bool IsSignedByNamesake(X509_STORE_CTX* chain, Usage usage) {
 
 bool PassesOpenSslRules(X509_STORE_CTX* chain, Usage usage, const std::string& host) {
   X509* const leaf = X509_STORE_CTX_get0_cert(chain);
-  if (!IsCurrentAndUnderstood(leaf) || !HostError(leaf, host).empty()) return false;
+  if (!IsCurrentAndUnderstood(chain, leaf) || !HostError(leaf, host).empty()) return false;
   X509_VERIFY_PARAM* const how = X509_STORE_CTX_get0_param(chain);
   // Any certificate in the CA file is a trust anchor, and the leaf's key usage is ignored.
   X509_VERIFY_PARAM_set_flags(how, X509_V_FLAG_PARTIAL_CHAIN);

@@ -41,6 +41,7 @@ void StreamReader::Stop() {
   if (std::exchange(stopped_, true)) return;
   redial_.Cancel();
   if (connection_ != nullptr) connection_->Close();
+  if (replaced_ != nullptr) replaced_->Close();
   LOG_INFO("stopped stream reader with remote peer", {"stream-reader-type", StreamName(kind_)},
            {"local-member-id", HexId(context_->self())}, {"remote-peer-id", HexId(from_)});
 }
@@ -181,17 +182,36 @@ void StreamReader::OnChunk(const StatusOr<std::string>& chunk) {
   }
   // A request from before this stream can fail later, and nothing else would undo its verdict.
   status_->Activate();
-  const Status status = decoder_->Feed(*chunk, &messages_);
+  const Status status = Feed(*decoder_, *chunk);
+  if (!status.ok()) return Lost(status);
+  connection_->draining() && replaced_ == nullptr ? Replace() : Read();
+}
+
+Status StreamReader::Feed(StreamDecoder& decoder, const std::string& chunk) {
+  const Status status = decoder.Feed(chunk, &messages_);
   {
     WakeupBatch inline_stages;  // The idle raft loop may handle the messages on this thread.
     for (raft::Message& message : messages_) Receive(std::move(message));
   }
   messages_.clear();
-  if (status.ok()) {
-    Read();
-  } else {
-    Lost(status);
-  }
+  return status;
+}
+
+void StreamReader::Replace() {
+  source_.clear();
+  replaced_ = connection_;
+  replaced_decoder_ = std::move(decoder_);
+  ReadReplaced();
+  Dial();
+}
+
+void StreamReader::ReadReplaced() {
+  replaced_->ReadSome(
+      context_->timing.io_timeout, [self = shared_from_this()](const StatusOr<std::string>& chunk) {
+        const bool more = !self->stopped_ && chunk.ok() && !chunk->empty() &&
+                          self->Feed(*self->replaced_decoder_, *chunk).ok();
+        more ? self->ReadReplaced() : std::exchange(self->replaced_, nullptr)->Close();
+      });
 }
 
 void StreamReader::Receive(raft::Message message) {

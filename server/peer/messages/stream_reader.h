@@ -47,6 +47,11 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   void ReadRefusal(std::string so_far);
   void Read();
   void OnChunk(const StatusOr<std::string>& chunk);
+  // Decodes `chunk` and delivers its messages.
+  Status Feed(StreamDecoder& decoder, const std::string& chunk);
+  // Dials a new stream while the draining one is still read, so that no message in flight is lost.
+  void Replace();
+  void ReadReplaced();
   void Receive(raft::Message message);
   void DialFailed(std::string_view reason);
   void CountRefusal();
@@ -62,6 +67,9 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   Url url_;  // The URL in use.
   std::shared_ptr<http::ClientConnection> connection_;
   std::unique_ptr<StreamDecoder> decoder_;
+  // The previous stream, until the peer ends it. Null except after Replace.
+  std::shared_ptr<http::ClientConnection> replaced_;
+  std::unique_ptr<StreamDecoder> replaced_decoder_;
   std::vector<raft::Message> messages_;  // Decoded but not yet delivered.
   bool was_connected_ = false;  // True from a successful dial until OnProcessEnded is called.
   size_t refusals_ = 0;         // Number of consecutive refused connections.

@@ -77,7 +77,8 @@ void StreamWriter::Attach(std::shared_ptr<http::Exchange> exchange) {
   }
   LOG_INFO("set message encoder", {"from", HexId(context_->self())}, {"to", HexId(to_)},
            {"stream-type", StreamName(kind_)});
-  if (Detach()) {
+  if (attached()) {
+    if (!EndBetweenWrites()) Detach();
     LOG_WARN("closed TCP streaming connection with remote peer",
              {"stream-writer-type", StreamName(kind_)},
              {"local-member-id", HexId(context_->self())}, {"remote-peer-id", HexId(to_)});
@@ -100,6 +101,7 @@ void StreamWriter::Attach(std::shared_ptr<http::Exchange> exchange) {
     status_->Activate();
     Write("", /*counted_bytes=*/0);
   }
+  Pump();  // The previous stream may have left messages.
   ScheduleHeartbeat();
   LOG_INFO("established TCP streaming connection with remote peer",
            {"stream-writer-type", StreamName(kind_)}, {"local-member-id", HexId(context_->self())},
@@ -158,7 +160,7 @@ void StreamWriter::OnWritten(const Status& status, size_t counted_bytes) {
     absl::MutexLock lock(&mutex_);
     writing_ = false;
   }
-  Pump();
+  exchange_->draining() ? Drain() : Pump();
 }
 
 void StreamWriter::ScheduleHeartbeat() {
@@ -176,6 +178,7 @@ bool StreamWriter::IsStale() const { return SystemClock().Now() >= stale_at_.loa
 void StreamWriter::Heartbeat() {
   if (exchange_ == nullptr) return;
   if (IsStale()) return Lost("write", "this member has paused for too long");
+  if (exchange_->draining()) return Drain();
   if (absl::MutexLock lock(&mutex_); !writing_) {
     const size_t bytes = MessageSize({.type = raft::MessageType::kHeartbeat});
     std::string frame;
@@ -194,18 +197,35 @@ void StreamWriter::Lost(std::string_view action, std::string_view reason) {
            {"remote-peer-id", HexId(to_)});
 }
 
+void StreamWriter::Drain() {
+  if (!EndBetweenWrites()) return ScheduleHeartbeat();
+  heartbeat_.After(context_->timing.dial_timeout, [self = shared_from_this()] {
+    self->Lost("write", "the peer has not reconnected with a trusted certificate");
+  });
+}
+
+bool StreamWriter::EndBetweenWrites() {
+  std::shared_ptr<http::Exchange> exchange;
+  {
+    absl::MutexLock lock(&mutex_);
+    if (writing_) return false;
+    exchange.swap(exchange_);
+  }
+  exchange->End();
+  return true;
+}
+
 bool StreamWriter::Detach() {
   heartbeat_.Cancel();
-  if (exchange_ == nullptr) return false;
   // Clears exchange_ first, because End() invokes callbacks.
   std::shared_ptr<http::Exchange> exchange;
   {
     absl::MutexLock lock(&mutex_);
     exchange.swap(exchange_);
   }
-  exchange->End();
+  if (exchange != nullptr) exchange->End();
   if (queue_.Close() && !stopped_) context_->handler->OnUnreachable(to_);
-  return true;
+  return exchange != nullptr;
 }
 
 }  // namespace kvorum::server::peer

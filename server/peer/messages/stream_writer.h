@@ -4,6 +4,9 @@
 //
 //   detached --Attach--> attached --closed, failed, replaced, Stop--> detached
 //
+// A stream that is replaced, or whose TLS session drains, ends between two writes if it can. Its
+// queued messages then go to the next stream, because Raft does not repeat forwarded proposals.
+//
 // A thread with a WakeupBatch writes its own small messages when it flushes, which saves waking the
 // accept loop. That loop writes everything else, and whatever the socket does not accept at once.
 //
@@ -36,7 +39,7 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   StreamWriter(const PeerContext* context, MemberId to, StreamKind kind,
                std::shared_ptr<PeerStatus> status);
 
-  // Queues `message`. Returns kClosed if no connection is attached, or if it is stale.
+  // Queues `message`. Returns kClosed if no connection is attached or expected, or if it is stale.
   MessageQueue::Result Push(raft::Message&& message);
 
   // Starts the stream as the response to `exchange`.
@@ -63,6 +66,11 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   bool IsStale() const;
   // Marks the peer inactive and detaches after the connection has failed or closed.
   void Lost(std::string_view action, std::string_view reason);
+  // Ends the stream so that the peer redials, now or after the pending write.
+  void Drain();
+  // Ends the stream and keeps the queue open. Returns false, with no effect, during a write.
+  // REQUIRES: a connection is attached.
+  bool EndBetweenWrites();
   // Closes the connection and drops its queued messages. Returns true if one was attached.
   bool Detach();
 

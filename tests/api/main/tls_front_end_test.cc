@@ -13,6 +13,7 @@
 
 #include "base/files/env.h"
 #include "base/strings.h"
+#include "net/tls/session/reload_status.h"
 #include "proto/rpc.grpc.pb.h"
 #include "server/version.h"
 #include "tests/api/front_end_fixture.h"
@@ -383,7 +384,65 @@ TEST_F(TlsFrontEndTest, RevokedCertificatesAreRefusedFromTheNextHandshakeOn) {
   Write("crl.der", ca_.RevocationListDer({pair.serial_hex}));
   EXPECT_THAT(LogOfRefused(),
               HasSubstr("transport: certificate serial " + pair.serial_hex + " revoked"));
-  EXPECT_TRUE(Put(channel).ok()) << "a connection that is there stays";
+}
+
+TEST_F(TlsFrontEndTest, ARevocationClosesOnlyTheConnectionsOfItsCertificate) {
+  const CertificatePair pair = ca_.Issue({.common_name = "client", .ips = {"127.0.0.1"}});
+  options_.tls.trusted_ca_file = client_.trusted_ca_file;
+  options_.tls.crl_file = Write("crl.der", ca_.RevocationListDer({}));
+  options_.metrics_urls = {"https://127.0.0.1:0"};
+  Start();
+  const auto open_http = [this](const std::string& at) {
+    auto client = std::make_unique<TlsClient>(at, client_);
+    client->Send("GET /livez HTTP/1.1\r\nHost: x\r\n\r\n");
+    EXPECT_THAT(client->ReadUntil("\r\n\r\n"), HasSubstr("HTTP/1.1 "));
+    return client;
+  };
+  UseForClient(ca_.Issue({.common_name = "bystander"}));
+  const auto bystander = open_http(address());
+  UseForClient(pair);
+  const auto http = open_http(address());
+  const auto scraper = open_http(front_end_->metrics_addresses()[0]);
+  const auto channel = NewChannel();
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(20));
+  const auto watch = etcdserverpb::Watch::NewStub(channel)->Watch(&context);
+  etcdserverpb::WatchRequest create;
+  create.mutable_create_request()->set_key("a");
+  etcdserverpb::WatchResponse response;
+  ASSERT_TRUE(watch->Write(create) && watch->Read(&response));
+
+  Write("crl.der", ca_.RevocationListDer({pair.serial_hex}));
+  tls::ReloadChangedFiles();
+  EXPECT_FALSE(watch->Read(&response));
+  EXPECT_EQ(watch->Finish().error_code(), grpc::StatusCode::UNAVAILABLE);
+  EXPECT_FALSE(Put(channel).ok());
+  http->AwaitClosed();
+  scraper->AwaitClosed();
+  bystander->Send(kGet);
+  EXPECT_THAT(bystander->ReadAll(), HasSubstr("etcdserver"));
+}
+
+TEST_F(TlsFrontEndTest, ClientsOfARemovedCaAreToldToReconnectBeforeTheyAreDisconnected) {
+  options_.tls.trusted_ca_file = Write("clients-ca.pem", ca_.cert_pem());
+  Start();
+  UseForClient(ca_.Issue({.common_name = "client"}));
+  const std::string get = "GET /version HTTP/1.1\r\nHost: x\r\n\r\n";
+  const auto http1 = Connect({});
+  http1->Send(get);
+  EXPECT_THAT(http1->ReadUntil("etcdserver"), Not(HasSubstr("Connection: close")));
+  const auto http2 = Connect({"h2"});
+  http2->Send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + Frame(FrameType::kSettings, 0, 0, ""));
+  http2->ReadUntil(Frame(FrameType::kSettings, kAck, 0, ""));
+
+  Write("clients-ca.pem", CertificateAuthority("next").cert_pem());
+  tls::ReloadChangedFiles();
+  http1->Send(get);
+  EXPECT_THAT(http1->ReadUntil("etcdserver"),
+              testing::AllOf(HasSubstr("200 OK"), HasSubstr("Connection: close")));
+  // A GOAWAY frame after its length: no flags, stream 0, the highest last stream, and no error.
+  const std::string go_away("\x07\0\0\0\0\0\x7f\xff\xff\xff\0\0\0\0", 14);
+  EXPECT_THAT(http2->ReadUntil(go_away), HasSubstr(go_away));
 }
 
 TEST_F(TlsFrontEndTest, RejectsPlaintextOnATlsPort) {

@@ -14,8 +14,13 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/status"
 
 	"kvorum/tests/compat/peers"
 )
@@ -146,6 +151,7 @@ func TestAuthorityRotatesUnderLoad(t *testing.T) {
 	a := newAuthority(t)
 	c := peers.StartClusterAt(t, a.Site, []peers.Program{ourProgram, ourProgram, ourProgram})
 	old := peers.ClientOf(a.copyOf("clients/root"))
+	left := watchWith(t, c.Members[0], old())
 	l := startLoad(t, c)
 	l.awaitMore(t)
 	a.Run("new-ca")
@@ -155,6 +161,8 @@ func TestAuthorityRotatesUnderLoad(t *testing.T) {
 	expectNew(t, a, c, before)
 	l.awaitMore(t)
 	a.Run("retire-ca")
+	// The load continues until the old CA has lost its connections.
+	expectClosed(t, left)
 	l.awaitMore(t)
 	withOldPair := old()
 	withOldPair.VerifyConnection = a.Client("root")().VerifyConnection
@@ -162,6 +170,72 @@ func TestAuthorityRotatesUnderLoad(t *testing.T) {
 	l.endAndCheck(t)
 	// Members that meet again do so with what they read since they started.
 	restartEach(t, c)
+}
+
+// watchWith opens a watch stream that does not reconnect. The channel yields its final error.
+func watchWith(t *testing.T, m *peers.Server, config *tls.Config) <-chan error {
+	t.Helper()
+	conn := peers.MustValue(grpc.NewClient(m.Addr, grpc.WithTransportCredentials(credentials.NewTLS(config))))(t)
+	t.Cleanup(func() { conn.Close() })
+	stream := peers.MustValue(pb.NewWatchClient(conn).Watch(t.Context()))(t)
+	create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("watched")}}
+	if err := stream.Send(&pb.WatchRequest{RequestUnion: create}); err != nil {
+		t.Fatal(err)
+	}
+	if created := peers.MustValue(stream.Recv())(t); created.Canceled {
+		t.Fatal(created.CancelReason)
+	}
+	ended := make(chan error, 1)
+	go func() {
+		_, err := stream.Recv()
+		ended <- err
+	}()
+	return ended
+}
+
+func expectClosed(t *testing.T, watch <-chan error) {
+	t.Helper()
+	select {
+	case err := <-watch:
+		if status.Code(err) != codes.Unavailable {
+			t.Fatalf("the watch ended with %v", err)
+		}
+	case <-time.After(30 * time.Second):
+		t.Fatal("the watch is still open")
+	}
+}
+
+// No handshake follows the revocation, so each member has to find it by polling.
+func TestARevocationDisconnectsAClientAndAMember(t *testing.T) {
+	if peers.OriginalUnderTest(t) {
+		t.Skip("etcd keeps established connections")
+	}
+	a := newAuthority(t)
+	a.Run("client", "thief")
+	c := peers.StartClusterAt(t, a.Site, []peers.Program{ourProgram, ourProgram, ourProgram})
+	thief := watchWith(t, c.Members[0], a.Client("thief")())
+	bystander := watchWith(t, c.Members[0], a.Client("root")())
+	a.Run("revoke", "clients/thief/client", "members/m3/peer")
+	expectClosed(t, thief)
+	third := c.Members[2]
+	peers.Eventually(t, func() string {
+		if !strings.Contains(third.MetricsText(t), "\netcd_server_has_leader 0") {
+			return "the revoked member still has a leader"
+		}
+		return ""
+	})
+	peers.Eventually(t, func() string { // The third member may have been the leader.
+		if err := putAnew(c.Members[0], "watched"); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	if err := <-bystander; err != nil {
+		t.Errorf("another client's watch ended with %v", err)
+	}
+	a.Run("renew", "--new-key", "members/m3/peer")
+	third.WaitReady()
+	expectAt(t, third, "watched", "x")
 }
 
 // shown returns the serial numbers of all certificates that the members show to clients and peers.

@@ -6,6 +6,7 @@ kvorum_test(tls_test PROGRAM network_tests
     flag_errors_test.cc
     garbage_test.cc
     groups_test.cc
+    open_sessions_test.cc
     pem_test.cc
     components_test.cc
     refusal_test.cc
