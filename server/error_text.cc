@@ -75,6 +75,11 @@ std::string_view TextOf(Error error) {
       return "etcdserver: this member's disk has stalled";
     case Error::kDiskExhausted:
       return "etcdserver: this member's disk is full";
+    case Error::kEmptyBootstrap:
+      return "etcdserver: this member bootstrapped empty, and a member with other data rejects it; "
+             "run kvorumctl status";
+    case Error::kOutvoted:
+      return "etcdserver: this member's data differs from the majority's; run kvorumctl status";
     case Error::kNotRecorded:
       return "etcdserver: the audit log cannot be written";
     default:

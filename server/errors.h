@@ -89,6 +89,9 @@ enum class Error {
   kDiskStalled,
   // The request would wait for a full disk of this member. A write has not been proposed.
   kDiskExhausted,
+  // The member is quarantined (server/health/quarantine.h). A write has not been proposed.
+  kEmptyBootstrap,
+  kOutvoted,
   // A WriteCheck has refused the write, and supplies its own status. It has not been proposed.
   kRefused,
   // The ProposalGate could not record the request in time. It has not been proposed.
@@ -100,6 +103,10 @@ enum class Error {
 // Returns true if a request has failed only because of this member's disk.
 constexpr bool IsDiskFault(Error error) {
   return error == Error::kDiskStalled || error == Error::kDiskExhausted;
+}
+
+constexpr bool IsQuarantine(Error error) {
+  return error == Error::kEmptyBootstrap || error == Error::kOutvoted;
 }
 
 }  // namespace kvorum::server

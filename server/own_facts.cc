@@ -20,10 +20,16 @@ bool IsOwnFault(const Condition& condition, MemberId self) {
 
 }  // namespace
 
+Error QuarantineRefusal(const OwnFacts& facts) {
+  if (facts.rejected) return Error::kEmptyBootstrap;
+  return facts.outvoted ? Error::kOutvoted : Error::kOk;
+}
+
 // All disks often fill together, and a member may reclaim space within moments. A request therefore
 // waits unless another member would serve it.
 Error WaitRefusal(const OwnFacts& facts) {
   if (facts.removed) return Error::kStopped;
+  if (const Error refusal = QuarantineRefusal(facts); refusal != Error::kOk) return refusal;
   if (IsStalled(facts)) return Error::kDiskStalled;
   if (!facts.blocked || !facts.others_serve) return Error::kOk;
   if (facts.fenced) return Error::kStopped;
@@ -34,6 +40,8 @@ Error WaitRefusal(const OwnFacts& facts) {
 // without them, the WAL needs the remaining space.
 Error WriteRefusal(const OwnFacts& facts, bool is_cleanup) {
   if (facts.removed) return Error::kStopped;
+  const Error quarantine = QuarantineRefusal(facts);
+  if (quarantine != Error::kOk && !is_cleanup) return quarantine;
   if (IsStalled(facts) && !is_cleanup) return Error::kDiskStalled;
   if (facts.disk_full && !(is_cleanup && facts.others_serve)) return Error::kNoSpace;
   return Error::kOk;
@@ -44,6 +52,7 @@ bool RefusesDiskReads(const OwnFacts& facts) { return IsStalled(facts) && facts.
 // A removed member does not report kNoLeader, after which clientv3 would not resume its watches.
 Error SheddingReason(const OwnFacts& facts) {
   if (facts.removed) return Error::kRemoved;
+  if (const Error refusal = QuarantineRefusal(facts); refusal != Error::kOk) return refusal;
   if (!facts.others_serve) return Error::kOk;
   if (const Error refusal = WaitRefusal(facts); refusal != Error::kOk) return refusal;
   if (facts.fenced) return Error::kStopped;

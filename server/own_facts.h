@@ -17,6 +17,8 @@ struct OwnFacts {
   bool knows_leader : 1 = false;  // Or a transfer is electing the leader's successor.
   bool fenced : 1 = false;        // A directory is lost; see stages/raft_fence.h.
   bool removed : 1 = false;       // A peer has reported that this member was removed.
+  bool rejected : 1 = false;      // These two are the reasons for health/quarantine.h.
+  bool outvoted : 1 = false;
 
   bool wal_stalled : 1 = false;      // Raft waits for a write to the WAL's stalled disk.
   bool backend_stalled : 1 = false;  // Another disk has stalled, and the WAL's disk works.
@@ -24,9 +26,10 @@ struct OwnFacts {
   bool disk_full : 1 = false;        // The WAL or the backend waits for disk space.
   bool space_low : 1 = false;        // Only the reserve of space/disk_space_guard.h is left.
 
-  // These two come from stages/apply_stall.h.
+  // These come from stages/apply_stall.h.
   bool blocked : 1 = false;       // The member lastingly fails to apply committed entries.
   bool others_serve : 1 = false;  // It is blocked or refuses writes, and a quorum is known to work.
+  bool ahead : 1 = false;         // It has applied entries that its leader has not committed.
 };
 
 // The conditions that fail /readyz and /health, which also fail with a linearizable read. A failed
@@ -35,6 +38,9 @@ struct OwnFacts {
 inline constexpr ConditionType kUnreadyConditions[] = {ConditionType::kDirectoryLost,
                                                        ConditionType::kDiskStalled};
 
+// Returns the error of a quarantined member, or kOk. It applies even if no other member serves,
+// because the alternative is a wrong result.
+Error QuarantineRefusal(const OwnFacts& facts);
 // Returns the error for a request that would wait until this member has applied more entries, such
 // as a linearizable read or a membership change, or kOk if it may wait.
 Error WaitRefusal(const OwnFacts& facts);
@@ -46,7 +52,8 @@ Error SheddingReason(const OwnFacts& facts);
 // A fenced member soon stops receiving entries, so watches that require a leader must end.
 inline bool HasLeader(const OwnFacts& facts) { return facts.knows_leader && !facts.fenced; }
 // Returns false if the member must decline a leadership transfer, because it cannot apply entries.
-// A member with a stalled WAL does not campaign at all (stages/disk_health.h).
+// A member with a stalled WAL does not campaign at all (stages/disk_health.h), and neither
+// does an outvoted one (stages/raft_fence.h).
 inline bool AcceptsLeadership(const OwnFacts& facts) {
   return !facts.disk_full && !facts.backend_stalled;
 }

@@ -118,8 +118,10 @@ AuthService::AuthService(const ServiceContext& context)
 namespace {
 
 // A member that has lost a directory may have no quorum, but the operator must be able to log in
-// and save a snapshot. It therefore checks the password and issues the token by itself.
+// and save a snapshot. It therefore checks the password and issues the token by itself. So does a
+// quarantined member, which refuses the read and the write of an ordinary login.
 bool LogsInLocally(const server::Server& member) {
+  if (IsQuarantine(member.SheddingReason())) return true;
   return std::ranges::any_of(member.conditions().Active(), [](const server::Condition& condition) {
     return condition.type == server::ConditionType::kDirectoryLost;
   });

@@ -40,7 +40,8 @@ Task<Reply> ClusterService::MemberList(UnaryCall& call) {
   if (!parsed.ok()) co_return parsed;
   if (request.linearizable()) {
     const Error error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
-    if (error != Error::kOk) co_return error;
+    // The operator needs the list to remove the rejecting member.
+    if (error != Error::kOk && error != Error::kEmptyBootstrap) co_return error;
   }
   // After the wait: authentication may have been enabled meanwhile.
   if (authenticator().enabled()) {

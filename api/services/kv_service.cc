@@ -110,6 +110,8 @@ Task<Error> KvService::AdmitRead(Call& call, const Request& request, SpanId pare
     const OpenSpan wait(call.trace.get(), "read index", parent);
     const Error error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
     if (error != Error::kOk) co_return error;
+  } else if (server().SheddingReason() == Error::kEmptyBootstrap) {
+    co_return Error::kEmptyBootstrap;  // The response would deny that the cluster's keys exist.
   }
   if (authenticator().enabled()) {
     Error error = co_await authenticator().Identify(call, user);

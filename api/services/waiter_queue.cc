@@ -29,7 +29,7 @@ constexpr int64_t kMaxWaiterTxnOps = 2;
 grpc::Status WaiterQueueStatus(Error error) {
   const grpc::Status status = ToStatus(error);
   const bool ended = error == Error::kContextCanceled || error == Error::kDeadlineExceeded;
-  if (status.ok() || ended || IsDiskFault(error)) return status;
+  if (status.ok() || ended || IsDiskFault(error) || IsQuarantine(error)) return status;
   return {grpc::StatusCode::UNKNOWN, status.error_message()};
 }
 

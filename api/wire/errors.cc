@@ -185,6 +185,14 @@ ErrorEntry DescribeError(server::Error error) {
       return {StatusCode::UNAVAILABLE, "etcdserver: this member's disk has stalled"};
     case Error::kDiskExhausted:
       return {StatusCode::UNAVAILABLE, "etcdserver: this member's disk is full"};
+    case Error::kEmptyBootstrap:
+      return {
+          StatusCode::UNAVAILABLE,
+          "etcdserver: this member bootstrapped empty, and a member with other data rejects it; "
+          "run kvorumctl status"};
+    case Error::kOutvoted:
+      return {StatusCode::UNAVAILABLE,
+              "etcdserver: this member's data differs from the majority's; run kvorumctl status"};
     case Error::kRefused:
       return {StatusCode::RESOURCE_EXHAUSTED, "etcdserver: the write was refused"};
     case Error::kNotRecorded:

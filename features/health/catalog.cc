@@ -171,7 +171,8 @@ constexpr Fault kFaults[] = {
   {.code = "state-diverged", .severity = kCritical, .page = "docs/divergence.md#recover",
    .meaning = "The data of {} differs from that of the other members.",
    .remedy = "Save a snapshot of every member, because each may hold writes that the others lack. "
-             "Then decide whose data to keep; the majority can be wrong.",
+             "Then decide whose data to keep; the majority can be wrong. An outvoted member "
+             "sheds its clients meanwhile.",
    .condition = "state_diverged",
    .anonymous = "The members' data differs, and no majority agrees.",
    .alert = {"kvorumStateDiverged", kPerCluster, "== 1", "0m",

@@ -30,13 +30,14 @@ std::optional<DirectoryIds> ParseDirectoryIds(const std::string& text) {
 }
 
 Status EnsureDirectoryId(Env& env, const std::string& member_dir, MemberId self, bool is_new_wal,
-                         Random& random) {
+                         bool is_restored, Random& random) {
   const StateFile file(env, member_dir, kDirectoryIdsFile);
   ASSIGN_OR_RETURN(const std::optional<DirectoryIds> ids, file.Read(ParseDirectoryIds));
   // Peers are recorded only under a leader, so a file with peers belongs to an earlier WAL.
   if (!is_new_wal && ids && ids->size() == 1 && ids->contains(self)) return absl::OkStatus();
-  // The lowest bit is set, so that the ID differs from kNoDirectoryId.
-  return file.Write(EncodeDirectoryIds({{self, peer::DirectoryId(random.Next() | 1)}}));
+  // The second bit is set, so that the ID differs from kNoDirectoryId.
+  const peer::DirectoryId id((random.Next() | 3) - (is_restored ? 0 : 1));
+  return file.Write(EncodeDirectoryIds({{self, id}}));
 }
 
 }  // namespace kvorum::server

@@ -27,9 +27,15 @@ using DirectoryIds = std::map<MemberId, peer::DirectoryId>;
 std::string EncodeDirectoryIds(const DirectoryIds& ids);
 std::optional<DirectoryIds> ParseDirectoryIds(const std::string& text);
 
+// Returns true if the directory began with an empty bootstrap, and not with a restore. Such IDs are
+// even. Release 0.5.0 and earlier drew only odd ones, so their directories never count as empty.
+inline bool BeganEmpty(peer::DirectoryId id) {
+  return id != peer::kNoDirectoryId && id.value() % 2 == 0;
+}
+
 // Durably draws an ID for `self`, unless an earlier start on the same WAL has drawn one, which
 // peers may have recorded. REQUIRES: the WAL has not seen an election.
 Status EnsureDirectoryId(Env& env, const std::string& member_dir, MemberId self, bool is_new_wal,
-                         Random& random);
+                         bool is_restored, Random& random);
 
 }  // namespace kvorum::server

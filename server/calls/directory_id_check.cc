@@ -23,10 +23,12 @@ std::string RejectionDetail(MemberId by) {
 }  // namespace
 
 DirectoryIdCheck::DirectoryIdCheck(Env& env, const std::string& member_dir,
-                                   const Membership& membership, Conditions& conditions)
+                                   const Membership& membership, Conditions& conditions,
+                                   Quarantine& quarantine)
     : file_(env, member_dir, kDirectoryIdsFile),
       membership_(membership),
       conditions_(conditions),
+      quarantine_(quarantine),
       saved_(file_.TryRead(ParseDirectoryIds).value_or(DirectoryIds())),
       recorded_(saved_) {}
 
@@ -75,9 +77,12 @@ bool DirectoryIdCheck::Admits(MemberId member, peer::DirectoryId directory) {
 }
 
 void DirectoryIdCheck::OnRejectedBy(MemberId member) {
+  const bool began_empty = BeganEmpty(own());
   absl::MutexLock lock(&mutex_);
   const std::string subject = RejectionSubject(member);
   if (membership_.IsRemoved(member)) return;
+  // A recorded peer has run in this cluster, even if the replay of the WAL has not shown that yet.
+  if (began_empty && !recorded_.contains(member)) quarantine_.AddRejection(member);
   if (conditions_.Has(ConditionType::kDirectoryChanged, subject)) return;
   LOG_WARN(
       "a peer knows this member with another data directory, and rejects it; check that the "
@@ -93,6 +98,7 @@ void DirectoryIdCheck::OnRejectedBy(MemberId member) {
 
 void DirectoryIdCheck::OnAcceptedBy(MemberId member) {
   absl::MutexLock lock(&mutex_);
+  quarantine_.WithdrawRejection(member);
   verdict_deadlines_[member] = TimePoint::min();
   conditions_.Clear(ConditionType::kDirectoryChanged, RejectionSubject(member));
   if (was_rejected_.load()) RunSoon();

@@ -11,6 +11,9 @@
 // restored member then drops that peer's Raft messages, whose higher term would disrupt it. The
 // messages can arrive before the rejection, so those of an unknown peer first await its verdict.
 //
+// A member that bootstrapped empty is quarantined if a peer rejects it that has never run in its
+// cluster, because that peer has the data of the real one.
+//
 // An ID is recorded once its member has published its attributes. Until then, the member may start
 // again with an empty directory (server/bootstrap/cluster_plan.cc).
 //
@@ -27,6 +30,7 @@
 #include "server/bootstrap/directory_ids.h"
 #include "server/conditions.h"
 #include "server/datadir/state_file.h"
+#include "server/health/quarantine.h"
 #include "server/membership/membership.h"
 #include "server/stages/job_stage.h"
 
@@ -43,7 +47,7 @@ class DirectoryIdCheck final : public Job {
 
   // Reads the file in `member_dir`. The other arguments must outlive this object.
   DirectoryIdCheck(Env& env, const std::string& member_dir, const Membership& membership,
-                   Conditions& conditions);
+                   Conditions& conditions, Quarantine& quarantine);
 
   peer::DirectoryId own() const;
   // Returns false if `directory` contradicts the recorded ID of `member`. That raises a condition,
@@ -65,6 +69,7 @@ class DirectoryIdCheck final : public Job {
   StateFile file_;
   const Membership& membership_;
   Conditions& conditions_;
+  Quarantine& quarantine_;
   DirectoryIds saved_;                      // The contents of the file. Used only by Step.
   std::atomic<bool> was_rejected_ = false;  // These two spare each Raft message a lock.
   std::atomic<bool> awaits_verdict_ = false;

@@ -281,7 +281,13 @@ void MemberCalls::Change(const MemberChange& change, TimePoint deadline, Proposa
 
 void MemberCalls::CheckAndPropose(const MemberChange& change, TimePoint deadline,
                                   ProposalWaiter* waiter) {
-  if (const Error refusal = WaitRefusal(deps_.raft->facts()); refusal != Error::kOk) {
+  OwnFacts facts = deps_.raft->facts();
+  // An operator who removes the rejecting member chooses the new cluster. Automatic removals, which
+  // have a context, must not make that choice.
+  if (change.kind == MemberChange::Kind::kRemove && change.removal_context.empty()) {
+    facts.rejected = false;
+  }
+  if (const Error refusal = WaitRefusal(facts); refusal != Error::kOk) {
     return ResumeOne(waiter, refusal);
   }
   Error error = Error::kOk;

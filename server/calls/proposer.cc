@@ -99,6 +99,18 @@ bool Proposer::Overloaded(const etcdserverpb::InternalRaftRequest& request) cons
 }
 
 void Proposer::ProposeInternal(etcdserverpb::InternalRaftRequest request, OnDone done) {
+  // An outvoted member whose log conflicts with the leader's never applies its own attributes.
+  // kOutvoted lets the publisher open the client port, once the replay of the WAL is complete.
+  if (request.has_cluster_member_attr_set()) {
+    done = [this, done = std::move(done)](Error error) {
+      if (error == Error::kOk || error == Error::kStopped || !deps_.raft->facts().outvoted ||
+          deps_.apply->applied() < deps_.raft->committed()) {
+        return done(error);
+      }
+      deps_.auth->tokens().InvalidateAll();  // The tokens of replayed logins may have expired.
+      done(Error::kOutvoted);
+    };
+  }
   SignAsRoot(*deps_.auth, &request);
   Submit(request, KindOf(request), TimePoint::max(), NewInternalProposal(std::move(done)), {});
 }

@@ -61,7 +61,13 @@ void CorruptionChecks::AddJobs() {
   if (deps_.config->corrupt_check_time > Duration::zero()) AddPeriodicCheck();
   if (deps_.config->compact_hash_check) AddCompactHashCheck();
   if (others_ != nullptr) AddDivergenceCheck();
-  if (others_ != nullptr && deps_.config->digest_check_time > Duration::zero()) AddDigestCheck();
+  if (others_ != nullptr && deps_.config->digest_check_time > Duration::zero()) {
+    AddDigestCheck();
+  } else {
+    // No comparison could end the quarantine.
+    for (const MemberId id : deps_.quarantine->proof().outvoted_by)
+      deps_.quarantine->WithdrawVote(id);
+  }
 }
 
 void CorruptionChecks::OnDivergentEntry() {
@@ -88,9 +94,11 @@ void CorruptionChecks::AddDigestCheck() {
       .interval = deps_.config->digest_check_time,
       .hash_interval = deps_.config->compact_hash_check_time,
       .conditions = deps_.conditions,
+      .quarantine = deps_.quarantine,
       .members = [this] { return deps_.membership->Members(); },
       .own_report = [this] { return deps_.digests->Report(); },
       .committed = [this] { return deps_.raft->committed(); },
+      .is_ahead = [this] { return deps_.raft->facts().ahead; },
       .compaction_hash = [this] { return LatestCompactionHash(*deps_.store->Get()); },
       .query_digest =
           [this](const MemberInfo& member, auto done) {

@@ -21,6 +21,7 @@
 #include "server/corruption/divergence_checker.h"
 #include "server/corruption/member_hashes.h"
 #include "server/corruption/periodic_checker.h"
+#include "server/health/quarantine.h"
 #include "server/membership/membership.h"
 #include "server/peer/peers.h"
 #include "server/server.h"
@@ -48,6 +49,7 @@ class CorruptionChecks {
     ApplyStage* apply = nullptr;
     const DigestRecorder* digests = nullptr;
     Conditions* conditions = nullptr;
+    Quarantine* quarantine = nullptr;
     // Called when the keys have diverged from a peer's. Returns true to prevent the CORRUPT alarm.
     std::function<bool()> on_diverged;
   };

@@ -136,7 +136,9 @@ void DigestChecker::End(const Round& round) {
   for (const MemberInfo& member : members) {
     if (!member.is_learner) voters.ids.insert(member.id);
   }
-  std::set<MemberId> agreeing = CompareDigests(round, deps_.own_report(), voters);
+  const peer::DigestReport own = deps_.own_report();
+  UpdateQuarantine(round, own, voters);
+  std::set<MemberId> agreeing = CompareDigests(round, own, voters);
   CompareHashes(round, voters, &agreeing);
   ComparePositions(round, voters, agreeing);
   differences_.Publish(members);
@@ -244,6 +246,51 @@ void DigestChecker::ComparePositions(const Round& round, const Voters& voters,
            StrCat("revision ", revision.value(), " instead of ", RevisionOf(own).value()),
            Outvote(id, voters, agreeing)});
     }
+  }
+}
+
+std::set<MemberId> DigestChecker::FindMajority(const Round& round, const peer::DigestReport& own,
+                                               const Voters& voters) const {
+  const bool ahead = deps_.is_ahead();
+  std::vector<const peer::DigestReport*> opposed;
+  for (const auto& [id, report] : round.reports) {
+    if (!voters.ids.contains(id)) continue;
+    if (Differ(own, report) || (ahead && report.applied() < own.applied()))
+      opposed.push_back(&report);
+  }
+  // Majorities for single parts do not suffice, because each member could lose one of those votes.
+  for (const peer::DigestReport* const first : opposed) {
+    std::vector<const peer::DigestReport*> group = opposed;
+    std::erase_if(group, [first](const auto* other) { return Differ(*first, *other); });
+    bool outvoted = ahead && group.size() >= voters.quorum();
+    for (size_t i = 0; i < peer::kDigestParts && !outvoted; ++i) {
+      outvoted = IsOutvoted(own, group, voters.quorum(), static_cast<peer::DigestPart>(i));
+    }
+    if (!outvoted) continue;
+    std::set<MemberId> majority;
+    for (const peer::DigestReport* const report : group) majority.insert(report->member);
+    return majority;
+  }
+  return {};
+}
+
+void DigestChecker::UpdateQuarantine(const Round& round, const peer::DigestReport& own,
+                                     const Voters& voters) {
+  Quarantine& quarantine = *deps_.quarantine;
+  if (std::set<MemberId> majority = FindMajority(round, own, voters); !majority.empty()) {
+    // After a second bootstrap or a missed restore, the majority belongs to another cluster. This
+    // member is already separated from it, and must be able to lead when its own peers return.
+    if (deps_.conditions->HasAny(ConditionType::kDirectoryChanged)) return;
+    return quarantine.SetOutvoted(std::move(majority), own.applied());
+  }
+  // A peer that is down, lags or lacks a part of its digest proves nothing, and keeps its vote.
+  const Quarantine::Proof proof = quarantine.proof();
+  for (const auto& [id, report] : round.reports) {
+    if (!proof.outvoted_by.contains(id)) continue;
+    const bool splits = std::ranges::any_of(round.reports, [&](const auto& other) {
+      return proof.outvoted_by.contains(other.first) && Differ(report, other.second);
+    });
+    if (splits || AreEqualSince(own, report, proof.outvoted_at)) quarantine.WithdrawVote(id);
   }
 }
 

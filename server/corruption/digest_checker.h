@@ -1,7 +1,8 @@
 #pragma once
 // DigestChecker periodically compares this member's state with that of every other member, and
 // reports differences through StateDifferences. It never raises an alarm or proposes an entry, and
-// it needs no leader to compare digests.
+// it needs no leader to compare digests. It quarantines this member if a majority of the voters has
+// one state and this member has another.
 //
 // Each round requests every peer's digest report (server/peer/digest_report.h) and compares each
 // part at the newest index that both members have. These checks cover what digests cannot:
@@ -32,6 +33,7 @@
 #include "mvcc/store/hash.h"
 #include "server/conditions.h"
 #include "server/corruption/state_differences.h"
+#include "server/health/quarantine.h"
 #include "server/member.h"
 #include "server/peer/digest_report.h"
 #include "server/peer/handler.h"
@@ -49,9 +51,11 @@ class DigestChecker final : public Job {
     Duration interval;  // From the end of one round to the start of the next. Must be positive.
     Duration hash_interval;
     Conditions* conditions = nullptr;
+    Quarantine* quarantine = nullptr;
     std::function<std::vector<MemberInfo>()> members;
     std::function<peer::DigestReport()> own_report;
     std::function<Index()> committed;
+    std::function<bool()> is_ahead;  // See OwnFacts::ahead.
     // Returns the hash of the latest compaction, or nullopt if this member has none.
     std::function<std::optional<mvcc::CompactionHash>()> compaction_hash;
     // See Peers::QueryDigest and Peers::HashKv.
@@ -95,6 +99,10 @@ class DigestChecker final : public Job {
   void CompareHashes(const Round& round, const Voters& voters, std::set<MemberId>* agreeing);
   void ComparePositions(const Round& round, const Voters& voters,
                         const std::set<MemberId>& agreeing);
+  // Returns the majority that outvotes this member, or nothing.
+  std::set<MemberId> FindMajority(const Round& round, const peer::DigestReport& own,
+                                  const Voters& voters) const;
+  void UpdateQuarantine(const Round& round, const peer::DigestReport& own, const Voters& voters);
   // Returns `peer` if a majority of the voters is in `agreeing`, and otherwise nothing.
   static std::set<MemberId> Outvote(MemberId peer, const Voters& voters,
                                     const std::set<MemberId>& agreeing);

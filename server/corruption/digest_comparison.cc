@@ -29,6 +29,22 @@ std::optional<PartValues> NewestCommon(const peer::DigestReport& first,
   return std::nullopt;
 }
 
+bool Differ(const peer::DigestReport& first, const peer::DigestReport& second) {
+  for (size_t i = 0; i < peer::kDigestParts; ++i) {
+    const auto values = NewestCommon(first, second, static_cast<peer::DigestPart>(i));
+    if (values && values->first != values->second) return true;
+  }
+  return false;
+}
+
+bool AreEqualSince(const peer::DigestReport& first, const peer::DigestReport& second, Index index) {
+  for (size_t i = 0; i < peer::kDigestParts; ++i) {
+    const auto values = NewestCommon(first, second, static_cast<peer::DigestPart>(i));
+    if (!values || values->index < index || values->first != values->second) return false;
+  }
+  return true;
+}
+
 bool IsOutvoted(const peer::DigestReport& member, std::span<const peer::DigestReport* const> voters,
                 size_t quorum, peer::DigestPart part) {
   NewestFirst indexes;

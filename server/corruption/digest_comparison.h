@@ -23,6 +23,11 @@ struct PartValues {
 std::optional<PartValues> NewestCommon(const peer::DigestReport& first,
                                        const peer::DigestReport& second, peer::DigestPart part);
 
+// Returns true if the newest common values of any part differ.
+bool Differ(const peer::DigestReport& first, const peer::DigestReport& second);
+// Returns true if every part is known and equal, at `index` or later.
+bool AreEqualSince(const peer::DigestReport& first, const peer::DigestReport& second, Index index);
+
 // Returns true if `quorum` of the `voters` agree on a value of `part` that `member` does not have.
 // It considers the newest index at which `member` has a value and such a majority exists. Votes at
 // different indexes never add up, because a lagging member may not have reached the difference.

@@ -35,6 +35,14 @@ inline constexpr DataFile kLostEntriesFile{
         "lost-entries), and must not vote.",
     .if_damaged = "The member does not vote until a new leader has sent it an entry.",
     .survives_restore = false};
+inline constexpr DataFile kQuarantineFile{
+    .path = "member/QUARANTINE",
+    .owner = "peers",
+    .contents =
+        "The peers that have [outvoted](divergence.md#the-outvoted-member) the member, or rejected "
+        "its [empty bootstrap](lost-directory.md#a-volume-was-mounted-too-late).",
+    .if_damaged = "The member serves clients until it has detected the fault again.",
+    .survives_restore = false};
 inline constexpr DataFile kGenerationFile{
     .path = "member/GENERATION",
     .owner = "upgrades",
@@ -84,6 +92,7 @@ inline constexpr DataFile kCoreFiles[] = {
     kRefusedFile,
     kDirectoryIdsFile,
     kLostEntriesFile,
+    kQuarantineFile,
     kCompactionFile,
     kGenerationFile,
     {.path = "upgrade-[0-9]*-*",

@@ -110,10 +110,10 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
   *fresh = recovered.fresh;
   if (deps.peers != nullptr && NeedsDirectoryId(recovered, config)) {
     const DataPaths paths = DataPaths::Of(config);
-    RETURN_IF_ERROR(
-        WithNextStep(EnsureDirectoryId(*deps.env, paths.member, recovered.identity.member,
-                                       recovered.fresh, *deps.new_random()),
-                     paths));
+    RETURN_IF_ERROR(WithNextStep(
+        EnsureDirectoryId(*deps.env, paths.member, recovered.identity.member, recovered.fresh,
+                          /*is_restored=*/recovered.snapshot_index > Index(0), *deps.new_random()),
+        paths));
   }
   ReserveTail(config.log_bounds.segment_bytes, *recovered.wal);
   if (deps.peers != nullptr) {
@@ -178,7 +178,10 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       delayed_(*deps.clock),
       leases_(LeaseCallsDeps()),
       members_(MemberCallsDeps()),
-      directory_ids_(*deps.env, DataPaths::Of(config).member, state_->membership(), conditions_),
+      quarantine_(*deps.env, DataPaths::Of(config).member, state_->membership(), conditions_,
+                  std::bind_front(&RaftLoop::SetQuarantine, &raft_)),
+      directory_ids_(*deps.env, DataPaths::Of(config).member, state_->membership(), conditions_,
+                     quarantine_),
       peers_(PeerServiceDeps(std::move(recovered.remotes))),
       transfers_(LeaderTransfersDeps()),
       lease_scheduler_(LeaseSchedulerDeps()),
@@ -301,6 +304,7 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
           [this](Index index, raftpb::ConfChange change) {
             peers_.OnConfChange(change);
             directory_ids_.RunSoon();
+            quarantine_.RunSoon();
             url_check_.RunSoon();
             raft_.OnConfChange(index, std::move(change));
           },

@@ -31,6 +31,7 @@
 #include "server/health/health_monitor.h"
 #include "server/health/peer_url_check.h"
 #include "server/health/peer_view.h"
+#include "server/health/quarantine.h"
 #include "server/jobs/lease_scheduler.h"
 #include "server/jobs/publisher.h"
 #include "server/server.h"
@@ -302,6 +303,7 @@ class EtcdServer final : public Server {
   DelayedCalls delayed_;
   LeaseCalls leases_;
   MemberCalls members_;
+  Quarantine quarantine_;
   DirectoryIdCheck directory_ids_;
   PeerService peers_;
   LeaderTransfers transfers_;

@@ -223,6 +223,7 @@ CorruptionChecks::Deps EtcdServer::CorruptionChecksDeps() {
           .apply = &apply_,
           .digests = &digests_,
           .conditions = &conditions_,
+          .quarantine = &quarantine_,
           .on_diverged = [this] { return versions_.older_cluster_check().OnHashMismatch(); }};
 }
 

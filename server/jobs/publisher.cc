@@ -75,6 +75,8 @@ void Publisher::OnFailed(uint64_t attempt, Error error) {
     absl::MutexLock lock(&mutex_);
     if (attempt != attempts_ || caught_up_) return;
     in_progress_ = false;
+    // The member refuses most requests, but must serve snapshots of what may be the only copy.
+    if (error == Error::kOutvoted && state_ == State::kPublishing) Set(State::kPublished);
   }
   if (error == Error::kStopped) return;
   LOG_WARN("failed to publish local member to cluster through raft",

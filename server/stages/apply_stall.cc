@@ -13,6 +13,8 @@ OwnFacts ApplyStall::Tick(const raft::RawNode& node, OwnFacts facts,
   const bool lags = applied_ < std::max(node.committed(), leader_commit_);
   lag_ticks_ = lags && !advanced ? lag_ticks_ + 1 : 0;
   quiet_ticks_ = advanced ? 0 : quiet_ticks_ + 1;
+  if (advanced) ahead_ = false;
+  facts.ahead = ahead_;
 
   const bool outside_quorum = facts.wal_stalled || facts.fenced;
   const bool explained = outside_quorum || facts.backend_stalled || facts.disk_full;
@@ -38,12 +40,14 @@ bool ApplyStall::WantsProbe() const {
 
 void ApplyStall::OnProbe(uint64_t id) {
   probe_ = id;
+  applied_at_probe_ = applied_;
   probe_ticks_ = quiet_ticks_ = 0;
 }
 
 bool ApplyStall::OnResponse(uint64_t id, Index commit) {
   if (probe_ != id) return false;
   probe_.reset();
+  ahead_ = commit < applied_at_probe_;
   leader_commit_ = std::max(leader_commit_, commit);
   // The response to an idle member's probe may count a member that is about to leave the quorum.
   if (troubled_) quorum_ticks_ = timeout_ticks_;

@@ -10,6 +10,9 @@
 // A fenced member, or one with a stalled WAL, is not part of that quorum, because it does not
 // respond to heartbeats. With any other fault it is, and all members may have that fault, so a
 // healthy report of another voter is needed too.
+//
+// A response below the index that the member had applied before the probe proves that the cluster
+// has lost committed entries, as when a majority is reverted.
 
 #include <absl/functional/function_ref.h>
 
@@ -33,7 +36,7 @@ class ApplyStall {
 
   explicit ApplyStall(int election_timeout_ticks) : timeout_ticks_(election_timeout_ticks) {}
 
-  // Handles one tick, and returns `facts` with `blocked` and `others_serve` filled in.
+  // Handles one tick, and returns `facts` with `blocked`, `others_serve` and `ahead` filled in.
   // `voter_serves` tells whether another voter serves and has applied entries after an index.
   OwnFacts Tick(const raft::RawNode& node, OwnFacts facts,
                 absl::FunctionRef<bool(Index)> voter_serves);
@@ -47,6 +50,8 @@ class ApplyStall {
   const int64_t timeout_ticks_;
   Index applied_;
   Index leader_commit_;
+  Index applied_at_probe_;
+  bool ahead_ = false;
   bool troubled_ = false;          // The member has a fault, or lags.
   int64_t lag_ticks_ = 0;          // The time for which the member has lagged without progress.
   int64_t quiet_ticks_ = 0;        // The time since the latest probe or progress.

@@ -6,6 +6,10 @@
 // the leader's entries and commit index, so that a snapshot of it is as recent as possible, and it
 // can still request a read index. A response to that request proves that the leader has a quorum
 // without this member.
+//
+// An outvoted member (health/quarantine.h) does not lead either, and refuses a snapshot, which
+// would replace what may be the only copy of some writes. It stays in the quorum while it can store
+// the leader's entries, so the cluster keeps its fault tolerance, and the states can converge.
 
 #include <atomic>
 #include <vector>
@@ -21,17 +25,22 @@ class RaftFence {
   // the next tick of DiskStall allows campaigns again.
   void Set(bool raised) { raised_.store(raised); }
   bool raised() const { return raised_.load(); }
+  // These two are thread-safe too.
+  void SetOutvoted(bool outvoted) { outvoted_.store(outvoted); }
+  bool outvoted() const { return outvoted_.load(); }
 
   // Returns false if an incoming message must be dropped.
-  bool Accepts(const raft::Message& message) const;
-  // Removes the outgoing messages that must not be sent.
-  void Filter(std::vector<raft::Message>* messages) const;
+  bool Accepts(const raft::Message& message);
+  // Removes the outgoing messages that must not be sent. See OwnFacts for `ahead`.
+  void Filter(std::vector<raft::Message>* messages, bool ahead) const;
   // Gives up the leadership and prevents campaigns. The only voter remains the leader, so that it
   // applies its committed entries and serves reads.
   void Enforce(raft::RawNode& node, const SuccessorChoice& choose) const;
 
  private:
   std::atomic<bool> raised_ = false;
+  std::atomic<bool> outvoted_ = false;
+  bool refused_snapshot_ = false;  // Since the member was outvoted.
 };
 
 }  // namespace kvorum::server

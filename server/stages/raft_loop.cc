@@ -62,7 +62,7 @@ void LogShedding(Error before, Error reason) {
   if (reason == before) return;
   if (reason == Error::kOk) {
     LOG_INFO("no longer shedding clients");
-  } else {
+  } else if (!IsQuarantine(reason)) {  // Quarantine logs its own reason.
     LOG_WARN("shedding clients, because the other members can serve them",
              {"reason", TextOf(reason)});
   }
@@ -156,6 +156,11 @@ void RaftLoop::SetFenced(bool fenced) {
   Run([](raft::RawNode&) {});  // Wakes the loop.
 }
 
+void RaftLoop::SetQuarantine(bool rejected, bool outvoted) {
+  rejected_.store(rejected);
+  fence_.SetOutvoted(outvoted);
+}
+
 void RaftLoop::Close() {
   inbox_.Close();
   Step(Wait::kNo);
@@ -185,6 +190,8 @@ OwnFacts RaftLoop::facts() const {
   OwnFacts facts = facts_.load();
   facts.knows_leader = leader() != raft::kNone || transferred_.load();
   facts.fenced = fenced();
+  facts.rejected = rejected_.load();
+  facts.outvoted = fence_.outvoted();
   facts.removed = removed_.load();
   facts.disk_full = output_.disk_full();
   return facts;
@@ -289,7 +296,8 @@ void RaftLoop::UpdateFacts() {
   now.space_low = output_.space_low();
   now = apply_stall_.Tick(node_, now, output_.voter_serves);
   const auto abandons_writes = [](const OwnFacts& facts) {
-    return facts.others_serve && !facts.removed && WaitRefusal(facts) != Error::kOk;
+    const Error refusal = WaitRefusal(facts);
+    return IsQuarantine(refusal) || (facts.others_serve && !facts.removed && refusal != Error::kOk);
   };
   const OwnFacts before = facts_.exchange(now);
   // The other members may have applied these writes, so the error must leave the outcome open.
@@ -430,7 +438,10 @@ void RaftLoop::ProposeHeld() {
 }
 
 void RaftLoop::RequestReadIndex(TimePoint now) {
-  if (const Error refusal = WaitRefusal(facts_.load()); refusal != Error::kOk) {
+  OwnFacts known = facts_.load();
+  known.rejected = rejected_.load();
+  known.outvoted = fence_.outvoted();
+  if (const Error refusal = WaitRefusal(known); refusal != Error::kOk) {
     deps_.read_index->OnApplyStalled(refusal);
   }
   const uint64_t id = deps_.request_ids->Next();
@@ -586,7 +597,7 @@ void RaftLoop::Send(std::vector<raft::Message> messages) {
   for (const raft::Message& message : messages) {
     if (message.type == raft::MessageType::kSnap) ++snapshots_under_way_[message.to];
   }
-  fence_.Filter(&messages);
+  fence_.Filter(&messages, facts_.load().ahead);
   if (!messages.empty()) output_.send(std::move(messages));
 }
 

@@ -133,6 +133,8 @@ class RaftLoop : public Stage {
   // A member that abstains neither votes nor campaigns, but follows a leader as usual. Call it
   // before the first Step, or on the loop.
   void SetAbstains(bool abstains);
+  // Sets these two OwnFacts. It takes no lock, and the loop reacts by its next tick.
+  void SetQuarantine(bool rejected, bool outvoted);
   // Sets OwnFacts::removed, permanently.
   void SetRemoved() { removed_.store(true); }
   // Signals that the ReadIndexQueue has new reads.
@@ -158,7 +160,8 @@ class RaftLoop : public Stage {
   bool is_leader() const { return leader() == id_; }
   bool fenced() const { return fence_.raised(); }
   bool abstains() const { return abstains_.load(); }
-  // The leader, the fence, a removal and a full disk are current. The rest is up to one tick old.
+  // The leader, the fence, a quarantine, a removal and a full disk are current. The rest is up to
+  // one tick old.
   OwnFacts facts() const;
   Index committed() const { return Index(committed_.load(std::memory_order_acquire)); }
   // Returns the first entry that may still be sent to a follower. Earlier ones may be purged.
@@ -242,6 +245,7 @@ class RaftLoop : public Stage {
   RaftFence fence_;
   std::atomic<bool> removed_{false};
   std::atomic<bool> abstains_{false};
+  std::atomic<bool> rejected_{false};
 
   // Accessed only by the loop.
   TimePoint next_tick_;

@@ -19,6 +19,7 @@ class CopiesTest : public ::testing::Test {
   static constexpr char kReady[] = "ready to serve client requests";
   static constexpr char kDuplicate[] = "two processes use one member ID";
   static constexpr char kDiverged[] = "the members' states have diverged";
+  static constexpr char kQuarantined[] = "this member is quarantined";
 
   CopiesTest() { cluster_.Start(); }
 
@@ -51,6 +52,29 @@ class CopiesTest : public ::testing::Test {
     };
     constexpr int kAttempts = 2000;
     for (int attempts = 0; !records_peers(); Get(i)) ASSERT_LT(++attempts, kAttempts);
+  }
+  void StartAMajorityEmptyAndThenTheThird() {
+    Put(2, "real");
+    ASSERT_NO_FATAL_FAILURE(AwaitRecordedPeers(2));
+    cluster_.Stop();
+    for (size_t i = 0; i < 2; ++i) {
+      std::filesystem::rename(cluster_.data_dir(i), CopyOf(i));
+      cluster_.StartMember(i, "new");
+    }
+    for (size_t i = 0; i < 2; ++i) ASSERT_TRUE(member(i).WaitForOutput(kReady, kWaitTimeout));
+    for (int i = 0; i < 10; ++i) Put(0, "empty");
+
+    cluster_.StartMember(2, "new");
+    ASSERT_TRUE(member(2).WaitForOutput("rejecting a peer that runs on another", kWaitTimeout))
+        << member(2).output();
+    for (size_t i = 0; i < 2; ++i) ASSERT_TRUE(member(i).WaitForOutput(kQuarantined, kWaitTimeout));
+  }
+  // Runs etcdctl, whose client retries the refusal until the timeout.
+  std::string ErrorOf(size_t i, std::vector<std::string> args) {
+    args.emplace_back("--command-timeout=1s");
+    const CommandResult result = cluster_.Etcdctl(i, args);
+    EXPECT_NE(result.exit_code, 0) << result.out;
+    return result.err;
   }
 
   ScratchDir dir_;
@@ -89,20 +113,8 @@ TEST_F(CopiesTest, ABootedCloneDoesNotDisplaceTheOriginal) {
 }
 
 TEST_F(CopiesTest, AMajorityOnEmptyMountPointsLeavesTheThirdMembersDataAlone) {
-  Put(2, "real");
-  ASSERT_NO_FATAL_FAILURE(AwaitRecordedPeers(2));
-  cluster_.Stop();
-  for (size_t i = 0; i < 2; ++i) {
-    std::filesystem::rename(cluster_.data_dir(i), CopyOf(i));
-    cluster_.StartMember(i, "new");
-  }
-  for (size_t i = 0; i < 2; ++i) ASSERT_TRUE(member(i).WaitForOutput(kReady, kWaitTimeout));
-  for (int i = 0; i < 10; ++i) Put(0, "empty");
-
-  cluster_.StartMember(2, "new");
-  ASSERT_TRUE(member(2).WaitForOutput("rejecting a peer that runs on another", kWaitTimeout))
-      << member(2).output();
-  for (int i = 0; i < 10; ++i) Put(0, "empty");
+  ASSERT_NO_FATAL_FAILURE(StartAMajorityEmptyAndThenTheThird());
+  EXPECT_EQ(cluster_.Etcdctl(0, {"snapshot", "save", dir_.path() + "/empty.db"}).exit_code, 0);
   for (size_t i = 0; i < 2; ++i) {
     Kill(i);
     std::filesystem::remove_all(cluster_.data_dir(i));
@@ -113,6 +125,30 @@ TEST_F(CopiesTest, AMajorityOnEmptyMountPointsLeavesTheThirdMembersDataAlone) {
     ASSERT_TRUE(member(i).WaitForOutput(kReady, kWaitTimeout)) << member(i).output();
     EXPECT_EQ(Get(i), "real\n");
   }
+}
+
+TEST_F(CopiesTest, AnEmptyMajorityRefusesClientsUntilTheRejectingMemberIsRemoved) {
+  const std::string third = IdOf(2);
+  ASSERT_NO_FATAL_FAILURE(StartAMajorityEmptyAndThenTheThird());
+  Kill(2);
+  const auto refusal = testing::HasSubstr("bootstrapped empty");
+  EXPECT_THAT(ErrorOf(0, {"put", "a", "refused"}), refusal);
+  EXPECT_THAT(ErrorOf(1, {"get", "a"}), refusal);
+  EXPECT_THAT(ErrorOf(1, {"get", "a", "--consistency=s"}), refusal);
+  member(0).Signal(SIGTERM);
+  member(0).Wait();
+  cluster_.StartMember(0, "new");
+  ASSERT_TRUE(member(0).WaitForOutput(kReady, kWaitTimeout)) << member(0).output();
+  EXPECT_THAT(ErrorOf(0, {"put", "a", "refused"}), refusal);
+
+  EXPECT_THAT(cluster_.Etcdctl(0, {"member", "list"}).out, testing::HasSubstr(third));
+  const CommandResult removed = cluster_.Etcdctl(0, {"member", "remove", third});
+  ASSERT_EQ(removed.exit_code, 0) << removed.err;
+  for (size_t i = 0; i < 2; ++i) {
+    ASSERT_TRUE(member(i).WaitForOutput("no longer quarantined", kWaitTimeout));
+    EXPECT_EQ(Get(i), "empty\n");
+  }
+  Put(0, "kept");
 }
 
 TEST_F(CopiesTest, AMemberThatMissedARestoreDoesNotUndoIt) {
@@ -170,11 +206,16 @@ TEST_F(CopiesTest, ReportsTheMemberThatWasNotRevertedWithTheMajority) {
         << member(i).output();
     EXPECT_THAT(member(i).output(), testing::HasSubstr(kDiverged));
   }
-  // The survivor may have won an election, and then commits nothing, because the logs conflict.
-  Kill(2);
+  // The survivor may have won an election, and commits nothing until it resigns.
+  ASSERT_TRUE(member(2).WaitForOutput(kQuarantined, kWaitTimeout));
   constexpr int kAttempts = 10;
   int attempts = 0;
   while (cluster_.Etcdctl(0, {"put", "a", "z"}).exit_code != 0) ASSERT_LT(++attempts, kAttempts);
+  ASSERT_TRUE(member(2).WaitForOutput(kReady, kWaitTimeout)) << member(2).output();
+  EXPECT_THAT(ErrorOf(2, {"put", "a", "refused"}), testing::HasSubstr("differs from the majority"));
+  EXPECT_EQ(cluster_.Etcdctl(2, {"get", "a", "--consistency=s"}).exit_code, 0);
+  EXPECT_EQ(cluster_.Etcdctl(2, {"snapshot", "save", dir_.path() + "/only.db"}).exit_code, 0);
+  Kill(2);
   const CommandResult alarms = cluster_.Etcdctl(0, {"alarm", "list"});
   EXPECT_EQ(alarms.exit_code, 0) << alarms.err;
   EXPECT_EQ(alarms.out, "");

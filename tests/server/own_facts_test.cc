@@ -59,6 +59,10 @@ TEST(OwnFactsTest, TableOfCapabilities) {
        {.fenced = true, .blocked = true, .others_serve = true},
        kOk, kOk, kStopped, kStopped, true, true},
       {"removed", {.removed = true}, kStopped, kStopped, kStopped, kRemoved, true, true},
+      {"rejected after an empty bootstrap", {.rejected = true},
+       kEmptyBootstrap, kOk, kEmptyBootstrap, kEmptyBootstrap, true, true},
+      // RaftFence keeps it from leading.
+      {"outvoted", {.outvoted = true}, kOutvoted, kOk, kOutvoted, kOutvoted, true, true},
       {"a lag without a known cause",
        {.blocked = true, .others_serve = true},
        kOk, kOk, kOk, kTimeoutWaitAppliedIndex, true, true},

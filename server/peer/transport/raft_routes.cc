@@ -186,6 +186,11 @@ void Routes::AcceptStream(const Exchange& exchange, MemberId from, StreamKind ki
     RefuseStream(exchange, 404, "error sender not found");
     return;
   }
+  // A sender that has bootstrapped again may address the member that this one has replaced.
+  if (request.HeaderText("X-Raft-To") != local &&
+      HasOtherDirectory(*context_, from, request.headers)) {
+    return RefuseStream(exchange, http::kPreconditionFailed, kOtherDirectory);
+  }
   if (request.HeaderText("X-Raft-To") != local) {
     LOG_WARN("ignored streaming request; ID mismatch", {"local-member-id", local},
              {"remote-peer-id-stream-handler", local},

@@ -178,5 +178,20 @@ TEST_F(SheddingTest, GatewayClosesItsConnectionAfterAResponse) {
   EXPECT_THAT(respond(), testing::HasSubstr("Connection: close"));
 }
 
+TEST_F(SheddingTest, OnlyAnEmptyBootstrapRefusesSerializableReads) {
+  const auto read = [this] {
+    grpc::ClientContext context;
+    etcdserverpb::RangeRequest request;
+    request.set_key("k");
+    request.set_serializable(true);
+    etcdserverpb::RangeResponse response;
+    return etcdserverpb::KV::NewStub(NewChannel())->Range(&context, request, &response);
+  };
+  server_.shedding = Error::kOutvoted;
+  EXPECT_TRUE(read().ok());
+  server_.shedding = Error::kEmptyBootstrap;
+  EXPECT_THAT(read().error_message(), testing::HasSubstr("bootstrapped empty"));
+}
+
 }  // namespace
 }  // namespace kvorum::api

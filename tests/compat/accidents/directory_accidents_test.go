@@ -87,10 +87,10 @@ func majorityLateMount(tr *trial) {
 		tr.causes("directory-changed")
 		tr.causes("state-diverged")
 		tr.write(late, 1+tr.random.IntN(6*snapshotCount)) // Either log may be the longer one.
-		expected = tr.outageOf(mounted...)
 		expected.condition = "directory_changed"
 	}
 	tr.start(mounted...)
+	tr.expect(expected) // The empty members serve until the third has rejected them.
 	tr.expectFor(foundingTime, expected)
 	mount()
 	stop()

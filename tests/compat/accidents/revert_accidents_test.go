@@ -61,7 +61,6 @@ func revertedMajority(tr *trial) {
 	tr.start(tr.members...)
 	tr.write(tr.members, count)
 	tr.write([]*member{survivor}, 1)
-	survivorTerm := tr.term(survivor)
 	tr.kill(tr.members...)
 	tr.clients.forfeitSince(mark)
 	for _, m := range reverted {
@@ -69,13 +68,6 @@ func revertedMajority(tr *trial) {
 	}
 	tr.start(reverted...)
 	tr.write(reverted, count+tr.random.IntN(10))
-	// An extra election may have given the survivor a higher term. It could then become the leader,
-	// under which the others accept no writes (docs/divergence.md). Each restart raises their term.
-	for tr.term(reverted[0]) < survivorTerm {
-		tr.kill(reverted...)
-		tr.start(reverted...)
-		tr.write(reverted, 1)
-	}
 	tr.start(survivor)
 	tr.clients.resume()
 	// If the survivor serves its own keys, the observations see that, and require the report.

@@ -19,6 +19,7 @@ class DirectoryIdCheckTest : public ::testing::Test {
   static constexpr peer::DirectoryId kReal{0xa1};
   static constexpr peer::DirectoryId kEmpty{0xb1};
   static constexpr char kPath[] = "/member/DIRECTORY-IDS";
+  static constexpr char kQuarantinePath[] = "/member/QUARANTINE";
 
   DirectoryIdCheckTest() {
     EXPECT_OK(env_.CreateDir("/member", 0700));
@@ -28,7 +29,14 @@ class DirectoryIdCheckTest : public ::testing::Test {
   }
 
   void Restart(const Membership& membership) {
-    check_.emplace(env_, "/member", membership, conditions_);
+    quarantine_.emplace(env_, "/member", membership, conditions_,
+                        [this](bool rejected, bool) { quarantined_ = rejected; });
+    check_.emplace(env_, "/member", membership, conditions_, *quarantine_);
+  }
+  void DrawOwnId(bool is_restored) {
+    ASSERT_OK(EnsureDirectoryId(env_, "/member", kSelf, /*is_new_wal=*/true, is_restored,
+                                *NewSeededRandom(1)));
+    Restart(membership_);
   }
   void Change(raftpb::ConfChangeType type, MemberId id) {
     raftpb::ConfChange change;
@@ -54,6 +62,8 @@ class DirectoryIdCheckTest : public ::testing::Test {
   RowBatch batch_;
   Membership membership_{kSelf};
   Conditions conditions_;
+  bool quarantined_ = false;
+  std::optional<Quarantine> quarantine_;
   std::optional<DirectoryIdCheck> check_;
 };
 
@@ -184,6 +194,70 @@ TEST_F(DirectoryIdCheckTest, ReadsFormat1AndIgnoresItIfAnyByteIsDamaged) {
     Restart(membership_);
     EXPECT_EQ(check_->own(), peer::kNoDirectoryId) << i;
     EXPECT_TRUE(check_->Admits(kPeer, kEmpty)) << i;
+  }
+}
+
+TEST_F(DirectoryIdCheckTest, AnEmptyBootstrapIsQuarantinedUntilTheRejectingPeerIsRemoved) {
+  DrawOwnId(/*is_restored=*/false);
+  check_->OnRejectedBy(kPeer);
+  EXPECT_TRUE(quarantined_);
+  quarantine_->Step(TimePoint());
+  quarantined_ = false;
+  Restart(membership_);
+  quarantine_->Step(TimePoint());
+  EXPECT_TRUE(quarantined_) << "the peer may be down at the restart";
+  Change(raftpb::ConfChangeRemoveNode, kPeer);
+  EXPECT_EQ(quarantine_->Step(TimePoint()), TimePoint::max());
+  EXPECT_FALSE(quarantined_);
+  EXPECT_FALSE(env_.Exists(kQuarantinePath));
+}
+
+TEST_F(DirectoryIdCheckTest, TheQuarantineEndsWhenThatPeerAcceptsTheMember) {
+  DrawOwnId(/*is_restored=*/false);
+  check_->OnRejectedBy(kPeer);
+  check_->OnAcceptedBy(MemberId(3));
+  EXPECT_TRUE(quarantined_);
+  check_->OnAcceptedBy(kPeer);
+  EXPECT_FALSE(quarantined_);
+  EXPECT_FALSE(Reported());
+}
+
+TEST_F(DirectoryIdCheckTest, NeitherARestoreNorAnEarlierReleaseCountsAsAnEmptyBootstrap) {
+  check_->OnRejectedBy(kPeer);
+  EXPECT_FALSE(quarantined_) << "it has no ID";
+  ASSERT_OK(env_.WriteFile(kPath, EncodeDirectoryIds({{kSelf, kReal}})));
+  Restart(membership_);
+  check_->OnRejectedBy(kPeer);
+  EXPECT_FALSE(quarantined_) << "0.5.0 has drawn the ID";
+  DrawOwnId(/*is_restored=*/true);
+  check_->OnRejectedBy(kPeer);
+  EXPECT_FALSE(quarantined_);
+}
+
+TEST_F(DirectoryIdCheckTest, APeerThatHasRunInTheClusterQuarantinesNobody) {
+  DrawOwnId(/*is_restored=*/false);
+  Publish();
+  check_->OnRejectedBy(kPeer);
+  EXPECT_FALSE(quarantined_);
+  check_->OnAcceptedBy(kPeer);
+  Record(kReal);
+  const Membership unreplayed(kSelf);
+  Restart(unreplayed);
+  check_->OnRejectedBy(kPeer);
+  EXPECT_FALSE(quarantined_);
+}
+
+TEST_F(DirectoryIdCheckTest, ReadsQuarantineFormat1AndIgnoresItIfAnyByteIsDamaged) {
+  const std::string fixture = "kvorum quarantine 1\nrejected 2 0\noutvoted 3 1f\nb4e032b1\n";
+  ASSERT_OK(env_.WriteFile(kQuarantinePath, fixture));
+  Restart(membership_);
+  EXPECT_EQ(quarantine_->proof(), (Quarantine::Proof{{kPeer}, {MemberId(3)}, Index(31)}));
+  for (size_t i = 0; i < fixture.size(); ++i) {
+    std::string damaged = fixture;
+    damaged[i] ^= 2;
+    ASSERT_OK(env_.WriteFile(kQuarantinePath, damaged));
+    Restart(membership_);
+    EXPECT_EQ(quarantine_->proof(), Quarantine::Proof()) << i;
   }
 }
 

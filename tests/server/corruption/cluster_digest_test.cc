@@ -49,12 +49,35 @@ class ClusterDigestTest : public ::testing::Test {
   void ExpectReported(const std::string& evidence) {
     for (size_t i = 0; i < 3; ++i) {
       const std::vector<Condition> conditions = ConditionsOf(i);
-      ASSERT_EQ(conditions.size(), 1U) << "member " << i;
+      // The second condition is the quarantine.
+      ASSERT_EQ(conditions.size(), i == odd_ ? 2U : 1U) << "member " << i;
+      EXPECT_EQ(cluster_.at(i).SheddingReason(), i == odd_ ? Error::kOutvoted : Error::kOk);
       EXPECT_EQ(conditions[0].type, ConditionType::kStateDiverged);
       EXPECT_EQ(conditions[0].members, std::vector{cluster_.IdOf(odd_)});
       EXPECT_THAT(conditions[0].detail, testing::HasSubstr(evidence));
       EXPECT_TRUE(cluster_.at(i).Alarms().empty());
     }
+  }
+  Error ReadAt(size_t i) {
+    TestWait wait;
+    cluster_.at(i).ReadIndex(TimePoint::max(), &wait);
+    EXPECT_TRUE(cluster_.StepUntil([&] { return wait.done(); }));
+    return wait.error;
+  }
+  std::string LocalValue(size_t i, const std::string& key) {
+    etcdserverpb::RangeRequest request;
+    request.set_key(key);
+    RangeResult result;
+    EXPECT_EQ(cluster_.at(i).Range(request, &result), Error::kOk);
+    etcdserverpb::RangeResponse response;
+    FillRangeResponse(result, &response);
+    return response.kvs().empty() ? "" : response.kvs(0).value();
+  }
+  // Makes the next two rounds find the difference, and the file record it.
+  void Outvote() {
+    DivergeInOneValue();
+    cluster_.StepFor(kTwoRounds);
+    ASSERT_EQ(cluster_.at(odd_).SheddingReason(), Error::kOutvoted);
   }
   static uint64_t EqualComparisons() {
     return metrics::Default()
@@ -202,6 +225,93 @@ TEST_F(ClusterDigestTest, AnIntervalOfZeroDisablesTheComparison) {
   DivergeInOneValue();
   cluster_.StepFor(kTwoRounds);
   EXPECT_TRUE(ConditionsOf(leader_).empty());
+}
+
+TEST_F(ClusterDigestTest, AnOutvotedLeaderResignsAndServesOnlyLocalReads) {
+  Start();
+  odd_ = leader_;
+  Outvote();
+  leader_ = cluster_.leader();
+  ASSERT_NE(leader_, odd_);
+  ASSERT_NE(leader_, kNobody);
+  EXPECT_EQ(ReadAt(odd_), Error::kOutvoted);
+  EXPECT_EQ(cluster_.Put(odd_, "k", "refused"), Error::kOutvoted);
+  EXPECT_EQ(LocalValue(odd_, "k"), "x");
+
+  // It still counts towards the quorum, but only the third member can win the election.
+  const size_t third = 3 - leader_ - odd_;
+  cluster_.Crash(leader_);
+  ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.leader() != kNobody; }));
+  EXPECT_EQ(cluster_.leader(), third);
+  EXPECT_EQ(cluster_.Put(third, "a", "1"), Error::kOk);
+  TestWait transfer;
+  cluster_.at(third).MoveLeader(cluster_.IdOf(odd_), TimePoint::max(), &transfer);
+  ASSERT_TRUE(cluster_.StepUntil([&] { return transfer.done(); }));
+  EXPECT_EQ(cluster_.leader(), third);
+}
+
+TEST_F(ClusterDigestTest, TheQuarantineSurvivesACrashAndEndsWhenTheStatesAreEqual) {
+  Start();
+  Outvote();
+  cluster_.Crash(odd_);
+  ASSERT_OK(cluster_.Open(odd_));
+  EXPECT_EQ(ReadAt(odd_), Error::kOutvoted);
+  ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+  // The differing key is not in the WAL, so the members are equal once each has crashed.
+  for (size_t i = 0; i < 3; ++i) {
+    if (i == odd_) continue;
+    cluster_.Crash(i);
+    ASSERT_OK(cluster_.Open(i));
+  }
+  cluster_.StepFor(2 * kTwoRounds);
+  EXPECT_EQ(ReadAt(odd_), Error::kOk);
+  EXPECT_FALSE(cluster_.nodes[odd_]->env.Exists("/data/member/QUARANTINE"));
+}
+
+TEST_F(ClusterDigestTest, ASnapshotDoesNotReplaceTheOutvotedMembersData) {
+  cluster_.Configure([](Config* config) {
+    config->snapshot_count = 50;
+    config->snapshot_catchup_entries = 10;
+  });
+  Start();
+  Outvote();
+  cluster_.Stop(odd_);
+  for (int i = 0; i < 300; ++i) Put(std::to_string(i % 50), std::string(2048, 'v'));
+  cluster_.StepFor(kTwoRounds);
+  int responses = 0;
+  ASSERT_OK(cluster_.Open(odd_));
+  cluster_.network.lose = [&](const raft::Message& message) {
+    responses +=
+        message.type == raft::MessageType::kHeartbeatResp && message.from == cluster_.IdOf(odd_);
+    return false;
+  };
+  cluster_.StepFor(kTwoRounds);
+  responses = 0;
+  cluster_.StepFor(kTwoRounds);
+  EXPECT_TRUE(cluster_.at(odd_).ready()) << "it must serve snapshots, although it cannot publish";
+  EXPECT_EQ(LocalValue(odd_, "k"), "x");
+  EXPECT_EQ(responses, 0) << "a response would attract another snapshot";
+  cluster_.network.lose = [](const raft::Message&) { return false; };
+}
+
+TEST_F(ClusterDigestTest, AnOutvotedMemberCanBeForcedIntoANewCluster) {
+  Start();
+  Outvote();
+  for (size_t i = 0; i < 3; ++i) cluster_.Stop(i);
+  cluster_.nodes[odd_]->config.force_new_cluster = true;
+  ASSERT_OK(cluster_.Open(odd_));
+  ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+  EXPECT_EQ(cluster_.Get(odd_, "k"), "x");
+  EXPECT_EQ(cluster_.Put(odd_, "k", "z"), Error::kOk);
+}
+
+TEST_F(ClusterDigestTest, DisablingTheComparisonEndsTheQuarantine) {
+  Start();
+  Outvote();
+  cluster_.nodes[odd_]->config.digest_check_time = Duration::zero();
+  Restart(odd_);
+  ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+  EXPECT_EQ(ReadAt(odd_), Error::kOk);
 }
 
 }  // namespace

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/testing/fault_env.h"
+
 namespace kvorum::server {
 namespace {
 
@@ -47,15 +49,24 @@ class DigestCheckerTest : public ::testing::Test {
   Error read_error_ = Error::kOk;
   int reads_ = 0;
   Conditions conditions_;
+  FaultEnv env_;
+  Membership membership_{kSelf};
+  Conditions quarantine_conditions_;
+  bool quarantined_ = false;
+  Quarantine quarantine_{env_, "/member", membership_, quarantine_conditions_,
+                         [this](bool, bool outvoted) { quarantined_ = outvoted; }};
+  bool ahead_ = false;
   TimePoint now_;
   DigestChecker checker_{
       DigestChecker::Deps{.self = kSelf,
                           .interval = std::chrono::seconds(5),
                           .hash_interval = std::chrono::seconds(60),
                           .conditions = &conditions_,
+                          .quarantine = &quarantine_,
                           .members = [this] { return members_; },
                           .own_report = [this] { return ReportOf(kSelf); },
                           .committed = [this] { return ReportOf(kSelf).applied(); },
+                          .is_ahead = [this] { return ahead_; },
                           .compaction_hash = [this] { return own_hash_; },
                           .query_digest = [this](const MemberInfo& member,
                                                  const auto& done) { done(responses_[member.id]); },
@@ -88,6 +99,7 @@ TEST_F(DigestCheckerTest, NamesTheMemberThatDiffersFromTheMajority) {
   EXPECT_EQ(conditions_.Active()[0].detail,
             "Member 1 differs from member 3 (values at Raft index 16); the majority disagrees "
             "with 3.");
+  EXPECT_FALSE(quarantined_);
 }
 
 TEST_F(DigestCheckerTest, NamesItself) {
@@ -95,12 +107,14 @@ TEST_F(DigestCheckerTest, NamesItself) {
   Set(kSelf, {{20, 9}});
   RunRounds();
   EXPECT_EQ(Named(), Ids{kSelf});
+  EXPECT_TRUE(quarantined_);
 }
 
 TEST_F(DigestCheckerTest, NamesNobodyIfAllDiffer) {
   for (const MemberInfo& member : members_) Set(member.id, {{20, member.id.value()}});
   RunRounds();
   EXPECT_EQ(Named(), Ids{});
+  EXPECT_FALSE(quarantined_);
 }
 
 TEST_F(DigestCheckerTest, AMemberThatHasNotReachedTheDifferenceDoesNotVote) {
@@ -224,6 +238,56 @@ TEST_F(DigestCheckerTest, ComparesTheRevisionOfEtcd) {
   peer_hash_.revision = 12;
   RunRounds(12);
   EXPECT_EQ(Named(), Ids{kThird});
+}
+
+TEST_F(DigestCheckerTest, TheQuarantineEndsOnlyWithCompleteEqualityAtALaterIndex) {
+  SetAll({{16, 1}, {20, 2}});
+  Set(kSelf, {{16, 1}, {20, 9}});
+  RunRounds();
+  Set(kSelf, {{16, 1}, {500, 3}});
+  RunRounds();
+  EXPECT_TRUE(quarantined_) << "the members are equal only before the difference";
+  SetAll({{500, 3}});
+  ReportOf(kSelf).checkpoints[0][peer::DigestPart::kValues].reset();
+  RunRounds();
+  EXPECT_TRUE(quarantined_) << "the member has not read its values yet";
+  SetAll({{500, 3}});
+  RunRounds();
+  EXPECT_FALSE(quarantined_);
+}
+
+TEST_F(DigestCheckerTest, NobodyIsQuarantinedWithoutAMajorityThatIsEqualInEveryPart) {
+  SetAll({{20, 2}});
+  Set(kSelf, {{20, 9}});
+  RunRounds();
+  ASSERT_TRUE(quarantined_);
+  ReportOf(kThird).checkpoints[0][peer::DigestPart::kLeases] = 11;
+  RunRounds();
+  EXPECT_FALSE(quarantined_);
+  RunRounds();
+  EXPECT_FALSE(quarantined_);
+}
+
+TEST_F(DigestCheckerTest, NeitherALearnerNorASecondBootstrapCausesAQuarantine) {
+  SetAll({{20, 2}});
+  Set(kSelf, {{20, 9}});
+  members_[1].is_learner = true;
+  RunRounds();
+  EXPECT_FALSE(quarantined_);
+  members_[1].is_learner = false;
+  conditions_.Raise({.type = ConditionType::kDirectoryChanged, .subject = "2"});
+  RunRounds();
+  EXPECT_FALSE(quarantined_);
+}
+
+TEST_F(DigestCheckerTest, QuarantinesAMemberWithEntriesThatTheMajorityHasLost) {
+  SetAll({{32, 1}});
+  Set(kSelf, {{32, 1}, {34, 2}});
+  RunRounds(3);
+  EXPECT_FALSE(quarantined_) << "it may just be faster";
+  ahead_ = true;
+  RunRounds();
+  EXPECT_TRUE(quarantined_);
 }
 
 }  // namespace
