@@ -345,7 +345,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The members of {{ $labels.job }} have different data"
-          description: "Run `kvorumctl status` for details. Save a snapshot of every member, because each may hold writes that the others lack. Then decide whose data to keep; the majority can be wrong. See docs/divergence.md#recover."
+          description: "Run `kvorumctl status` for details. Save a snapshot of every member, because each may hold writes that the others lack. Then decide whose data to keep; the majority can be wrong. An outvoted member sheds its clients meanwhile. See docs/divergence.md#recover."
       - alert: kvorumUpgradeUnguarded
         expr: kvorum_upgrade_unguarded == 1
         for: 1m
