@@ -163,6 +163,7 @@ Status Replace(const Setup& setup, bool buffered) {
 }  // namespace
 
 Status Configure(const Options& options) {
+  CurrentSampler().Reset();  // Lines that went to the former outputs do not count.
   return Replace({.level = options.level, .outputs = options.outputs}, /*buffered=*/false);
 }
 

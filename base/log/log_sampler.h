@@ -25,6 +25,10 @@ class Sampler {
     const uint64_t n = counter.Increment(now.time_since_epoch().count());
     return n <= kFirst || (n - kFirst) % kThereafter == 0;
   }
+  // Starts a new interval for every line.
+  void Reset() {
+    for (Counter& counter : counters_) counter.tick_end_ns.store(0, std::memory_order_relaxed);
+  }
 
  private:
   struct Counter {
