@@ -4,7 +4,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
+#include <cstdlib>
+#include <cstring>
 #include <utility>
 
 #include "base/log/log.h"
@@ -37,9 +38,9 @@ int64_t ResidentBytes() {
   static const int file = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
   static const long page = sysconf(_SC_PAGESIZE);
   char text[128] = {};
-  long long pages = 0;
   if (pread(file, text, sizeof(text) - 1, 0) <= 0) return 0;
-  return std::sscanf(text, "%*s %lld", &pages) == 1 ? pages * page : 0;
+  const char* const resident = std::strchr(text, ' ');  // It is the second field.
+  return resident == nullptr ? 0 : std::strtoll(resident, nullptr, 10) * page;
 }
 
 void ReturnFreePages() {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include <boost/asio/generic/stream_protocol.hpp>
@@ -178,8 +179,8 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     }
     const auto& endpoint = endpoints_[next_endpoint_++];
     error_code failed;
-    http_.socket().close(failed);
-    http_.socket().open(endpoint.protocol(), failed);
+    std::ignore = http_.socket().close(failed);
+    failed = http_.socket().open(endpoint.protocol(), failed);
     if (!failed) failed = Bind(endpoint);
     if (failed) {
       loop_->Post([self = shared_from_this(), failed] { self->TryNext(failed); });
@@ -189,7 +190,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     if (next_endpoint_ < endpoints_.size()) {
       attempt_timer_.After((connect_by_ - SystemClock().Now()) / 2, [self = shared_from_this()] {
         error_code ignored;
-        self->http_.socket().cancel(ignored);
+        std::ignore = self->http_.socket().cancel(ignored);
       });
     }
     http_.socket().async_connect(endpoint, [self = shared_from_this()](error_code error) {
@@ -206,7 +207,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     error_code error;
     const int fd = http_.socket().release(error);
     if (error) return error;
-    http_.socket().assign(endpoints_[next_endpoint_ - 1].protocol(), fd, error);
+    error = http_.socket().assign(endpoints_[next_endpoint_ - 1].protocol(), fd, error);
     if (error) close(fd);
     return error;
   }
@@ -215,7 +216,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     error_code failed;
     if (options_.local_address.empty() || to.protocol().family() == AF_UNIX) return failed;
     const auto address = asio::ip::make_address(options_.local_address, failed);
-    if (!failed) http_.socket().bind(asio::ip::tcp::endpoint(address, 0), failed);
+    if (!failed) failed = http_.socket().bind(asio::ip::tcp::endpoint(address, 0), failed);
     return failed;
   }
 

@@ -2,6 +2,7 @@
 
 #include <absl/strings/match.h>
 
+#include <tuple>
 #include <utility>
 
 #include <boost/asio/buffer.hpp>
@@ -306,7 +307,7 @@ void ConnectionExchange::Finish() {
   connection_->server_->EndExchange();
   if (on_chunk_) {
     ErrorCode ignored;
-    connection_->stream_.socket().cancel(ignored);
+    std::ignore = connection_->stream_.socket().cancel(ignored);
   } else {
     connection_->Next(keep_alive_ && parser().is_done());
   }

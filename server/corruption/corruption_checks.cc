@@ -127,7 +127,7 @@ void CorruptionChecks::AddPeriodicCheck() {
       PeriodicChecker::Deps{.self = deps_.membership->self(),
                             .interval = deps_.config->corrupt_check_time,
                             .leads = [this] { return deps_.raft->is_leader(); },
-                            .hash = [this](auto done) { Hash(std::move(done)); },
+                            .hash = [this](const auto& done) { Hash(done); },
                             .peers = others_.get(),
                             .catch_up = [this](OnDone done) { CatchUp(std::move(done)); },
                             .raise_corrupt = [this](MemberId id) { RaiseCorrupt(id); }}));

@@ -4,6 +4,7 @@
 #include <sys/uio.h>
 
 #include <chrono>
+#include <tuple>
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -83,7 +84,7 @@ void Stream::Close() {
   const absl::MutexLockMaybe lock(mutex_.get());
   if (session_ != nullptr && socket_.is_open()) session_->SendEnd();
   Error ignored;
-  socket_.close(ignored);
+  std::ignore = socket_.close(ignored);
 }
 
 size_t Stream::TryWrite(const BufferArray& buffers) {

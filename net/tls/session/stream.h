@@ -39,7 +39,7 @@ class Stream {
 
   explicit Stream(Socket socket) : socket_(std::move(socket)) {}
   Stream(Stream&&) = default;
-  Stream& operator=(Stream&&) = default;
+  Stream& operator=(Stream&&) noexcept = default;
 
   executor_type get_executor() { return socket_.get_executor(); }
   Socket& socket() { return socket_; }

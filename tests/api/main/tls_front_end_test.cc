@@ -302,7 +302,6 @@ TEST_F(TlsFrontEndTest, UnknownProtocolsAreRefusedByAlert) {
 }
 
 TEST_F(TlsFrontEndTest, OneAddressWithAndWithoutTls) {
-  const std::string path = dir_ / "client.sock";
   options_.client_urls = {"https://127.0.0.1:0", "http://127.0.0.1:0"};
   const std::string log = LogOf([this] { Start(); });
   ASSERT_EQ(front_end_->addresses().size(), 1u);

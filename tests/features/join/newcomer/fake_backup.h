@@ -19,7 +19,7 @@ class FakeBackup final : public BackupSource {
   }
   StatusOr<RestoredFile> Restore(const std::string& dir, const OnProgress& on_progress) override {
     ++restores;
-    const RestoredFile file{
+    RestoredFile file{
         .path = mvcc::StoreDirPath(dir, 0), .origin = point.value(), .warnings = warnings};
     during_restore();
     RETURN_IF_ERROR(on_progress("halfway"));
