@@ -77,6 +77,13 @@ void WarnOfCertificateDifferences(const server::Config& config) {
   warn(config.peer_tls, "peer-");
 }
 
+void WarnOfRevokedPeerCertificate(const server::Config& config) {
+  for (const std::string& path : tls::FindRevokedFiles(config.peer_tls)) {
+    LOG_WARN("--peer-crl-file revokes this member's own certificate, so its peers reject it",
+             {"path", path}, {"next-step", "issue a new certificate; see docs/tls.md"});
+  }
+}
+
 Status CheckAuditLogPath(const std::string& path) {
   if (path.empty() || audit::AuditStreamOf(path)) return absl::OkStatus();
   struct stat file = {};

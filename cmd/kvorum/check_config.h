@@ -23,6 +23,9 @@ Status CheckCertificateDates(const std::vector<tls::CertificateFile>& files);
 // Logs a warning for each certificate of the ports that etcd and kvorum treat differently.
 void WarnOfCertificateDifferences(const server::Config& config);
 
+// Logs a warning if --peer-crl-file lists this member's own peer certificate.
+void WarnOfRevokedPeerCertificate(const server::Config& config);
+
 // Predicts from file types and permissions whether --audit-log can be written.
 Status CheckAuditLogPath(const std::string& path);
 

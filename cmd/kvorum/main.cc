@@ -172,6 +172,7 @@ Status CheckConfig(server::Config config, const flags::Outcome& flags) {
   RETURN_IF_ERROR(CheckFeatureSettings(config, flags));
   RETURN_IF_ERROR(CheckCertificateDates(PortCertificateFiles(config)));
   WarnOfCertificateDifferences(config);
+  WarnOfRevokedPeerCertificate(config);
   return CheckBootstrapSettings(config, discovery);
 }
 
@@ -281,6 +282,7 @@ StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
   LogStart(config, retention);
   ReportCpuBudget();
   server::LogQuota(config.quota_backend_bytes);
+  WarnOfRevokedPeerCertificate(config);
   RETURN_IF_ERROR(expiry.Start());
   const auto directories =
       std::make_shared<server::MemberDirectories>(server::DataPaths::Of(config));

@@ -195,6 +195,20 @@ TEST_F(CheckConfigTest, ChecksTheDatesOfCertificatesInUse) {
               HasSubstr("ignoring key and cert files"));
 }
 
+TEST_F(CheckConfigTest, ACheckAndAStartWarnOfTheMembersOwnRevokedPeerCertificate) {
+  const CertificatePair pair = ca_.Issue({.common_name = "revoked"});
+  const std::string revoked = Write("revoked.pem", pair.cert_pem + pair.key_pem);
+  const std::string crl = Write("crl.der", ca_.RevocationListDer({pair.serial_hex}));
+  const auto with = [&crl](const std::string& file) -> Args {
+    return {"--peer-cert-file=" + file, "--peer-key-file=" + file, "--peer-crl-file=" + crl};
+  };
+  const std::string warning = "revokes this member's own certificate";
+  EXPECT_THAT(ExpectValid(with(good_)), Not(HasSubstr(warning)));
+  EXPECT_THAT(ExpectValid(with(revoked)), HasSubstr(warning));
+  Process server(Command(with(revoked)), Args{});
+  EXPECT_TRUE(server.WaitForOutput(warning)) << server.output();
+}
+
 TEST_F(CheckConfigTest, DoesNotResolveHostNames) {
   EXPECT_THAT(ExpectValid({"--initial-cluster=default=http://member.invalid:2380"}),
               HasSubstr("must resolve to the same addresses"));

@@ -109,4 +109,19 @@ std::vector<std::string> FindDifferences(const Options& options, std::string_vie
   return DifferenceFinder(options, prefix).Run();
 }
 
+std::vector<std::string> FindRevokedFiles(const Options& options) {
+  if (options.crl_file.empty()) return {};
+  const auto serials = LoadRevokedSerials(options.crl_file);
+  if (!serials.ok()) return {};
+  const auto is_revoked = [&serials](const X509Ptr& certificate) {
+    return serials->contains(SerialBytes(X509_get0_serialNumber(certificate.get())));
+  };
+  std::vector<std::string> revoked;
+  for (const std::string& path : {options.cert_file, options.client_cert_file}) {
+    const auto chain = LoadCertificates(path);
+    if (chain.ok() && absl::c_any_of(*chain, is_revoked)) revoked.push_back(path);
+  }
+  return revoked;
+}
+
 }  // namespace kvorum::tls

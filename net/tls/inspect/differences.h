@@ -14,4 +14,8 @@ namespace kvorum::tls {
 // because Context::New reports those. `prefix` is the prefix of the flag names, "" or "peer-".
 std::vector<std::string> FindDifferences(const Options& options, std::string_view prefix);
 
+// Returns the path of each certificate file of `options` that has a certificate in its own CRL.
+// Files that cannot be loaded are skipped.
+std::vector<std::string> FindRevokedFiles(const Options& options);
+
 }  // namespace kvorum::tls
