@@ -94,9 +94,11 @@ std::optional<http::Reply> AccessPolicy::RefusalOfPage(const http::Request& requ
   if (!is_foreign && !MayBeRebound(request)) return std::nullopt;
   LOG_WARN("rejected an HTTP request from an origin that --cors does not list", {"origin", *origin},
            {"host", HostOf(request)});
-  const std::string remedy = absl::StrCat(
-      "If you trust that page, add ",
-      GoQuote(origin->starts_with("http") ? WithDefaultPort(*origin) : kAll), " to --cors.");
+  const std::string remedy =
+      origin->starts_with("http")
+          ? absl::StrCat("If you trust that page, add ", GoQuote(WithDefaultPort(*origin)),
+                         " to --cors.")
+          : "If you trust that page, serve it over HTTP or HTTPS, and add that origin to --cors.";
   if (is_foreign) {
     return http::TextReply(403, "kvorum: the request comes from a foreign web page. " + remedy);
   }

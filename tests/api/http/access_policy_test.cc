@@ -82,6 +82,11 @@ TEST(AccessPolicyTest, RefusesForeignOrigins) {
   EXPECT_EQ(StatusForPage(remote), 403) << "a browser may hold a client certificate";
 }
 
+TEST(AccessPolicyTest, DoesNotAdviseAllowingEveryOrigin) {
+  const auto reply = AccessPolicy({}, {}).RefusalOfPage(RequestFrom("localhost:2379", "null"));
+  EXPECT_THAT(reply.value_or(http::Reply()).body, testing::HasSubstr("serve it over HTTP"));
+}
+
 TEST(AccessPolicyTest, ServesPrograms) {
   for (const char* const origin : {"", "http://localhost/", "localhost"}) {
     EXPECT_EQ(StatusForPage(RequestFrom("any.example:2379", origin)), 200) << origin;
