@@ -177,7 +177,8 @@ TEST_F(PagesRunbook, RecoverFromQuorumLoss) {
                       on_host(newest, steps[3])},
                  environment());
   ASSERT_TRUE(script.WaitForOutput("ETCD_FORCE_NEW_CLUSTER=true", kWaitTimeout)) << script.output();
-  flags = {"--force-new-cluster"};
+  EXPECT_THAT(script.output(), HasSubstr("ETCD_FORCE_NEW_CLUSTER_BUMP_REVISION=1000000000\n"));
+  flags = {"--force-new-cluster", "--force-new-cluster-bump-revision=1000000000"};
   cluster.StartMember(newest, "new");
   await(newest, ready);
   ASSERT_FALSE(HasFailure());

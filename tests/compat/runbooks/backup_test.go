@@ -42,6 +42,7 @@ func TestRestoreFromTheTimersArchive(t *testing.T) {
 	if lost := m.Run(1, "etcdctl get lost"); lost != "" {
 		t.Errorf("the cluster still has a write from after the backup: %s", lost)
 	}
+	m.Run(1, `etcdctl get lost -w json | grep -E '"revision":1[0-9]{9},'`)
 }
 
 // This test enables the continuous backup, undoes a delete, and recovers from the loss of all hosts.
@@ -107,7 +108,7 @@ func TestDisasterRecovery(t *testing.T) {
 		m.MustPaste(n, set(on(n, steps[0]), "url", url))
 		m.MustPaste(n, steps[1])
 	}
-	eventually(strings.TrimSpace(steps[2]) + " | grep '^Backup: .* revision 5 of timeline' | grep -v " + timeline)
+	eventually(strings.TrimSpace(steps[2]) + " | grep '^Backup: .* revision 1000000005 of timeline' | grep -v " + timeline)
 	expectMembers(t, m, 3, "m1", "m2", "m3")
 	m.Run(2, "etcdctl get /app/config --print-value-only | grep -x 1")
 }

@@ -129,7 +129,7 @@ func TestMigrateBySnapshot(t *testing.T) {
 	m.Each("systemctl disable --now etcd; cp " + m.Run(0, "echo -n $PWD/backup.db") + " .")
 	restore := peers.CodeBlocks(t, "restore.md", "On existing hosts")
 	for n := range 3 {
-		m.Run(n+1, on(n+1, restore[1]))
+		m.Run(n+1, on(n+1, regexp.MustCompile(`.*--bump-revision.*\n`).ReplaceAllString(restore[1], "")))
 	}
 	m.Each(restore[2])
 	m.Run(0, endpoints+healthy)
