@@ -1,5 +1,7 @@
 #include "cmd/kvorum/preflight.h"
 
+#include <absl/strings/str_join.h>
+
 #include <utility>
 
 #include "base/go/human_bytes.h"
@@ -115,6 +117,19 @@ void QueryPeers(const server::Config& config, const std::shared_ptr<http::ProxyS
       plan);
 }
 
+// Names the members that a start with --force-new-cluster removes, unless it is refused.
+std::string DescribeForcedRemovals(Env& env, const server::DataPaths& paths) {
+  const auto recorded = server::ReadRecordedMembers(env, paths);
+  if (!recorded.ok()) return "all other members";
+  std::vector<std::string> others;
+  for (const auto& [id, member] : recorded->table.members) {
+    if (id == recorded->identity.node) continue;
+    others.push_back(StrCat(HexId(id), " (", absl::StrJoin(member.peer_urls, ","), ")"));
+  }
+  if (others.empty()) return "any member that is added from now on";
+  return StrCat("all other members: ", absl::StrJoin(others, ", "));
+}
+
 }  // namespace
 
 Status CheckForceNewCluster(const server::Config& config, Env& env,
@@ -143,6 +158,11 @@ PreflightReport CheckForTakeover(const server::Config& config, Env& env,
     report.obstacles.push_back(StrCat("there is no WAL in ", paths.wal,
                                       ". Set --data-dir and --wal-dir as they are set for etcd"));
     return report;
+  }
+  if (config.force_new_cluster) {
+    report.facts.push_back(
+        "WARNING: --force-new-cluster is set. Unless the other voters serve, a start removes " +
+        DescribeForcedRemovals(env, paths));
   }
   if (const Status forced = CheckForceNewCluster(config, env, proxies); !forced.ok()) {
     report.obstacles.emplace_back(ToStd(forced.message()));

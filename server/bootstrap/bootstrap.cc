@@ -328,7 +328,10 @@ StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peer
   StatusOr<Recovered> recovered = bumps
                                       ? RecoverWithBump(config, env, facts, plan, options, catch_up)
                                       : Recover(config, env, facts, plan, options, catch_up);
-  RETURN_IF_ERROR(WithNextStep(recovered.status(), paths));
+  const Status status = WithNextStep(recovered.status(), paths);
+  // The Helm chart and the manual's procedure pass the flag to only one start.
+  if (bumps) RETURN_IF_ERROR(status, "the next attempt needs --force-new-cluster again");
+  RETURN_IF_ERROR(status);
   recovered->remotes = std::move(remotes);
   return recovered;
 }

@@ -38,7 +38,11 @@ func (m *member) fileHashes() map[string][sha256.Size]byte {
 
 func (m *member) expectPreflightRefusesForce(want bool) {
 	m.t.Helper()
-	if out, passed := m.Preflight(); passed == want || strings.Contains(out, forceRefusal) != want {
+	out, passed := m.Preflight()
+	if _, removed, _ := strings.Cut(out, "a start removes all other members: "); !strings.Contains(removed, "), ") {
+		m.t.Errorf("--preflight of %s does not name the two other members:\n%s", m.Name, out)
+	}
+	if passed == want || strings.Contains(out, forceRefusal) != want {
 		m.t.Errorf("--preflight of %s: want a refusal: %t, got:\n%s", m.Name, want, out)
 	}
 }
@@ -48,7 +52,8 @@ func (m *member) expectForceRefused() {
 	m.t.Helper()
 	before := m.fileHashes()
 	m.Launch()
-	if code := m.WaitExit(); code != forceRefusalCode || m.LoggedPart(forceRefusal) == 0 {
+	if code := m.WaitExit(); code != forceRefusalCode || m.LoggedPart(forceRefusal) == 0 ||
+		m.LoggedPart("before any other member is stopped") == 0 {
 		m.t.Fatalf("%s has exited with code %d: %s", m.Name, code, m.LastLine(`"level":"fatal"`))
 	}
 	if !maps.Equal(before, m.fileHashes()) {

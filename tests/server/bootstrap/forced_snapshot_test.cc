@@ -145,6 +145,17 @@ TEST(ForcedSnapshotTest, ForceNewClusterBumpsOnceAfterTheKeptEntries) {
   EXPECT_EQ(c.ReadAt(1004), Error::kOk);
 }
 
+TEST(ForcedSnapshotTest, AFailedForcedStartSaysThatItNeedsTheFlagAgain) {
+  LostQuorum c;
+  c.config().force_new_cluster = true;
+  c.config().force_new_cluster_bump_revision = 1000;
+  c.env().SetFreeBytes(32 << 20);
+  EXPECT_THAT(c.Open(c.survivor).ToString(), HasSubstr("needs --force-new-cluster again"));
+  c.env().SetFreeBytes(uint64_t{1} << 40);
+  ASSERT_OK(c.Open(c.survivor));
+  c.ExpectAloneAt(1004);
+}
+
 TEST(ForcedSnapshotTest, TheBumpFlagAloneChangesNothing) {
   LostQuorum c;
   c.config().force_new_cluster_bump_revision = 1000;
