@@ -183,6 +183,11 @@ StatusOr<std::string> BackupBootstrap::ChoosePoint() {
     if (for_command_) {
       return absl::NotFoundError("there is no backup at --backup-url; check the URL and its mount");
     }
+    if (options_.mode == BootstrapFlags::Mode::kRestore && requires_backup_) {
+      return absl::NotFoundError(
+          "there is no backup to restore at --backup-url, and --initial-cluster-state=existing "
+          "forbids an empty start; check the URL and its mount");
+    }
     const bool named =
         !options_.timeline.empty() && options_.timeline != BootstrapFlags::kLatestTimeline;
     if (named || options_.revision != 0) {

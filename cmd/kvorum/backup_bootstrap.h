@@ -33,6 +33,10 @@ class BackupBootstrap final : public join::BackupSource {
         clock_(*clock),
         memory_limit_bytes_(memory_limit_bytes) {}
 
+  // With --backup-bootstrap=restore, makes a target without a backup an error, because the cluster
+  // is known to have existed.
+  void RequireBackup() { requires_backup_ = true; }
+
   StatusOr<std::string> ChoosePoint() override;
   StatusOr<join::RestoredFile> Restore(const std::string& dir,
                                        const OnProgress& on_progress) override;
@@ -51,6 +55,7 @@ class BackupBootstrap final : public join::BackupSource {
   const Clock& clock_;
   const int64_t memory_limit_bytes_;
   bool for_command_ = false;  // If set, errors name the flags of kvorumutl.
+  bool requires_backup_ = false;
   bool warned_empty_ = false;
   // The last choice.
   std::string timeline_;

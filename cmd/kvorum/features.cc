@@ -10,6 +10,7 @@
 #include "cmd/kvorum/check_config.h"
 #include "cmd/kvorum/init_daemon.h"
 #include "cmd/kvorum/recovery_inbox.h"
+#include "cmd/kvorum/signals.h"
 #include "cmd/kvorum/start_check.h"
 #include "cmd/kvorum/survivor_backup.h"
 #include "cmd/kvorum/upgrade_guard.h"
@@ -173,6 +174,7 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::JoinCluster(
   if (backup_target_ != nullptr) {
     hooks.backup = &bootstrap.emplace(flags_.backup.bootstrap, backup_target_.get(), deps.env,
                                       deps.clock, config.memory_limit_bytes);
+    if (config.initial_cluster_state == "existing") bootstrap->RequireBackup();
   }
   std::optional<RecoveryInbox> inbox;
   hooks.take_recovery = [&] {
@@ -257,7 +259,11 @@ void Features::OnStopSignal() {
   if (join_service_ == nullptr) return;
   // The stop itself follows the delay, and keeps the unit's usual timeout.
   constexpr Duration kStopTimeout = std::chrono::seconds(90);
-  join_service_->AwaitSafeStop([&] { ExtendStopTimeout(join::kMaxStopDelay + kStopTimeout); });
+  const auto on_delay = [&] {
+    StopSignals::TakeInterrupt();  // A wrapper such as `timeout` delivers one Ctrl-C twice.
+    ExtendStopTimeout(join::kMaxStopDelay + kStopTimeout);
+  };
+  join_service_->AwaitSafeStop(on_delay, StopSignals::TakeInterrupt);
 }
 
 void Features::OnStopped() { upgrade_guard_->RecordStop(); }

@@ -54,6 +54,13 @@ void StopSignals::Release() {
   pthread_kill(watcher_.native_handle(), SIGTERM);
 }
 
+bool StopSignals::TakeInterrupt() {
+  sigset_t set = StopSet();
+  sigdelset(&set, SIGTERM);
+  const timespec no_wait = {};
+  return sigtimedwait(&set, nullptr, &no_wait) == SIGINT;
+}
+
 void StopSignals::EndBy(int signal) {
   log::Flush();
   if (getpid() == 1) _exit(0);

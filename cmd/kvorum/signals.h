@@ -26,6 +26,9 @@ class StopSignals {
   // Makes Wait() return 0. Used when the process stops for a reason other than a signal.
   void Release();
 
+  // Returns true if a SIGINT has arrived since Wait() returned a signal, or since the last call.
+  static bool TakeInterrupt();
+
   // Terminates the process with the default action of `signal`. PID 1 is immune to default actions,
   // so it exits with code 0 instead.
   [[noreturn]] static void EndBy(int signal);

@@ -182,7 +182,7 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        {.protects = true}},
       {kClustering, "auto-join", &settings.join.enabled,
        "kvorum only: bootstrap, join or rejoin the cluster without 'member add'. Ignores "
-       "--initial-cluster-state; see --cluster-exists."},
+       "--initial-cluster-state, except with --backup-bootstrap=restore; see --cluster-exists."},
       {kClustering, "auto-join-bootstrap", &settings.join.bootstrap,
        "kvorum only: let --auto-join create a cluster from a list of only one member."},
       {kClustering, "auto-join-expect", &settings.join.expect,

@@ -78,9 +78,11 @@ class Service final : public server::Job {
   void Drain(const DrainRequest& drain, const DrainDone& done);
 
   // Blocks while the stop of this member would cost the quorum and a spare may still prevent that,
-  // for at most about kMaxStopDelay. Calls `on_delay` once if it has to wait. The member must keep
-  // running during the call, and stop after it.
-  void AwaitSafeStop(const std::function<void()>& on_delay);
+  // for at most about kMaxStopDelay. Calls `on_delay` once if it has to wait, and then stops
+  // waiting if `interrupted` returns true. The member must keep running during the call, and stop
+  // after it.
+  void AwaitSafeStop(const std::function<void()>& on_delay,
+                     const std::function<bool()>& interrupted);
 
  private:
   using Reply = std::function<void(Verdict)>;

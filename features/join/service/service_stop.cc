@@ -39,7 +39,8 @@ void Service::NoteDelayedStop(MemberId voter) {
   waits_to_stop_samples_ = startup_samples_;
 }
 
-void Service::AwaitSafeStop(const std::function<void()>& on_delay) {
+void Service::AwaitSafeStop(const std::function<void()>& on_delay,
+                            const std::function<bool()>& interrupted) {
   if (!deps_.options.replaces_dead_members()) return;
   const Duration timeout = ElectionTimeout(config_);
   const TimePoint began = deps_.clock->Now();
@@ -59,6 +60,10 @@ void Service::AwaitSafeStop(const std::function<void()>& on_delay) {
     if (own == nullptr || own->is_learner || successors.empty()) return;
     if (QuorumStays(self, SurveyVotersAnd({}, /*waits_to_stop=*/false))) return;
 
+    if (delayed && interrupted()) {
+      LOG_WARN("SIGINT has ended the delay; stopping leaves the cluster without a quorum");
+      return;
+    }
     const TimePoint now = deps_.clock->Now();
     if (self.leader != raft::kNone) led_at = now;
     if (futile == kFutileSurveys || now - led_at >= kStopElectionTimeouts * timeout ||
@@ -73,12 +78,13 @@ void Service::AwaitSafeStop(const std::function<void()>& on_delay) {
     futile = MayReplaceVoter(OwnState(), successors, responses) ? 0 : futile + 1;
     if (futile == kFutileSurveys) continue;
     if (futile == 0 && !std::exchange(delayed, true)) {
+      on_delay();
       LOG_WARN("auto-join delays the stop, because the quorum needs this member",
                {"timeout", kMaxStopDelay},
                {"next-step",
                 "wait until a stopped voter has returned or a spare has replaced it; to stop the "
-                "whole cluster, stop the spares and learners too"});
-      on_delay();
+                "whole cluster, stop the spares and learners too; to stop at once and lose the "
+                "quorum, send SIGINT (Ctrl-C)"});
     }
     // Each voter pauses for a different time, so that their next attempts do not collide.
     Notification().WaitFor(timeout / 10 * (2 + (own - self.members.data())));

@@ -67,6 +67,18 @@ TEST_F(BackupBootstrapTest, WithoutABackupTheClusterStartsEmptyUnlessAPointIsNam
   EXPECT_THAT(ErrorOf({.mode = kRestore, .revision = 3}), HasSubstr("no backup"));
 }
 
+TEST_F(BackupBootstrapTest, ARestoreOfAClusterThatHasExistedNeedsABackup) {
+  const auto choose = [this](const Flags& flags) {
+    BackupBootstrap source(flags, &target_, &PosixEnv(), &SystemClock());
+    source.RequireBackup();
+    return source.ChoosePoint();
+  };
+  EXPECT_TRUE(absl::IsNotFound(choose({.mode = kRestore}).status()));
+  EXPECT_EQ(choose({}).value(), "") << "other modes ignore --initial-cluster-state";
+  AddBase(kOlder, 4);
+  EXPECT_THAT(choose({.mode = kRestore}).value(), HasSubstr(kOlder));
+}
+
 TEST_F(BackupBootstrapTest, AFailingTargetIsNotAnEmptyOne) {
   failure_ = absl::UnavailableError("timeout");
   EXPECT_THAT(ErrorOf({}), HasSubstr("timeout"));

@@ -138,6 +138,18 @@ func TestADelayedStopServesAndEndsWithItsCause(t *testing.T) {
 	first.Start()
 	second.WaitExit()
 
+	second.Start()
+	awaitVoters(t, first, second, third)
+	second.Stop()
+	peers.Must(t, syscall.Kill(first.Pid(), syscall.SIGINT))
+	first.awaitLog(stopDelayed, 0)
+	peers.Must(t, syscall.Kill(first.Pid(), syscall.SIGINT))
+	first.WaitExit()
+	if first.LoggedPart("SIGINT has ended the delay") == 0 {
+		t.Error("the second SIGINT has not ended the delay")
+	}
+	first.Start()
+
 	delays := third.Logged(stopDelayed)
 	third.sendSIGTERM()
 	third.awaitLog(stopDelayed, delays)

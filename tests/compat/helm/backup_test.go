@@ -111,6 +111,24 @@ func testValuesOfTheDisasterRecovery(t *testing.T, n namespace) {
 	expectEqual(t, "revision of the next restore", setting("restoreRevision"), "0")
 }
 
+func TestARestoreStartsEmptyOnlyBeforeTheClusterHasServed(t *testing.T) {
+	t.Parallel()
+	for _, count := range []int{1, 3} {
+		t.Run(fmt.Sprint(count), func(t *testing.T) {
+			t.Parallel()
+			pods := []int{0, 1, 2}[:count]
+			r := installLocally(t, count, restore, "--set=backup.existingClaim=claim,backup.url=file://"+t.TempDir())
+			r.start(pods...)
+			r.etcdctl(0, "put", "key", "value")
+			r.live = r.render(count, "--set=backup.url=file://"+t.TempDir()) // It includes the record.
+			r.loseVolumes(pods...)
+			for _, ordinal := range pods {
+				r.waitForLog(ordinal, "forbids an empty start")
+			}
+		})
+	}
+}
+
 func TestARestoredClusterKeepsItsAuthentication(t *testing.T) {
 	t.Parallel()
 	for _, count := range []int{1, 3} {

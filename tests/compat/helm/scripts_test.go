@@ -345,6 +345,7 @@ func TestScalingDownComparesTheCopies(t *testing.T) {
 	peers.Must(t, os.WriteFile(r.volume(0, "force-new-cluster"), nil, 0o600))
 	r.start(0)
 	r.expectMembers(1)
+	r.waitForLog(0, "run 'touch "+r.volume(0, "force-new-cluster"))
 	_, err := os.Stat(r.volume(0, "force-new-cluster"))
 	expectError(t, err, "no such file")
 }

@@ -25,10 +25,13 @@ if [ -d "$volume/restored" ]; then
   sync "$volume"
 fi
 
-# An operator has requested recovery from quorum loss. The request is valid for one start.
+# An operator has requested recovery from quorum loss. The request is valid for one start, even if that
+# start fails. A request that stayed could remove the other members after they have returned.
 if [ -e "$volume/force-new-cluster" ]; then
   rm "$volume/force-new-cluster"
   sync "$volume"
+  echo "This start uses up the request for --force-new-cluster. If it fails, fix the cause, run" \
+    "'touch $volume/force-new-cluster' in this pod, and delete the pod."
   export ETCD_FORCE_NEW_CLUSTER=true
   export ETCD_FORCE_NEW_CLUSTER_BUMP_REVISION="${ETCD_FORCE_NEW_CLUSTER_BUMP_REVISION:-1000000000}"
 fi
@@ -51,12 +54,17 @@ fi
 
 # Pods on empty volumes cannot know that their cluster has served, so a hook records it. After that,
 # only a restore of the backup may create the cluster again.
-if [ "$INSTALLATION" = "${BOOTSTRAPPED:-}" ] && [ "${ETCD_BACKUP_BOOTSTRAP:-}" != restore ]; then
-  export ETCD_CLUSTER_EXISTS="${ETCD_CLUSTER_EXISTS:-true}"
-  [ -d "$data/member/wal" ] || echo "This pod has no data, and only joins its cluster. If all" \
+if [ "$INSTALLATION" = "${BOOTSTRAPPED:-}" ]; then
+  if [ "${ETCD_BACKUP_BOOTSTRAP:-}" = restore ]; then
+    export ETCD_INITIAL_CLUSTER_STATE=existing # The pod waits if the target has no backup.
+  else
+    export ETCD_CLUSTER_EXISTS="${ETCD_CLUSTER_EXISTS:-true}"
+  fi
+  [ -d "$data/member/wal" ] || echo "This pod has no data, and creates no empty cluster. If all" \
     "volumes are lost, restore a backup as in docs/helm.md. To start empty instead, unset" \
     "clusterExists, and delete the ConfigMap ${ETCD_NAME%-*}-bootstrapped and then the pods."
-elif [ "$REPLICAS" = 1 ]; then
+fi
+if [ "$REPLICAS" = 1 ] && [ "${ETCD_CLUSTER_EXISTS:-}" != true ]; then
   export ETCD_AUTO_JOIN_BOOTSTRAP="${ETCD_AUTO_JOIN_BOOTSTRAP:-true}"
 fi
 
