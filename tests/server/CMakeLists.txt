@@ -152,6 +152,9 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     ForcedSnapshotTest.ACrashAtAnyStepLeavesAllOrNothing
     SnapshotTest.PowerCutsDuringTheInstallation
     StoreExchangeTest.PowerLossAtAnyPointNeedsNoExtraSpace)
+kvorum_test(apply_stall_test PROGRAM server_tests
+  SOURCES stages/apply_stall_test.cc
+  DEPS kvorum_server kvorum_raft_testing)
 # Runs 100 rounds of load, power cut and recovery.
 kvorum_test(server_crash_test PROGRAM server_tests
   SOURCES
