@@ -19,7 +19,8 @@ bool CannotTell(const ComparedMember& member) {
 bool MajorityRuns(const Comparison& members) {
   int margin = 0;
   for (const ComparedMember& member : members) {
-    const bool runs = member.position.ok() ? !member.position->fenced : CannotTell(member);
+    const bool runs = member.position.ok() ? !member.position->fenced && !member.position->outvoted
+                                           : CannotTell(member);
     if (!member.info.is_learner) margin += runs ? 1 : -1;
   }
   return margin > 0;
@@ -31,7 +32,7 @@ std::string Position::Encode() const {
   return nlohmann::json{{"cluster", cluster.value()}, {"id", id.value()},
                         {"term", last.term.value()},  {"index", last.index.value()},
                         {"has_leader", has_leader},   {"fenced", fenced},
-                        {"recovering", recovering}}
+                        {"outvoted", outvoted},       {"recovering", recovering}}
       .dump();
 }
 
@@ -47,6 +48,7 @@ StatusOr<Position> Position::Parse(const std::string& json) {
                   .last = {.term = Term(number("term")), .index = Index(number("index"))},
                   .has_leader = fields["has_leader"] == true,
                   .fenced = fields["fenced"] == true,
+                  .outvoted = fields["outvoted"] == true,
                   .recovering = fields["recovering"] == true};
 }
 
@@ -57,8 +59,10 @@ std::string ComparedMember::Name() const {
 
 std::string ComparedMember::Describe() const {
   if (!position.ok()) return StrCat(Name(), ": NOT COMPARED: ", position.status().message());
-  return StrCat(Name(), ": last term ", position->last.term.value(), ", index ",
-                position->last.index.value());
+  return StrCat(
+      Name(), ": last term ", position->last.term.value(), ", index ", position->last.index.value(),
+      position->outvoted ? "; OUTVOTED: its data differs from the majority's (docs/divergence.md)"
+                         : "");
 }
 
 Status Judge(const Comparison& members) {
@@ -76,8 +80,11 @@ Status Judge(const Comparison& members) {
       return refuse("another recovery is in progress on ", member.Name());
     }
   }
-  const auto newest = std::ranges::max_element(members, {}, [](const ComparedMember& member) {
-    const raft::EntryId last = member.position.value_or(Position()).last;
+  // Only the operator may choose the data of an outvoted member, by running the command there.
+  const auto newest = std::ranges::max_element(members, {}, [&](const ComparedMember& member) {
+    const Position position = member.position.value_or(Position());
+    const raft::EntryId last =
+        position.outvoted && &member != &self ? raft::EntryId() : position.last;
     return std::pair(last.term, last.index);
   });
   if (newest != members.begin()) {

@@ -17,6 +17,7 @@ struct Position {
   raft::EntryId last;       // The last entry of its Raft log, committed or not.
   bool has_leader = false;  // It leads, or has heard from a leader within an election timeout.
   bool fenced = false;      // It has lost a directory or entries, and does not vote.
+  bool outvoted = false;    // Its data differs from the majority's, and it never campaigns.
   bool recovering = false;  // An operator has confirmed a recovery on it.
 
   std::string Encode() const;

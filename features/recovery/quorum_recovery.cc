@@ -37,6 +37,7 @@ Position WithRaftState(Position position, const server::RaftLoop& loop) {
   position.last = loop.node().log().LastEntryId();
   position.has_leader = loop.node().HasActiveLeader();
   position.fenced = loop.fenced() || loop.abstains();
+  position.outvoted = loop.facts().outvoted;
   return position;
 }
 
