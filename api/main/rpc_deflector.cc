@@ -40,7 +40,9 @@ bool NeedsSpace(const Routes& routes, const GrpcConnection::Begun& call) {
 
 bool RpcDeflector::Deflects(const GrpcConnection::Begun& call) {
   const server::Error reason = server_.SheddingReason();
-  if (reason == server::Error::kOk) return false;
+  // After an empty bootstrap, the other endpoints are quarantined too or belong to another cluster.
+  // They would deflect the retry, even of the `member remove` that ends the quarantine.
+  if (reason == server::Error::kOk || reason == server::Error::kEmptyBootstrap) return false;
   if (call.route == nullptr || !IsPortable(*call.route)) return false;
   if (!call.request.refusal.ok() || call.request.bytes.size() > kMaxRequestBytes) return false;
   const CallContext& context = call.stream->context();

@@ -137,6 +137,8 @@ TEST_F(SheddingTest, DeflectsNothingThatWouldNotBeRetriedElsewhere) {
   EXPECT_FALSE(Deflected(kPut, {PutOf("a")}, "grpc-python/1.70.0").front());
   EXPECT_FALSE(Deflected("/etcdserverpb.Maintenance/Status", {""}).front());
   EXPECT_FALSE(Deflected("/etcdserverpb.Lease/LeaseKeepAlive", {""}).front());
+  server_.shedding = Error::kEmptyBootstrap;
+  EXPECT_FALSE(Deflected("/etcdserverpb.Cluster/MemberRemove", {""}).front());
 }
 
 TEST_F(SheddingTest, DeflectsOnlyRequestsThatNeedSpaceFromALowDisk) {
