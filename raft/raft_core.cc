@@ -208,6 +208,8 @@ void RaftCore::TickElection() {
   if (election_elapsed_ < std::numeric_limits<int>::max()) ++election_elapsed_;
   if (!IsPromotable() || election_elapsed_ < randomized_election_timeout_) return;
   election_elapsed_ = 0;
+  // Without a campaign, nothing else would end the belief in a leader that has failed.
+  if (!may_campaign_) role_ = Follower{.leader = kNone};
   Hup(Campaign::kTimer);
 }
 

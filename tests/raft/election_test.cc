@@ -545,6 +545,17 @@ TEST(CampaignTest, ResponsesToAnAbandonedCampaignDoNotElect) {
   }
 }
 
+TEST(CampaignTest, AFollowerThatMayNotCampaignForgetsOnlyASilentLeader) {
+  Network net(Served(3));
+  net.Elect(1);
+  net.node(2).SetMayCampaign(false);
+  net.TickAll(30);
+  EXPECT_EQ(net.node(2).leader(), MemberId(1));
+  for (int i = 0; i < 30; ++i) net.node(2).Tick();
+  EXPECT_EQ(net.node(2).leader(), kNone);
+  EXPECT_EQ(net.node(2).role(), Role::kFollower);
+}
+
 TEST(CampaignTest, DisablingCampaignsDoesNotDeposeALeader) {
   Network net(Served(3));
   net.Elect(1);
