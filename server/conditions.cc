@@ -12,6 +12,8 @@ const char* ConditionName(ConditionType type) {
       return "disk_stalled";
     case ConditionType::kStateDiverged:
       return "state_diverged";
+    case ConditionType::kEntriesLost:
+      return "entries_lost";
     case ConditionType::kDuplicateMember:
       return "duplicate_member";
     case ConditionType::kAuditFailing:

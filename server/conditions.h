@@ -29,6 +29,8 @@ enum class ConditionType {
   kDiskStalled,
   // Members have different states at the same Raft index.
   kStateDiverged,
+  // This member has lost entries that it acknowledged, and does not vote until it has caught up.
+  kEntriesLost,
   // Two processes use one member ID. The subject is that ID in hex.
   kDuplicateMember,
   // The audit log cannot be written.

@@ -346,6 +346,13 @@ groups:
         annotations:
           summary: "The members of {{ $labels.job }} have different data"
           description: "Run `kvorumctl status` for details. Save a snapshot of every member, because each may hold writes that the others lack. Then decide whose data to keep; the majority can be wrong. An outvoted member sheds its clients meanwhile. See docs/divergence.md#recover."
+      - alert: kvorumEntriesLost
+        expr: kvorum_health_condition{condition="entries_lost"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost acknowledged entries, and does not vote"
+          description: "Run `kvorumctl status` for details. Start the other members, and do not restart the leader. If they are all running or permanently lost, and elect no leader, run `kvorumutl recover-quorum --data-dir DIR` on a survivor's host. See docs/replace-member.md#a-member-has-lost-entries."
       - alert: kvorumUpgradeUnguarded
         expr: kvorum_upgrade_unguarded == 1
         for: 1m

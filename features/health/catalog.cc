@@ -21,8 +21,8 @@ constexpr Fault kFaults[] = {
    .meaning = "No member that responds can complete a linearizable read, or too few members can "
               "write to their disks.",
    .remedy = "Start the stopped members, and check the network between their peer URLs. Only if "
-             "too many are permanently lost, run `kvorumutl recover-quorum --data-dir DIR` on a "
-             "survivor's host.",
+             "too many are permanently lost, or run but log that they have lost entries, run "
+             "`kvorumutl recover-quorum --data-dir DIR` on a survivor's host.",
    .unready = kYes, .metric = "etcd_server_has_leader",
    .other_alerts = "etcdNoLeader etcdInsufficientMembers"},
   {.code = "quorum-at-risk", .severity = kWarning,
@@ -177,6 +177,16 @@ constexpr Fault kFaults[] = {
    .anonymous = "The members' data differs, and no majority agrees.",
    .alert = {"kvorumStateDiverged", kPerCluster, "== 1", "0m",
              "The members of {{ $labels.job }} have different data"}},
+  {.code = "entries-lost", .severity = kWarning,
+   .page = "docs/replace-member.md#a-member-has-lost-entries",
+   .meaning = "The WAL of {} lacks entries that it acknowledged, so it does not vote until it has "
+              "caught up.",
+   .remedy = "Start the other members, and do not restart the leader. If they are all running or "
+             "permanently lost, and elect no leader, run `kvorumutl recover-quorum --data-dir DIR` "
+             "on a survivor's host.",
+   .condition = "entries_lost",
+   .alert = {"kvorumEntriesLost", kPerMember, "== 1", "1m",
+             "{{ $labels.instance }} has lost acknowledged entries, and does not vote"}},
   {.code = "upgrade-unguarded", .severity = kWarning,
    .page = "docs/kubeadm-rollback.md#marker-files",
    .meaning = "The marker files of {} cannot be written, so a rollback to an older copy of its "

@@ -56,7 +56,7 @@ void EtcdServer::AddJobs() {
   maintenance_.Add(peers_.checkpoint_inbox());
   maintenance_.Add(directory_ids_);
   maintenance_.Add(std::make_unique<Abstention>(*deps_.env, DataPaths::Of(config_).member,
-                                                state_->membership(), raft_));
+                                                state_->membership(), conditions_, raft_));
   maintenance_.Add(quarantine_);
   maintenance_.Add(space_.guard());
   maintenance_.Add(reads_);

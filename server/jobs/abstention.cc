@@ -40,9 +40,10 @@ std::optional<Abstention::Loss> Abstention::Parse(const std::string& text) {
 }
 
 Abstention::Abstention(Env& env, const std::string& member_dir, const Membership& membership,
-                       RaftLoop& raft)
+                       Conditions& conditions, RaftLoop& raft)
     : file_(env, member_dir, kLostEntriesFile),
       membership_(membership),
+      conditions_(conditions),
       raft_(raft),
       recovered_commit_(raft.node().committed()),
       began_at_snapshot_(raft.node().log().FirstIndex() > Index(1)) {
@@ -55,6 +56,7 @@ Abstention::Abstention(Env& env, const std::string& member_dir, const Membership
   // Release 0.5.0 leaves the file behind when it replaces the member.
   if (loss_->member != membership.self()) return;
   raft_.SetAbstains(true);
+  conditions_.Raise({.type = ConditionType::kEntriesLost, .members = {membership.self()}});
   LOG_WARN(
       "this member has lost entries that it acknowledged, and does not vote until it has caught up",
       {"path", file_.path()},
@@ -75,8 +77,6 @@ TimePoint Abstention::Step(TimePoint now) {
 void Abstention::Check(raft::RawNode& node) {
   checking_ = false;
   if (!loss_ || !raft_.abstains()) return;
-  // Otherwise, only a campaign would end the belief in a leader that has failed.
-  if (!node.HasActiveLeader()) node.ForgetLeader();
   // The membership is outdated until the WAL has been replayed.
   if (node.applied() < recovered_commit_) return;
   const bool caught_up = HasCaughtUp(node);
@@ -84,6 +84,7 @@ void Abstention::Check(raft::RawNode& node) {
     LOG_INFO("this member votes again",
              {"reason", caught_up ? "it has caught up" : "the former leader had missed a restore"});
     raft_.SetAbstains(false);
+    conditions_.Clear(ConditionType::kEntriesLost);
   } else if (node.term() < loss_->term) {
     // The member has lost that term too, and must not acknowledge the entries of an earlier leader.
     // Such a leader now causes an election, which also ends the abstention if all members were

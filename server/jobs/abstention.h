@@ -12,7 +12,8 @@
 //   - It was restored from a snapshot, and the leader had missed that restore. The entries then
 //     belong to the history that the operator has given up.
 //
-// A recovery from quorum loss removes the file, as do a restore and a replacement.
+// It raises kEntriesLost meanwhile. A recovery from quorum loss removes the file, as do a restore
+// and a replacement.
 //
 // Format 1 is text, with all numbers in hex:
 //
@@ -25,6 +26,7 @@
 
 #include "base/files/env.h"
 #include "raft/raft.h"
+#include "server/conditions.h"
 #include "server/datadir/state_file.h"
 #include "server/membership/membership.h"
 #include "server/stages/job_stage.h"
@@ -42,7 +44,8 @@ class Abstention final : public Job {
   static constexpr Duration kCheckInterval = std::chrono::milliseconds(100);
 
   // Reads the file. The arguments must outlive this object. REQUIRES: `raft` has not been stepped.
-  Abstention(Env& env, const std::string& member_dir, const Membership& membership, RaftLoop& raft);
+  Abstention(Env& env, const std::string& member_dir, const Membership& membership,
+             Conditions& conditions, RaftLoop& raft);
 
   TimePoint Step(TimePoint now) override;
 
@@ -62,6 +65,7 @@ class Abstention final : public Job {
 
   const StateFile file_;
   const Membership& membership_;
+  Conditions& conditions_;
   RaftLoop& raft_;
   const Index recovered_commit_;
   const bool began_at_snapshot_;

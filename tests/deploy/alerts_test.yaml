@@ -179,6 +179,7 @@ tests:
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="peer_url_outdated"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="member_slow"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="snap_db_stale"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="entries_lost"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="audit_failing"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="b", condition="state_diverged"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="b", condition="audit_failing"}', values: 0x4 1x9}
@@ -205,6 +206,7 @@ tests:
           - {labels: '{alertname="kvorumPeerURLOutdated", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumMemberSlow", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumSnapDbStale", instance="a"}', value: 1}
+          - {labels: '{alertname="kvorumEntriesLost", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumAuditFailing", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumAuditFailing", instance="b"}', value: 1}
           - {labels: '{alertname="kvorumAuditBlockingWrites", instance="b"}', value: 1}

@@ -99,11 +99,13 @@ TEST_F(AbstentionTest, TheMemberVotesOnlyAfterItHasCaughtUp) {
   for (int restarts = 0; restarts < 2; ++restarts) {
     ASSERT_OK(Open(loser_));
     ASSERT_FALSE(ElectsALeader());
+    EXPECT_TRUE(at(loser_).conditions().HasAny(ConditionType::kEntriesLost));
     Crash(loser_);
   }
   ASSERT_OK(Open(loser_));
   ASSERT_OK(Open(old_leader_));
   ASSERT_TRUE(StepUntil([&] { return AllReady() && !HasRecord(loser_); }));
+  EXPECT_FALSE(at(loser_).conditions().HasAny(ConditionType::kEntriesLost));
   Crash(old_leader_);
   ASSERT_TRUE(ElectsALeader());
   EXPECT_EQ(Get(loser_, "a"), "1");
