@@ -17,6 +17,26 @@ namespace {
 // Peers reconnect to a restarted member within this time.
 constexpr int64_t kReconnectMilliseconds = 10'000;
 
+// Returns true if the member is quarantined because it bootstrapped empty.
+bool BootstrappedEmpty(const Member& member) {
+  return member.state && std::ranges::any_of(member.state->conditions, [](const Condition& c) {
+           return c.type == "directory_changed" && c.subject == "quarantine";
+         });
+}
+
+// Returns true if the digests' verdict needs the votes of members that bootstrapped empty. It would
+// blame the member that has the real data.
+bool IsVerdictOfEmptyMembers(const ClusterView& view, const Condition& condition) {
+  if (condition.type != "state_diverged" || !condition.subject.empty()) return false;
+  int margin = 0;
+  for (const Member& member : view.members) {
+    if (member.is_learner) continue;
+    margin +=
+        BootstrappedEmpty(member) || std::ranges::contains(condition.members, member.id) ? -1 : 1;
+  }
+  return margin <= 0 && std::ranges::any_of(view.members, BootstrappedEmpty);
+}
+
 Finding ConditionFinding(const ClusterView& view, const Member& reporter,
                          const Condition& condition) {
   const Fault& fault = FaultOfCondition(condition.type);
@@ -32,6 +52,13 @@ Finding ConditionFinding(const ClusterView& view, const Member& reporter,
     absl::StrReplaceAll(
         {{"ID", HexId(reporter.id)}, {"URLS", ShellWord(QuotedText(condition.subject))}},
         &finding.remedy);
+  }
+  if (condition.type == "directory_changed" &&
+      std::ranges::any_of(view.members, BootstrappedEmpty)) {
+    finding.remedy =
+        "Stop all members that run without their volumes, mount these, and start them again. "
+        "Replace no member before that. To keep the new cluster instead of the data, remove the "
+        "rejecting member with `etcdctl member remove ID`.";
   }
   if (condition.type == "audit_failing") {
     const bool strict = reporter.state->audit_strict;
@@ -80,7 +107,8 @@ void DiagnoseConditions(const ClusterView& view, Findings* findings) {
   for (const Member& member : view.members) {
     if (!member.state) continue;
     for (const Condition& condition : member.state->conditions) {
-      if (condition.type == "peer_unreachable") continue;
+      if (condition.type == "peer_unreachable" || IsVerdictOfEmptyMembers(view, condition))
+        continue;
       Finding finding = ConditionFinding(view, member, condition);
       const bool is_local = FaultOfCondition(condition.type).anonymous.empty();
       if (reported.emplace(condition.type, finding.members, is_local ? condition.detail : "")

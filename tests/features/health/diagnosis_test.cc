@@ -290,6 +290,18 @@ TEST_F(DiagnosisTest, MembersWithDiskFaultsDoNotCountTowardsTheQuorum) {
   EXPECT_THAT(findings_[2].remedy, Not(HasSubstr("backup")));
 }
 
+TEST_F(DiagnosisTest, MembersThatBootstrappedEmptyOutvoteNobody) {
+  const Condition empty = {.type = "directory_changed", .subject = "quarantine"};
+  const Condition blame = {.type = "state_diverged", .members = {MemberId(0xa3)}};
+  state(0).conditions = state(1).conditions = {empty, blame};
+  EXPECT_EQ(Codes(), "directory-changed!! directory-changed!!");
+  EXPECT_THAT(RemedyOf("directory-changed"), Not(HasSubstr("either side")));
+
+  view_ = HealthyView(5);
+  state(0).conditions = {empty, blame};
+  EXPECT_EQ(Codes(), "directory-changed!! state-diverged!!") << "the others are a majority";
+}
+
 TEST_F(DiagnosisTest, AFaultThatSeveralMembersReportIsOneFinding) {
   for (size_t i = 0; i < 3; ++i) {
     state(i).conditions = {
