@@ -44,7 +44,8 @@ class RunningQuorumProbe : public std::enable_shared_from_this<RunningQuorumProb
       // etcd has no reports, and a proxy may forward only etcd's paths.
       if (!report.ok()) return Request(member, peer::Topic::kVersion);
       if (report->id == member->id && report->fault != ConditionName(ConditionType::kDiskStalled) &&
-          report->fault != ConditionName(ConditionType::kDirectoryLost)) {
+          report->fault != ConditionName(ConditionType::kDirectoryLost) &&
+          report->fault != kWithholdsAcksFault) {
         return Count(member->id);
       }
     } else if (peer::ParseVersionTopic(json).ok()) {

@@ -13,14 +13,18 @@
 
 namespace kvorum::server {
 
+// The peer::Report::fault of an outvoted member that acknowledges no entries (RaftFence).
+inline constexpr char kWithholdsAcksFault[] = "outvoted";
+
 struct QuorumProbe {
   std::vector<MemberInfo> peers;
   size_t needed = 0;  // The number of `peers` that must respond.
   Duration timeout;
 };
 
-// Sends a request to each peer, and repeats those that fail. A peer that reports a stalled disk or
-// a lost directory does not count, because it acknowledges no entries.
+// Sends a request to each peer, and repeats those that fail. A peer that reports a stalled disk, a
+// lost directory or kWithholdsAcksFault does not count, because it acknowledges no entries. Any
+// other outvoted peer counts, or no dead voter could be replaced beside it.
 //
 // Calls `done` once on any thread: as soon as enough peers have responded, or else with the IDs of
 // the others after the timeout or when `delayed` is closed. `source` and `delayed` must outlive the

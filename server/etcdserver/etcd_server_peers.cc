@@ -5,11 +5,13 @@
 #include <memory>
 
 #include "base/threads/notification.h"
+#include "server/calls/quorum_probe.h"
 #include "server/etcdserver/etcd_server.h"
 
 namespace kvorum::server {
 
 std::string EtcdServer::OwnFault() const {
+  if (raft_.withholds_acks()) return kWithholdsAcksFault;
   const OwnHealth health{.self = identity_.member,
                          .conditions = conditions_.Active(),
                          .corrupt = state_->alarms().Has(identity_.member, etcdserverpb::CORRUPT),

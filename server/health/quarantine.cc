@@ -102,9 +102,11 @@ void Quarantine::Change(const std::function<void(Proof&)>& change) {
 
 void Quarantine::Report() {
   const MemberId self = membership_.self();
-  const auto report = [&](ConditionType type, bool active, const std::string& detail) {
+  const auto report = [&](ConditionType type, bool active, const std::string& detail,
+                          const char* next_step) {
     if (!active) return conditions_.Clear(type, kQuarantineSubject);
-    LOG_ERROR("this member is quarantined", {"local-member-id", HexId(self)}, {"detail", detail});
+    LOG_ERROR("this member is quarantined", {"local-member-id", HexId(self)}, {"detail", detail},
+              {"next-step", next_step});
     conditions_.Raise(
         {.type = type, .subject = kQuarantineSubject, .members = {self}, .detail = detail});
   };
@@ -113,15 +115,15 @@ void Quarantine::Report() {
   listener_(rejected, outvoted);
   report(ConditionType::kDirectoryChanged, rejected,
          StrCat("It refuses clients, because it bootstrapped empty and is rejected by ",
-                JoinPeerIds(proof_.rejected_by),
-                ". Stop all members that run without their volumes, mount these, and start them "
-                "again. To keep the new cluster instead, remove the rejecting member with `etcdctl "
-                "member remove`."));
+                JoinPeerIds(proof_.rejected_by), "."),
+         "stop all members that run without their volumes, mount these, and start them "
+         "again; to keep the new cluster instead, remove the rejecting member with `etcdctl "
+         "member remove`");
   report(ConditionType::kStateDiverged, outvoted,
          StrCat("It sheds its clients and does not lead, because it is outvoted by ",
-                JoinPeerIds(proof_.outvoted_by),
-                ". Save its snapshot, and then replace it or restore the cluster from that "
-                "snapshot; see docs/divergence.md."));
+                JoinPeerIds(proof_.outvoted_by), "."),
+         "save its snapshot, and then replace it or restore the cluster from that "
+         "snapshot; see docs/divergence.md");
   if (!rejected && !outvoted) {
     LOG_INFO("this member is no longer quarantined", {"local-member-id", HexId(self)});
   }
@@ -134,7 +136,11 @@ TimePoint Quarantine::Step(TimePoint now) {
     if (membership_.IsRemoved(id) || HasRun(id)) WithdrawRejection(id);
   }
   for (const MemberId id : current.outvoted_by) {
-    if (membership_.IsRemoved(id)) WithdrawVote(id);
+    if (!membership_.IsRemoved(id)) continue;
+    Change([id](Proof& proof) {
+      proof.outvoted_by.erase(id);
+      if (proof.outvoted_by.empty()) proof.outvoted_at = Index(0);
+    });
   }
   current = proof();
   const bool over = current == Proof();

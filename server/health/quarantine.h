@@ -57,7 +57,8 @@ class Quarantine final : public Job {
   // A rejection lasts until it is withdrawn, or the peer is removed or has published here.
   void AddRejection(MemberId peer);
   void WithdrawRejection(MemberId peer);
-  // This lasts until withdrawals or removals leave fewer of `majority` than a quorum.
+  // This lasts until a withdrawal leaves fewer of `majority` than a quorum, or all of them are
+  // removed. A removal alone does not disprove the difference.
   void SetOutvoted(std::set<MemberId> majority, Index applied);
   void WithdrawVote(MemberId peer);
 

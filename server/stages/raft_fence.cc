@@ -5,8 +5,9 @@ namespace kvorum::server {
 // A snapshot is refused too, because installing it would replace the backend.
 bool RaftFence::Accepts(const raft::Message& message) {
   using Type = raft::MessageType;
-  refused_snapshot_ = outvoted() && (refused_snapshot_ || message.type == Type::kSnap);
-  if (refused_snapshot_ && message.type == Type::kSnap) return false;
+  const bool refuses = outvoted() && message.type == Type::kSnap;
+  if (refuses || (refused_snapshot_ && !outvoted())) refused_snapshot_ = refuses;
+  if (refuses) return false;
   return !raised() || message.type == Type::kApp || message.type == Type::kHeartbeat ||
          message.type == Type::kReadIndexResp;
 }
@@ -15,7 +16,7 @@ bool RaftFence::Accepts(const raft::Message& message) {
 void RaftFence::Filter(std::vector<raft::Message>* messages, bool ahead) const {
   // The member would acknowledge entries that it does not have, or attract one snapshot after
   // another.
-  if (outvoted() && (ahead || refused_snapshot_)) {
+  if (WithholdsAcks(ahead)) {
     std::erase_if(*messages, [](const raft::Message& message) {
       using Type = raft::MessageType;
       return message.type == Type::kAppResp || message.type == Type::kHeartbeatResp;

@@ -9,7 +9,9 @@
 //
 // An outvoted member (health/quarantine.h) does not lead either, and refuses a snapshot, which
 // would replace what may be the only copy of some writes. It stays in the quorum while it can store
-// the leader's entries, so the cluster keeps its fault tolerance, and the states can converge.
+// the leader's entries, so the states can converge. It is no full substitute for a healthy voter:
+// if the leader fails after a commit that only this member has acknowledged, it must not vote for
+// the shorter logs, and no leader is elected until the former one returns (docs/divergence.md).
 
 #include <atomic>
 #include <vector>
@@ -25,13 +27,15 @@ class RaftFence {
   // the next tick of DiskStall allows campaigns again.
   void Set(bool raised) { raised_.store(raised); }
   bool raised() const { return raised_.load(); }
-  // These two are thread-safe too.
+  // These three are thread-safe too. See OwnFacts for `ahead`.
   void SetOutvoted(bool outvoted) { outvoted_.store(outvoted); }
   bool outvoted() const { return outvoted_.load(); }
+  // Returns true if the member is outvoted and acknowledges neither appends nor heartbeats.
+  bool WithholdsAcks(bool ahead) const { return outvoted() && (ahead || refused_snapshot_.load()); }
 
   // Returns false if an incoming message must be dropped.
   bool Accepts(const raft::Message& message);
-  // Removes the outgoing messages that must not be sent. See OwnFacts for `ahead`.
+  // Removes the outgoing messages that must not be sent.
   void Filter(std::vector<raft::Message>* messages, bool ahead) const;
   // Gives up the leadership and prevents campaigns. The only voter remains the leader, so that it
   // applies its committed entries and serves reads.
@@ -40,7 +44,7 @@ class RaftFence {
  private:
   std::atomic<bool> raised_ = false;
   std::atomic<bool> outvoted_ = false;
-  bool refused_snapshot_ = false;  // Since the member was outvoted.
+  std::atomic<bool> refused_snapshot_ = false;  // Since the member was outvoted.
 };
 
 }  // namespace kvorum::server

@@ -160,6 +160,7 @@ class RaftLoop : public Stage {
   bool is_leader() const { return leader() == id_; }
   bool fenced() const { return fence_.raised(); }
   bool abstains() const { return abstains_.load(); }
+  bool withholds_acks() const { return fence_.WithholdsAcks(facts_.load().ahead); }
   // The leader, the fence, a quarantine, a removal and a full disk are current. The rest is up to
   // one tick old.
   OwnFacts facts() const;

@@ -100,7 +100,8 @@ State Service::OwnState() const {
           .replaying = replaying,
           .size = deps_.options.size,
           .replaced = deps_.replaced->ids(),
-          .stopping = stopping_};
+          // A member that acknowledges no entries is as useless to a quorum as a stopped one.
+          .stopping = stopping_ || deps_.raft->fenced() || deps_.raft->withholds_acks()};
 }
 
 LeaderView Service::View() const {

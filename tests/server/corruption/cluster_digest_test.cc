@@ -79,6 +79,9 @@ class ClusterDigestTest : public ::testing::Test {
     cluster_.StepFor(kTwoRounds);
     ASSERT_EQ(cluster_.at(odd_).SheddingReason(), Error::kOutvoted);
   }
+  Error Remove(size_t i) {
+    return cluster_.Change(leader_, {.kind = MemberChange::Kind::kRemove, .id = cluster_.IdOf(i)});
+  }
   static uint64_t EqualComparisons() {
     return metrics::Default()
         .AddCounter("kvorum_digest_comparisons_total",
@@ -292,6 +295,19 @@ TEST_F(ClusterDigestTest, ASnapshotDoesNotReplaceTheOutvotedMembersData) {
   EXPECT_EQ(LocalValue(odd_, "k"), "x");
   EXPECT_EQ(responses, 0) << "a response would attract another snapshot";
   cluster_.network.lose = [](const raft::Message&) { return false; };
+  EXPECT_EQ(Remove(3 - leader_ - odd_), Error::kUnhealthy) << "the quorum needs the healthy voter";
+  EXPECT_EQ(Remove(odd_), Error::kOk);
+}
+
+TEST_F(ClusterDigestTest, ADeadVoterCanBeRemovedAndTheQuarantineStays) {
+  Start();
+  Outvote();
+  const size_t third = 3 - leader_ - odd_;
+  const MemberChange removal = {.kind = MemberChange::Kind::kRemove, .id = cluster_.IdOf(third)};
+  cluster_.Crash(third);
+  ASSERT_EQ(cluster_.Change(leader_, removal), Error::kOk);
+  cluster_.StepFor(kTwoRounds);
+  EXPECT_EQ(ReadAt(odd_), Error::kOutvoted);
 }
 
 TEST_F(ClusterDigestTest, AnOutvotedMemberCanBeForcedIntoANewCluster) {
