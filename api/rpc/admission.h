@@ -78,6 +78,8 @@ class Admission {
   Task<server::Error> ReserveProposal(const etcdserverpb::InternalRaftRequest& request);
   // Reports that this request has succeeded.
   void OnApplied();
+  // Excludes the earlier attempts from the write's latency, because they are no sign of a queue.
+  void OnProposedAgain() { proposed_ = SystemClock().Now(); }
 
   bool is_short() const { return is_short_; }
   ResponseBudget::Reservation& reservation() { return reservation_; }

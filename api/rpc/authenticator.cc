@@ -9,6 +9,12 @@ namespace kvorum::api {
 using server::AuthInfo;
 using server::Error;
 
+void SetUser(const AuthInfo& user, etcdserverpb::InternalRaftRequest* request) {
+  if (user.revision == 0) return;
+  request->mutable_header()->set_username(user.username);
+  request->mutable_header()->set_auth_revision(user.revision);
+}
+
 std::optional<std::string_view> TokenOf(const CallContext& context) {
   for (const std::string_view key : kTokenKeys) {
     if (const auto token = context.Find(key)) return token;
@@ -40,9 +46,12 @@ AuthInfo Authenticator::IdentifyNow(const CallContext& context) const {
   return user;
 }
 
-Error Authenticator::Recheck(const AuthInfo& user) const {
-  if (IsStale(user)) return Error::kAuthOldRevision;
-  return user.revision == 0 && enabled() ? Error::kUserEmpty : Error::kOk;
+// A new password revokes the user's simple tokens before it increments the revision.
+bool Authenticator::Refresh(const CallContext& context, AuthInfo* user) const {
+  const AuthInfo current = IdentifyNow(context);
+  if (current.username != user->username || current.revision <= user->revision) return false;
+  user->revision = current.revision;
+  return true;
 }
 
 bool Authenticator::HasNewPassword(const CallContext& context, const AuthInfo& user) const {
@@ -82,10 +91,7 @@ Task<Error> Authenticator::Admit(Source call, RequiredRole required_role) {
 Task<Error> Authenticator::AttachUser(Source call, etcdserverpb::InternalRaftRequest* request) {
   AuthInfo user;
   const Error error = co_await Identify(call, &user);
-  if (error == Error::kOk && user.revision != 0) {
-    request->mutable_header()->set_username(std::move(user.username));
-    request->mutable_header()->set_auth_revision(user.revision);
-  }
+  if (error == Error::kOk) SetUser(user, request);
   co_return error;
 }
 

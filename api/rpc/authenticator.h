@@ -11,9 +11,14 @@
 // because a client can prolong most waits. A stream that outlasts its token keeps its user, and is
 // checked again after each auth change (StreamCall::on_users_changed).
 //
+// Every auth change outdates the identified users. The user of a simple token or a certificate is
+// then identified again (Refresh), and the check or the proposal is repeated. A JWT cannot be
+// refreshed, because its old revision is its revocation.
+//
 // Thread-safe. Follows etcd server/etcdserver/server.go AuthInfoFromCtx,
 // server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go doSerialize.
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -43,11 +48,17 @@ inline constexpr char kForwardedFor[] = "x-forwarded-for";
 // the second.
 inline constexpr std::string_view kTokenKeys[] = {"token", "authorization"};
 
+// Records `user` in the header of `request`, unless it is empty.
+void SetUser(const server::AuthInfo& user, etcdserverpb::InternalRaftRequest* request);
+
 // Returns the RPC's token as it was sent, or nullopt if there is none.
 std::optional<std::string_view> TokenOf(const CallContext& context);
 
 class Authenticator {
  public:
+  // How often one check or proposal is repeated. Each repetition follows another auth change.
+  static constexpr int kMaxRefreshes = 50;
+
   // `server` must outlive this object. If `by_certificate` is set, a client certificate can
   // identify the user.
   Authenticator(server::Server* server, bool by_certificate)
@@ -83,9 +94,32 @@ class Authenticator {
   bool IsStale(const server::AuthInfo& user) const {
     return user.revision != 0 && user.revision != auth().revision();
   }
-  // Returns an error if a permission check that `user` has passed is no longer valid, because users
-  // or roles have changed or authentication has been enabled. Clients then log in and retry.
-  server::Error Recheck(const server::AuthInfo& user) const;
+  // Advances `*user` to the current auth revision. Returns false if it is already there, or if the
+  // RPC's credential is a JWT or no longer valid, as after a change of the password.
+  bool Refresh(const CallContext& context, server::AuthInfo* user) const;
+  // Returns the result of `check`, which checks a permission of `*user`. Refreshes the user and
+  // repeats the check if an auth change has intervened.
+  template <typename Check>
+  server::Error Authorize(const CallContext& context, server::AuthInfo* user,
+                          const Check& check) const {
+    for (int refreshes = 0;; ++refreshes) {
+      const server::Error error = check();
+      if (error != server::Error::kAuthOldRevision || refreshes == kMaxRefreshes ||
+          !Refresh(context, user)) {
+        return error;
+      }
+    }
+  }
+  // Returns an error if `check`, which `*user` has passed, is no longer valid, because the user has
+  // lost the permission or the credential, or authentication has been enabled.
+  template <typename Check>
+  server::Error Recheck(const CallContext& context, server::AuthInfo* user,
+                        const Check& check) const {
+    if (user->revision == 0 && enabled()) return server::Error::kUserEmpty;
+    if (!IsStale(*user)) return server::Error::kOk;
+    if (!Refresh(context, user)) return server::Error::kAuthOldRevision;
+    return Authorize(context, user, check);
+  }
   // Returns true if a token has identified `user`, whose password has changed since. That includes
   // a user who was deleted and added again, but not one who no longer exists.
   bool HasNewPassword(const CallContext& context, const server::AuthInfo& user) const;
@@ -111,6 +145,29 @@ class Authenticator {
 
   server::Server& server_;
   const bool by_certificate_;
+};
+
+// Decides whether a write that has failed with kAuthOldRevision is proposed again. The permission
+// check precedes any effect of an entry, so the write is still applied at most once.
+class StaleWriteRetry {
+ public:
+  // The arguments must outlive this object.
+  StaleWriteRetry(const Authenticator* authenticator, const CallContext* context, Duration timeout)
+      : authenticator_(*authenticator),
+        context_(*context),
+        until_(std::min(context->deadline, SystemClock().Now() + timeout)) {}
+
+  // Returns true if the write should be proposed again as `*user`, who is then refreshed.
+  bool Next(server::AuthInfo* user) {
+    return ++retries_ <= Authenticator::kMaxRefreshes && SystemClock().Now() < until_ &&
+           authenticator_.Refresh(context_, user);
+  }
+
+ private:
+  const Authenticator& authenticator_;
+  const CallContext& context_;
+  const TimePoint until_;
+  int retries_ = 0;
 };
 
 }  // namespace kvorum::api

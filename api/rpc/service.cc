@@ -11,6 +11,7 @@
 #include "api/tracing/tracer.h"
 #include "api/transport/grpc_headers.h"
 #include "api/wire/message_budget.h"
+#include "server/apply/applier.h"
 
 namespace kvorum::api {
 namespace {
@@ -24,6 +25,24 @@ bool IsClientStreaming(const std::string& service, const std::string& method) {
   const google::protobuf::MethodDescriptor* const found =
       google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(service + "." + method);
   return found != nullptr && found->client_streaming();
+}
+
+bool HasOldAuthRevision(const grpc::Status& status) {
+  return !status.ok() &&
+         status.error_message() == DescribeError(server::Error::kAuthOldRevision).text;
+}
+
+// Decodes the RPC's request once more, which saves every write a copy. Returns null if the handler
+// has released it, or if requests of this kind are applied regardless of their auth revision.
+RaftRequest DecodeWriteAgain(const UnaryCall& call, server::RequestKind kind) {
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  google::protobuf::MessageLite* write = nullptr;
+  if (kind == server::RequestKind::kPut) write = request->mutable_put();
+  if (kind == server::RequestKind::kDeleteRange) write = request->mutable_delete_range();
+  if (kind == server::RequestKind::kTxn) write = request->mutable_txn();
+  if (kind == server::RequestKind::kLeaseRevoke) write = request->mutable_lease_revoke();
+  if (write == nullptr || call.request.size() == 0 || !call.Parse(write).ok()) return nullptr;
+  return request;
 }
 
 // Counts an RPC as unfinished, and keeps the event loop on which it arrived running.
@@ -144,8 +163,8 @@ Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& r
 }
 
 // This is not a coroutine, which saves a frame per write while authentication is disabled.
-Task<Reply> Service::Propose(UnaryCall& call, RaftRequest request) {
-  if (authenticator().enabled()) return ProposeAsUser(call, std::move(request));
+Task<Reply> Service::Propose(UnaryCall& call, RaftRequest request, Admission* admission) {
+  if (authenticator().enabled()) return ProposeAsUser(call, std::move(request), admission);
   return api::Propose(server(), interceptors(), call, std::move(request));
 }
 
@@ -153,16 +172,29 @@ Task<Reply> Service::ProposeInTurn(UnaryCall& call, RaftRequest request) {
   Admission admission(&server(), &budgets(), &call);
   const server::Error error = co_await admission.ReserveProposal(*request);
   if (error != server::Error::kOk) co_return error;
-  Reply reply = co_await Propose(call, std::move(request));
+  Reply reply = co_await Propose(call, std::move(request), &admission);
   // An unknown lease is noticed only when the entry is applied.
   if (reply.status.ok() || reply.status.error_code() == grpc::NOT_FOUND) admission.OnApplied();
   co_return reply;
 }
 
-Task<Reply> Service::ProposeAsUser(UnaryCall& call, RaftRequest request) {
-  const server::Error error = co_await authenticator().AttachUser(call, request.get());
+Task<Reply> Service::ProposeAsUser(UnaryCall& call, RaftRequest request, Admission* admission) {
+  server::AuthInfo user;
+  const server::Error error = co_await authenticator().Identify(call, &user);
   if (error != server::Error::kOk) co_return error;
-  co_return co_await api::Propose(server(), interceptors(), call, std::move(request));
+  const server::RequestKind kind = server::KindOf(*request);
+  StaleWriteRetry retry(&authenticator(), &call.context, server().config().request_timeout());
+  for (;;) {
+    SetUser(user, request.get());
+    Reply reply = co_await api::Propose(server(), interceptors(), call, std::move(request));
+    if (!HasOldAuthRevision(reply.status) || (call.stream != nullptr && call.stream->cancelled()) ||
+        !retry.Next(&user)) {
+      co_return reply;
+    }
+    request = DecodeWriteAgain(call, kind);
+    if (request == nullptr) co_return reply;
+    if (admission != nullptr) admission->OnProposedAgain();
+  }
 }
 
 void Service::LogIfSlow(size_t method, const UnaryCall& call, const Reply& reply,

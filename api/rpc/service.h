@@ -33,6 +33,8 @@
 
 namespace kvorum::api {
 
+class Admission;
+
 class MessageBudget;
 class Tracer;
 struct AdmissionBudgets;
@@ -124,8 +126,10 @@ class Service {
   server::MemoryLimit& memory() const { return *context_.memory; }
   size_t max_request_bytes() const { return context_.max_request_bytes; }
 
-  // Proposes `request` as the RPC's user; see api::Propose.
-  Task<Reply> Propose(UnaryCall& call, RaftRequest request);
+  // Proposes `request` as the RPC's user; see api::Propose. A put, a deletion, a txn or a lease
+  // revocation must be the RPC's own request, because a repetition decodes it again. `admission`
+  // holds the request's place in the write window, if it has one.
+  Task<Reply> Propose(UnaryCall& call, RaftRequest request, Admission* admission = nullptr);
   // Like Propose, but waits while the client has its share of writes in flight.
   Task<Reply> ProposeInTurn(UnaryCall& call, RaftRequest request);
 
@@ -135,8 +139,9 @@ class Service {
     std::optional<MethodMetrics> metrics;
   };
 
-  // Records the authenticated user in the request's header, and then proposes the request.
-  Task<Reply> ProposeAsUser(UnaryCall& call, RaftRequest request);
+  // Records the authenticated user in the request's header, and then proposes the request. Proposes
+  // it again if an auth change has preceded it in the Raft log. `admission` may be null.
+  Task<Reply> ProposeAsUser(UnaryCall& call, RaftRequest request, Admission* admission);
   std::string PathOf(const std::string& method) const { return "/" + full_name_ + "/" + method; }
   Task<Reply> Serve(size_t method, UnaryCall& call, const grpc::Status& received);
   const MethodMetrics& MetricsOf(const std::string& method, LazyMetrics* lazy);

@@ -144,7 +144,10 @@ Task<Reply> AuthService::Authenticate(UnaryCall& call) {
     if (error != Error::kOk) co_return error;
     if (const Error gone = AbandonmentOf(call); gone != Error::kOk) co_return gone;
     Reply reply = co_await GiveToken(call, user);
-    if (!reply.status.ok() || user.revision == server().auth().revision()) co_return reply;
+    const server::AuthStore& auth = server().auth();
+    if (!reply.status.ok() || user.revision == auth.revision()) co_return reply;
+    // A simple token has no revision, so a series of unrelated changes need not delay its login.
+    if (auth.tokens().is_replicated() && !auth.PredatesPassword(user)) co_return reply;
     LOG_INFO("revision when password checked became stale; retrying");
   }
 }

@@ -115,7 +115,8 @@ Task<Error> KvService::AdmitRead(Call& call, const Request& request, SpanId pare
   }
   if (authenticator().enabled()) {
     Error error = co_await authenticator().Identify(call, user);
-    if (error == Error::kOk) error = CheckReadPermission(server(), *user, request);
+    const auto check = [&] { return CheckReadPermission(server(), *user, request); };
+    if (error == Error::kOk) error = authenticator().Authorize(call.context, user, check);
     if (error != Error::kOk) co_return error;
   }
   ReportRead(call.observed, request);
@@ -139,8 +140,9 @@ Task<Reply> KvService::Range(UnaryCall& call) {
     reply = co_await ranges_.Range(call, request);
   }
   if (error == Error::kOk || authenticator().IsStale(user)) {
-    if (const Error outdated = authenticator().Recheck(user); outdated != Error::kOk)
-      reply = outdated;
+    const auto check = [&] { return CheckReadPermission(server(), user, request); };
+    const Error outdated = authenticator().Recheck(call.context, &user, check);
+    if (outdated != Error::kOk) reply = outdated;
   }
   if (reply.status.ok()) meter.Succeeded();
   if (reply.status.ok()) {
@@ -165,9 +167,13 @@ Task<grpc::Status> KvService::RangeStream(StreamCall& call) {
   server::AuthInfo user;
   const Error error = co_await AdmitRead(call, request, span.id(), &user);
   if (error != Error::kOk) co_return ToStatus(error);
-  const std::function<Error()> recheck = [&] { return authenticator().Recheck(user); };
-  status = co_await ranges_.RangeStream(call, std::move(request), recheck);
-  co_return authenticator().IsStale(user) ? ToStatus(Error::kAuthOldRevision) : status;
+  const auto check = [&] { return CheckReadPermission(server(), user, request); };
+  const std::function<Error()> recheck = [&] {
+    return authenticator().Recheck(call.context, &user, check);
+  };
+  status = co_await ranges_.RangeStream(call, request, recheck);
+  const Error outdated = authenticator().IsStale(user) ? recheck() : Error::kOk;
+  co_return outdated == Error::kOk ? status : ToStatus(outdated);
 }
 
 Task<Reply> KvService::Put(UnaryCall& call) {
@@ -177,7 +183,8 @@ Task<Reply> KvService::Put(UnaryCall& call) {
   if (request->put().value().size() >= kLargeValueBytes) {
     call.put = std::make_unique<PutSummary>(Summarize(request->put(), call.request.size()));
     call.observed.SetKeys(request->put().key(), {}, /*is_write=*/true);
-    call.request = ByteBuffer();
+    // An auth change can make Propose decode the request again.
+    if (!authenticator().enabled()) call.request = ByteBuffer();
   }
   const Error error = CheckPut(request->put());
   if (error != Error::kOk) co_return co_await Refuse(server(), call, std::move(request), error);
@@ -220,7 +227,8 @@ Task<Reply> KvService::WriteWithLargeResponse(UnaryCall& call, RaftRequest reque
     server::AuthInfo user;
     Error denied = co_await authenticator().Identify(call, &user);
     const server::Permissions permissions(server().auth(), server().lessor(), user);
-    if (denied == Error::kOk) denied = CheckWritePermission(permissions, *request);
+    const auto check = [&] { return CheckWritePermission(permissions, *request); };
+    if (denied == Error::kOk) denied = authenticator().Authorize(call.context, &user, check);
     // An unauthorized request must not hold memory. The apply stage still decides its result.
     if (denied != Error::kOk) co_return co_await ProposeInTurn(call, std::move(request));
   }
@@ -259,9 +267,10 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
     if (*error == Error::kOk) error = server().ReadOnlyTxn(request, &response);
   }
   WarnIfSlowTxn(request, *error, response, TimeOf(meter));
-  Error outdated = authenticator().Recheck(user);
+  const auto check = [&] { return CheckReadPermission(server(), user, request); };
+  Error outdated = authenticator().Recheck(call.context, &user, check);
   // As in etcd, a txn that names no key requires no user.
-  if (outdated == Error::kUserEmpty) outdated = CheckReadPermission(server(), user, request);
+  if (outdated == Error::kUserEmpty) outdated = check();
   if (outdated != Error::kOk) error = outdated;
   if (*error != Error::kOk) co_return *error;
   meter.Succeeded();

@@ -29,19 +29,28 @@ Task<Error> CheckWritableKeys(const server::Permissions& permissions, LeaseId le
 
 }  // namespace
 
-// A check of many keys is valid only if the auth revision did not change during it.
+// A check of many keys is valid only if the auth revision did not change during it. Otherwise it is
+// repeated, and has the result that a later request would have.
 template <typename Call, typename Check>
 Task<Error> LeaseAccess::Admit(Call& call, const Check& check) {
   const server::AuthStore& auth = server_.auth();
-  const uint64_t revision = auth.revision();
-  server::AuthInfo user;
-  const Error identified = co_await authenticator_.Identify(call, &user);
-  if (identified != Error::kOk || !auth.enabled()) co_return identified;
-  if (user.revision == 0) co_return Error::kUserEmpty;
-  const server::Permissions permissions(auth, server_.lessor(), user);
-  const Error denied = co_await check(permissions);
-  if (denied != Error::kOk) co_return denied;
-  co_return auth.revision() == revision ? Error::kOk : Error::kAuthOldRevision;
+  for (int refreshes = 0; refreshes <= Authenticator::kMaxRefreshes; ++refreshes) {
+    const uint64_t revision = auth.revision();
+    server::AuthInfo user;
+    // A repetition must not wait for Raft, because it would then resume on another thread.
+    if (refreshes == 0) {
+      const Error identified = co_await authenticator_.Identify(call, &user);
+      if (identified != Error::kOk) co_return identified;
+    } else {
+      user = authenticator_.IdentifyNow(call.context);
+    }
+    if (!auth.enabled()) co_return Error::kOk;
+    if (user.revision == 0) co_return refreshes == 0 ? Error::kUserEmpty : Error::kAuthOldRevision;
+    const server::Permissions permissions(auth, server_.lessor(), user);
+    const Error error = co_await check(permissions);
+    if (auth.revision() == revision) co_return error;
+  }
+  co_return Error::kAuthOldRevision;
 }
 
 Task<Error> LeaseAccess::AdmitRead(UnaryCall& call, std::span<const LeaseId> leases) {
@@ -54,10 +63,12 @@ Task<Error> LeaseAccess::AdmitRead(UnaryCall& call, std::span<const LeaseId> lea
 Error LeaseAccess::MayReadKeysNow(const UnaryCall& call, std::span<const std::string> keys) const {
   const server::AuthStore& auth = server_.auth();
   if (keys.empty() || !auth.enabled()) return Error::kOk;
-  const server::AuthInfo user = authenticator_.IdentifyNow(call.context);
+  server::AuthInfo user = authenticator_.IdentifyNow(call.context);
   if (auth.MayAdminister(user) == Error::kOk) return Error::kOk;
   for (const std::string& key : keys) {
-    if (const Error error = auth.MayRead(user, key, {}); error != Error::kOk) return error;
+    const auto check = [&] { return auth.MayRead(user, key, {}); };
+    const Error error = authenticator_.Authorize(call.context, &user, check);
+    if (error != Error::kOk) return error;
   }
   return Error::kOk;
 }

@@ -22,7 +22,8 @@ class LeaseAccess {
   Task<server::Error> AdmitRead(UnaryCall& call, std::span<const LeaseId> leases);
   // Checks that the caller may write the keys of `lease`, in steps on the call's event loop.
   Task<server::Error> AdmitRenewal(StreamCall& call, LeaseId lease);
-  // Checks the keys of a response, which may have been attached to their lease after AdmitRead.
+  // Checks the keys of a response, because the keys and the permissions may have changed since
+  // AdmitRead.
   server::Error MayReadKeysNow(const UnaryCall& call, std::span<const std::string> keys) const;
 
  private:

@@ -50,7 +50,6 @@ Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
-  const uint64_t auth_revision = server().auth().revision();
   if (request.keys()) {
     const Error entered = co_await EnterReadPool(server());
     if (entered != Error::kOk) co_return entered;
@@ -65,9 +64,6 @@ Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
       [&] { server().LeaseTimeToLive(LeaseId(request.id()), request.keys(), deadline, &wait); });
   const Error error = wait.error;
   if (error != Error::kOk && error != Error::kLeaseNotFound) co_return error;
-  if (request.keys() && authenticator().enabled() && server().auth().revision() != auth_revision) {
-    co_return Error::kAuthOldRevision;
-  }
   server::LeaseTimeToLiveResult& result = wait.result;
   // Even a few keys can be large. If the pool is full, the response is encoded on this thread.
   if (!result.keys.empty()) co_await EnterReadPool(server());

@@ -144,8 +144,16 @@ Error WaiterQueue::CheckCurrentPermissions() {
   }
   user_.revision = auth.revision();
   if (authenticator_.HasNewPassword(call_.context, login_)) return Error::kInvalidAuthToken;
-  const Error error = auth.MayRead(user_, prefix_, prefix_end_);
+  const Error error = MayReadContenders();
   return error != Error::kOk || own_key_.empty() ? error : auth.MayWrite(user_, own_key_, {});
+}
+
+Error WaiterQueue::MayReadContenders() const {
+  return server_.auth().MayRead(user_, prefix_, prefix_end_);
+}
+
+Error WaiterQueue::RecheckAuth() {
+  return authenticator_.Recheck(call_.context, &user_, [this] { return MayReadContenders(); });
 }
 
 Task<Error> WaiterQueue::Identify() {
@@ -165,6 +173,21 @@ Task<Error> WaiterQueue::ProposeAsClient(RaftRequest request, server::ApplyRespo
   if (admitted != Error::kOk) co_return admitted;
   const Error identified = co_await Identify();
   if (identified != Error::kOk) co_return identified;
+  StaleWriteRetry retry(&authenticator_, &call_.context, server_.config().request_timeout());
+  for (;;) {
+    RaftRequest copy;
+    if (user_.revision != 0) copy = std::make_unique<InternalRaftRequest>(*request);
+    // An attempt that is refused leaves the receipt empty, so the next attempt can use it.
+    const Error error = co_await ProposeOnce(std::move(request), response, receipt);
+    if (error == Error::kOk) admission.OnApplied();
+    if (error != Error::kAuthOldRevision || copy == nullptr || !retry.Next(&user_)) co_return error;
+    request = std::move(copy);
+    admission.OnProposedAgain();
+  }
+}
+
+Task<Error> WaiterQueue::ProposeOnce(RaftRequest request, server::ApplyResponse* response,
+                                     std::shared_ptr<server::TxnReceipt> receipt) {
   if (call_.over()) co_return Error::kContextCanceled;
   request->mutable_header()->set_username(user_.username);
   request->mutable_header()->set_auth_revision(user_.revision);
@@ -181,7 +204,6 @@ Task<Error> WaiterQueue::ProposeAsClient(RaftRequest request, server::ApplyRespo
   RaftRequest copy;
   if (call_.observed.has_active_observer()) copy = std::make_unique<InternalRaftRequest>(*request);
   co_await wait.Until([&] { server_.Propose(std::move(request), call_.deadline(), &wait); });
-  if (wait.error == Error::kOk) admission.OnApplied();
   if (copy != nullptr && wait.error == Error::kOk) {
     call_.observed.Notify(&RpcObserver::OnComposedWriteDone, *copy, wait.response);
   }
@@ -266,7 +288,7 @@ Task<Error> WaiterQueue::BeginLinearizableRead() {
   Error error = co_await WaitLinearizable(server_, call_.loop(), call_.deadline());
   if (error == Error::kOk) error = co_await Identify();
   if (error != Error::kOk || waiting_) co_return error;
-  error = server_.auth().MayRead(user_, prefix_, prefix_end_);
+  error = authenticator_.Authorize(call_.context, &user_, [this] { return MayReadContenders(); });
   if (error == Error::kOk) call_.observed.Notify(&RpcObserver::OnRead, prefix_, prefix_end_);
   co_return error;
 }

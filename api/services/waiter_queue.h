@@ -98,7 +98,7 @@ class WaiterQueue {
   // Waits until reads are linearizable, and checks that the user may read the contenders.
   Task<server::Error> BeginLinearizableRead();
   // Returns an error if the last permission check is no longer valid.
-  server::Error RecheckAuth() const { return authenticator_.Recheck(user_); }
+  server::Error RecheckAuth();
   Task<server::Error> ReadKey(std::string key, FoundKey* found);
   // Reads the last contender that was created before `create_revision`, without its value.
   Task<server::Error> ReadPredecessor(int64_t create_revision, FoundKey* found);
@@ -108,8 +108,12 @@ class WaiterQueue {
  private:
   Task<server::Error> Identify();
   server::Error CheckCurrentPermissions();
+  server::Error MayReadContenders() const;
   Task<server::Error> ProposeAsClient(RaftRequest request, server::ApplyResponse* response,
                                       std::shared_ptr<server::TxnReceipt> receipt);
+  // Proposes `request` once as `user_`.
+  Task<server::Error> ProposeOnce(RaftRequest request, server::ApplyResponse* response,
+                                  std::shared_ptr<server::TxnReceipt> receipt);
   Task<server::Error> ProposeAsRoot(RaftRequest request);
   Task<server::Error> ScanForLeader(FoundKey* found);
   Task<server::Error> Read(etcdserverpb::RangeRequest request, FoundKey* found);

@@ -156,7 +156,8 @@ class WatchSession {
         co_await Sleep(call_.loop(), kTickMax);
       error = co_await authenticator_.Identify(call_, &user_);
     }
-    if (error == Error::kOk) error = auth_.MayRead(user_, key, create->range_end);
+    const auto check = [&] { return auth_.MayRead(user_, key, create->range_end); };
+    if (error == Error::kOk) error = authenticator_.Authorize(call_.context, &user_, check);
     call_.observed.Notify(&RpcObserver::OnWatch, key, create->range_end, error);
     if (error != Error::kOk) create->refusal = GoErrorText(ToStatus(error));
     co_return error == Error::kOk;

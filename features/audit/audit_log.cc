@@ -225,8 +225,11 @@ void AuditLog::OnRequest(const etcdserverpb::InternalRaftRequest& request,
   if (!subject) return;
   if (own->evicted) own->caller = CallerFromEntry(request, subject->method);
   const server::Caller* const caller = own->caller.get();
+  // A write with an old auth revision may be proposed again. If its RPC ends with that error
+  // instead, RpcAuditor records the denial.
+  const bool is_final = result.error != server::Error::kAuthOldRevision;
   for (const Denial& denial : kDenials) {
-    if (denial.error != result.error || caller == nullptr) continue;
+    if (denial.error != result.error || caller == nullptr || !is_final) continue;
     return RecordDenial(*caller, denial.result, *std::move(subject), id);
   }
   std::vector<KeyOp> reads = SplitOffReads(&*subject);

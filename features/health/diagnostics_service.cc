@@ -141,7 +141,8 @@ api::Task<api::Reply> DiagnosticsService::Describe(api::UnaryCall& call) {
     server::AuthInfo user;
     server::Error error = co_await authenticator().Identify(call, &user);
     const std::string all(1, '\0');
-    if (error == server::Error::kOk) error = server().auth().MayRead(user, all, all);
+    const auto check = [&] { return server().auth().MayRead(user, all, all); };
+    if (error == server::Error::kOk) error = authenticator().Authorize(call.context, &user, check);
     response.set_may_read_all_keys(error == server::Error::kOk);
   }
   DescribeSettings(server().config(), &response);

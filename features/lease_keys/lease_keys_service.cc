@@ -76,7 +76,7 @@ api::Task<api::Reply> LeaseKeysService::Keys(api::UnaryCall& call) {
         StrCat("etcdserver: the limit must be between 0 and ", kMaxLeaseKeysLimit));
   }
   const LeaseId lease(request.id());
-  const server::AuthInfo user = authenticator().IdentifyNow(call.context);
+  server::AuthInfo user = authenticator().IdentifyNow(call.context);
   Error error = co_await Authorize(call, user, lease);
   if (error != Error::kOk) co_return error;
 
@@ -87,7 +87,8 @@ api::Task<api::Reply> LeaseKeysService::Keys(api::UnaryCall& call) {
   kvorumpb::LeaseKeysResponse response;
   interceptors().FillHeader(response.mutable_header());
   FillLeaseKeysPage(server().lessor(), request, &response);
-  error = MayReadLeaseKeysPage(server().auth(), user, response);
+  const auto check = [&] { return MayReadLeaseKeysPage(server().auth(), user, response); };
+  error = authenticator().Authorize(call.context, &user, check);
   if (error != Error::kOk) co_return error;
   // The lookup comes last, so that a revocation during the read cannot look like the last page.
   const std::optional<server::LeaseInfo> info = server().lessor().Find(lease, /*with_keys=*/false);

@@ -59,11 +59,11 @@ api::Task<api::Reply> UsageService::Measure(api::UnaryCall& call) {
 
   auto& quotas = *response.mutable_quotas();
   const auto unreadable = [&](const kvorumpb::QuotaUsage& quota) {
-    return MayReadPrefix(user, quota.prefix()) != Error::kOk;
+    return MayReadPrefix(call, &user, quota.prefix()) != Error::kOk;
   };
   quotas.erase(std::remove_if(quotas.begin(), quotas.end(), unreadable), quotas.end());
   // The permission may have been revoked, or authentication enabled, while the request waited.
-  error = MayReadPrefix(user, request.prefix());
+  error = MayReadPrefix(call, &user, request.prefix());
   if (error != Error::kOk) co_return error;
   interceptors().FillHeader(response.mutable_header());
   api::Reply reply = response;
@@ -84,7 +84,7 @@ api::Task<Error> UsageService::Authorize(api::UnaryCall& call,
   if (error != Error::kOk || !authenticator().enabled()) co_return error;
   error = co_await authenticator().Identify(call, user);
   if (error != Error::kOk) co_return error;
-  co_return MayReadPrefix(*user, request.prefix());
+  co_return MayReadPrefix(call, user, request.prefix());
 }
 
 api::Task<Error> UsageService::ScanInTurn(api::UnaryCall& call, const server::AuthInfo& user,
@@ -103,9 +103,11 @@ api::Task<Error> UsageService::ScanInTurn(api::UnaryCall& call, const server::Au
   co_return MeasureStoreUsage(*store, quotas_, request, interrupted, response);
 }
 
-Error UsageService::MayReadPrefix(const server::AuthInfo& user, const std::string& prefix) const {
+Error UsageService::MayReadPrefix(const api::UnaryCall& call, server::AuthInfo* user,
+                                  const std::string& prefix) const {
   const std::string first = prefix.empty() ? std::string(1, '\0') : prefix;
-  return server().auth().MayRead(user, first, mvcc::PrefixEnd(prefix));
+  const auto check = [&] { return server().auth().MayRead(*user, first, mvcc::PrefixEnd(prefix)); };
+  return authenticator().Authorize(call.context, user, check);
 }
 
 }  // namespace kvorum::usage

@@ -27,7 +27,8 @@ class UsageService final : public api::Service {
   api::Task<server::Error> ScanInTurn(api::UnaryCall& call, const server::AuthInfo& user,
                                       const kvorumpb::UsageRequest& request,
                                       kvorumpb::UsageResponse* response);
-  server::Error MayReadPrefix(const server::AuthInfo& user, const std::string& prefix) const;
+  server::Error MayReadPrefix(const api::UnaryCall& call, server::AuthInfo* user,
+                              const std::string& prefix) const;
 
   const server::StoreSlot& store_;
   const prefix_quota::Options& quotas_;

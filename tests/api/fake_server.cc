@@ -65,6 +65,7 @@ void FakeServer::HoldOrResume(server::Waiter* waiter) {
 
 void FakeServer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request, TimePoint,
                          server::ProposalWaiter* waiter) {
+  if (on_propose) on_propose();
   waiter->error = propose_error;
   if (request->ByteSizeLong() > settings.max_request_bytes) {
     waiter->error = Error::kRequestTooLarge;

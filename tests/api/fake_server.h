@@ -46,6 +46,8 @@ class FakeServer final : public server::Server {
   std::atomic<bool> pool_full{false};
   // Runs whenever a request enters the queue of a read pool. May be null.
   std::function<void()> on_pool_wait;
+  // Runs before each proposal is applied. May be null.
+  std::function<void()> on_propose;
   // After this many range reads, reads at an explicit revision fail as compacted. 0 disables this.
   std::atomic<int> compacted_after{0};
   // The number of previous key-values in the response to a delete.

@@ -8,7 +8,10 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
+#include <vector>
 
+#include "api/rpc/authenticator.h"
 #include "base/check.h"
 #include "base/threads/notification.h"
 #include "proto/lock.grpc.pb.h"
@@ -479,6 +482,153 @@ TEST_F(AuthServiceTest, KeysThatALeaseGainsAfterThePermissionCheckAreNotRevealed
   EXPECT_STATUS(time_to_live(), StatusCode::PERMISSION_DENIED, kDenied);
   Permit("r", "key: 'b'");
   EXPECT_TRUE(time_to_live().ok());
+}
+
+class AuthChangeTest : public AuthServiceTest {
+ protected:
+  static constexpr char kOldRevision[] = "etcdserver: revision of auth store is old";
+
+  void SetUp() override {
+    AuthServiceTest::SetUp();
+    Enable();
+    token_ = TokenFor("reader");
+  }
+  void AddUnrelatedRole() {
+    etcdserverpb::AuthRoleAddRequest request;
+    request.set_name("unrelated" + std::to_string(server_.users.revision()));
+    EXPECT_EQ(server_.users.AddRole(request, rows_), Error::kOk);
+  }
+  // Runs `rpc`, whose first proposal is refused because `change` precedes it in the Raft log.
+  grpc::Status WriteAcross(const std::function<void()>& change,
+                           const std::function<grpc::Status()>& rpc) {
+    server_.hold = true;
+    grpc::Status status;
+    std::thread client([&] { status = rpc(); });
+    server_.AwaitHeld(1);
+    change();
+    server_.Release(Error::kAuthOldRevision);
+    client.join();
+    return status;
+  }
+  grpc::Status Put(const std::string& value) {
+    etcdserverpb::PutRequest request;
+    request.set_key("a");
+    request.set_value(value);
+    etcdserverpb::PutResponse response;
+    return kv_->Put(With(token_).get(), request, &response);
+  }
+  // Returns the status of each kind of read of "a", if `change` runs while it waits for a pool.
+  std::vector<grpc::Status> ReadAcross(const std::function<void()>& change) {
+    server_.wants_pool = true;
+    server_.on_pool_wait = change;
+    const auto range = Make<etcdserverpb::RangeRequest>("key: 'a'");
+    etcdserverpb::TxnRequest txn;
+    *txn.add_success()->mutable_request_range() = range;
+    etcdserverpb::TxnResponse response;
+    std::vector statuses = {Get(token_, "a"), kv_->Txn(With(token_).get(), txn, &response)};
+    const auto context = With(token_);
+    const auto stream = kv_->RangeStream(context.get(), range);
+    for (etcdserverpb::RangeStreamResponse chunk; stream->Read(&chunk);) continue;
+    statuses.push_back(stream->Finish());
+    return statuses;
+  }
+
+  std::string token_;
+};
+
+TEST_F(AuthChangeTest, AnUnrelatedChangeFailsNoWrite) {
+  std::map<std::string, std::function<grpc::Status()>> rpcs;
+  rpcs["Put"] = [&] { return Put("v"); };
+  rpcs["large Put"] = [&] { return Put(std::string(100 << 10, 'v')); };
+  rpcs["DeleteRange"] = [&] {
+    etcdserverpb::DeleteRangeResponse response;
+    const auto request = Make<etcdserverpb::DeleteRangeRequest>("key: 'a'");
+    return kv_->DeleteRange(With(token_).get(), request, &response);
+  };
+  rpcs["Txn"] = [&] {
+    etcdserverpb::TxnResponse response;
+    const auto request = Make<etcdserverpb::TxnRequest>("success { request_put { key: 'a' } }");
+    return kv_->Txn(With(token_).get(), request, &response);
+  };
+  rpcs["LeaseRevoke"] = [&] {
+    etcdserverpb::LeaseRevokeResponse response;
+    const auto request = Make<etcdserverpb::LeaseRevokeRequest>("ID: 1");
+    return etcdserverpb::Lease::NewStub(channel_)->LeaseRevoke(With(token_).get(), request,
+                                                               &response);
+  };
+  rpcs["Unlock"] = [&] {
+    v3lockpb::UnlockResponse response;
+    const auto request = Make<v3lockpb::UnlockRequest>("key: 'a'");
+    return v3lockpb::Lock::NewStub(channel_)->Unlock(With(token_).get(), request, &response);
+  };
+  for (const auto& [name, rpc] : rpcs) {
+    SCOPED_TRACE(name);
+    const size_t before = server_.proposals().size();
+    EXPECT_EQ(WriteAcross([this] { AddUnrelatedRole(); }, rpc).error_message(), "");
+    std::vector<etcdserverpb::InternalRaftRequest> proposals = server_.proposals();
+    ASSERT_EQ(proposals.size(), before + 2);
+    proposals[before].mutable_header()->set_auth_revision(server_.users.revision());
+    EXPECT_TRUE(proposals[before].SerializeAsString() == proposals.back().SerializeAsString());
+  }
+}
+
+TEST_F(AuthChangeTest, AWriteIsNotRepeatedAfterItsUsersPasswordHasChanged) {
+  const size_t before = server_.proposals().size();
+  EXPECT_STATUS(WriteAcross([this] { ChangePassword("reader"); }, [this] { return Put("v"); }),
+                StatusCode::INVALID_ARGUMENT, kOldRevision);
+  EXPECT_EQ(server_.proposals().size(), before + 1);
+}
+
+// This is how a JWT appears, whose user keeps the revision of the login.
+TEST_F(AuthChangeTest, AWriteIsNotRepeatedAtTheSameRevision) {
+  const size_t before = server_.proposals().size();
+  server_.propose_error = Error::kAuthOldRevision;
+  EXPECT_STATUS(Put("v"), StatusCode::INVALID_ARGUMENT, kOldRevision);
+  EXPECT_EQ(server_.proposals().size(), before + 1);
+}
+
+TEST_F(AuthChangeTest, TheRepetitionsOfAWriteAreBounded) {
+  const size_t before = server_.proposals().size();
+  server_.propose_error = Error::kAuthOldRevision;
+  server_.on_propose = [this] { AddUnrelatedRole(); };
+  EXPECT_STATUS(Put("v"), StatusCode::INVALID_ARGUMENT, kOldRevision);
+  EXPECT_EQ(server_.proposals().size(), before + 1 + Authenticator::kMaxRefreshes);
+}
+
+TEST_F(AuthChangeTest, AnUnrelatedChangeFailsNoRead) {
+  const uint64_t before = server_.users.revision();
+  for (const grpc::Status& status : ReadAcross([this] { AddUnrelatedRole(); })) {
+    EXPECT_EQ(status.error_message(), "");
+  }
+  EXPECT_GE(server_.users.revision(), before + 3);
+}
+
+TEST_F(AuthChangeTest, AReadFailsIfItsPermissionIsRevokedMeanwhile) {
+  const auto revoke = [this] {
+    const auto request = Make<etcdserverpb::AuthUserRevokeRoleRequest>("name: 'reader' role: 'r'");
+    EXPECT_EQ(server_.users.RevokeRole(request, rows_), Error::kOk);
+  };
+  const std::vector<grpc::Status> statuses = ReadAcross(revoke);
+  EXPECT_STATUS(statuses.front(), StatusCode::PERMISSION_DENIED, kDenied);
+}
+
+TEST_F(AuthChangeTest, AReadFailsIfItsUsersPasswordChangesMeanwhile) {
+  const std::vector<grpc::Status> statuses = ReadAcross([this] { ChangePassword("reader"); });
+  EXPECT_STATUS(statuses.front(), StatusCode::INVALID_ARGUMENT, kOldRevision);
+}
+
+TEST_F(AuthChangeTest, OnlyANewPasswordRepeatsALogin) {
+  const auto proposals_of_login = [this](std::function<void()> change) {
+    const size_t before = server_.proposals().size();
+    server_.on_propose = [&] {
+      if (change) std::exchange(change, nullptr)();
+    };
+    TokenFor("reader");
+    server_.on_propose = nullptr;
+    return server_.proposals().size() - before;
+  };
+  EXPECT_EQ(proposals_of_login([this] { AddUnrelatedRole(); }), 1);
+  EXPECT_EQ(proposals_of_login([this] { ChangePassword("reader"); }), 2);
 }
 
 class SnapshotUnderAuthTest : public AuthServiceTest {
