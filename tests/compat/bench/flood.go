@@ -53,7 +53,7 @@ func floodSessions() []Session {
 		workload := Workload{Name: scenario.name, Run: scenario.run, keyword: floodKeyword, members: 3, tls: true,
 			configure: func(s *Server) { s.controlsSyncs = scenario.slowDisks }}
 		if scenario.distant {
-			workload.prepare = delayPeers
+			workload.prepare = delayPeers(floodRoundTrip)
 		}
 		all = append(all, Session{workload})
 	}
@@ -73,15 +73,17 @@ func floodGoals(againstKvorum bool) []Goal {
 	return all
 }
 
-// delayPeers makes each member advertise a proxy for its peer port.
-func delayPeers(b *Bed) (err error) {
-	for _, member := range b.Cluster {
-		if member.peerProxy, err = delay.Listen(fmt.Sprintf("127.0.0.1:%d", member.port+1), floodRoundTrip/2, 0); err != nil {
-			return err
+// delayPeers returns a function that makes each member advertise a proxy for its peer port.
+func delayPeers(roundTrip time.Duration) func(*Bed) error {
+	return func(b *Bed) (err error) {
+		for _, member := range b.Cluster {
+			if member.peerProxy, err = delay.Listen(fmt.Sprintf("127.0.0.1:%d", member.port+1), roundTrip/2, 0); err != nil {
+				return err
+			}
 		}
+		b.Cluster.setInitialCluster()
+		return nil
 	}
-	b.Cluster.setInitialCluster()
-	return nil
 }
 
 func (s floodScenario) run(ctx context.Context, b *Bed) (Sample, error) {

@@ -150,7 +150,12 @@ var clusterGoals = []Goal{
 	{Workload: "put-1000", Metric: CPUPerOp, Bound: 0.45},
 	{Workload: "put-1000", Metric: P99, Bound: 0.5},
 	{Workload: "put-1000", Metric: OpsPerSecond, AtLeast: true, Bound: 1},
-	{Workload: "failover", Metric: P50, Bound: 1},
+	{Workload: "failover-kill", Metric: FailedRequests, Own: true, Bound: 0},
+	{Workload: "failover-kill", Metric: P50, Own: true, Bound: 150},
+	{Workload: "failover-freeze", Metric: FailedRequests, Own: true, Bound: 0},
+	{Workload: "failover-freeze", Metric: P50, Own: true, Bound: 1200},
+	{Workload: "failover-links", Metric: FailedRequests, Own: true, Bound: 0},
+	{Workload: "failover-links", Metric: P50, Own: true, Bound: 500},
 	{Workload: "move-leader", Metric: Pause, Own: true, Bound: 50},
 }
 

@@ -47,8 +47,8 @@ func TestClustersHaveGoalsOfTheirOwn(t *testing.T) {
 	for _, c := range []struct {
 		kvorum time.Duration
 		met    bool
-	}{{time.Second, true}, {1001 * time.Millisecond, false}} {
-		outcomes := reportOfMembers(3, "failover", latencies([]time.Duration{time.Second}),
+	}{{150 * time.Millisecond, true}, {151 * time.Millisecond, false}} {
+		outcomes := reportOfMembers(3, "failover-kill", latencies([]time.Duration{time.Second}),
 			latencies([]time.Duration{c.kvorum})).Goals
 		if len(outcomes) != 1 || outcomes[0].Metric != P50 || outcomes[0].Met != c.met {
 			t.Errorf("failover in %v: got %v, want one, met %v", c.kvorum, outcomes, c.met)

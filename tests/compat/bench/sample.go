@@ -63,6 +63,8 @@ const (
 	ReadsFailed  Metric = "read_failed_pct"
 	WatchP50     Metric = "watch_p50_ms"
 	WatchSlowest Metric = "watch_max_ms"
+
+	FailedRequests Metric = "failed_requests"
 )
 
 // toFloor names, in a floor's sample, the goal's value by the floor's. It is no column of the report.
@@ -75,7 +77,7 @@ var metrics = []Metric{
 	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, Fastest, OthersP50, Failed,
 	ReadP50, ReadP99, ReadsFailed, WatchP50, WatchP99, WatchSlowest, LivezP99, LivezTLSP99, KeepaliveP99,
 	Anonymous, Sent, Logical, Disk, Database, DiskShare, Backup, ThroughputLoss, ExtraCPU, LeaderChanges,
-	PeakDisk, CPUTime, OOMKills,
+	PeakDisk, CPUTime, OOMKills, FailedRequests,
 }
 
 // Sample is what one run of one workload measured. A metric that has no meaning for the workload, or

@@ -124,14 +124,13 @@ func oneMemberSessions() []Session {
 
 // The load generator's connections go to all members in turn, so most calls are made at followers.
 func clusterSessions() []Session {
-	return []Session{
+	return append([]Session{
 		{{Name: "put-1", Run: oneClient("put", puts...)}},
 		{{Name: "put-1000", Run: manyClients("put", puts...)}},
 		{{Name: "get-1000", Run: manyClientsGet("l")}},
 		{{Name: "keepalive-forwarded", Run: forwardedKeepalives}},
-		{{Name: "failover", Run: failover}},
 		{{Name: "move-leader", Run: moveLeaderOfLeases}},
-	}
+	}, failoverSessions()...)
 }
 
 // Sequential keys, so that both servers get the same.

@@ -31,7 +31,7 @@ type Sizes struct {
 	ManyKeys int           // likewise
 	Rest     time.Duration // for the server to give back memory
 
-	Kills int // of leaders
+	Faults int // in each "failover" workload
 
 	K8sWindow time.Duration // how long the "k8s" workloads send writes
 
@@ -69,7 +69,7 @@ var fullSizes = Sizes{
 	BigBytes: 20 << 30, BigSuperseded: 400_000,
 	Leases: 50_000, LeaseSeconds: 15, ManyLeases: 1_000_000,
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
-	Kills: 10, K8sWindow: 2 * time.Minute,
+	Faults: 10, K8sWindow: 2 * time.Minute,
 	DeployedPods: 30_000, DeployedRate: 600, DeployedWindow: time.Minute,
 	ListedPods: 20_000, ListedEvents: 300_000, ListWindow: 3 * time.Second,
 	SlowDiskWindow: 10 * time.Second, DiskHang: 30 * time.Second, FloodWindow: 15 * time.Second,
@@ -85,7 +85,7 @@ var quickSizes = Sizes{
 	BigBytes: 20 << 30, BigSuperseded: 400_000,
 	Leases: 10_000, LeaseSeconds: 10, ManyLeases: 100_000,
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
-	Kills: 5, K8sWindow: 30 * time.Second,
+	Faults: 5, K8sWindow: 30 * time.Second,
 	DeployedPods: writesForSnapshot, DeployedRate: 600, DeployedWindow: 5 * time.Second,
 	ListedPods: 10_000, ListedEvents: 120_000, ListWindow: time.Second,
 	SlowDiskWindow: 4 * time.Second, DiskHang: 30 * time.Second, FloodWindow: 5 * time.Second,
