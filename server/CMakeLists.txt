@@ -154,6 +154,7 @@ kvorum_library(kvorum_server
     stages/apply_stall.cc
     stages/delayed_calls.cc
     stages/disk_health.cc
+    stages/early_election.cc
     stages/held_proposals.cc
     stages/job_stage.cc
     stages/leader_pause.cc

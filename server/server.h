@@ -325,6 +325,9 @@ class Server {
   virtual Revision revision() const = 0;  // The store's current revision.
   // Stays true during a leadership transfer, so that requests that require a leader wait for it.
   virtual bool has_leader() const = 0;
+  // Returns how much longer a request that requires a leader should wait for an election: until two
+  // election timeouts after the last leader's last message. Returns zero on a fenced member.
+  virtual Duration LeaderWait() const = 0;
   virtual bool is_learner() const = 0;
   // Returns a version such as "3.7.0", or "" if the cluster has not agreed on one yet.
   virtual std::string cluster_version() const = 0;

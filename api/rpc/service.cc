@@ -2,6 +2,7 @@
 
 #include <google/protobuf/descriptor.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "api/rpc/admission.h"
@@ -56,6 +57,18 @@ class RunningCall {
   const EventLoop::Hold hold_;
   ServiceLoop& home_;
 };
+
+// Waits for the election that is under way, if any. Returns kNoLeader if it does not end in time.
+// A read index round completes as soon as there is a leader, so the request does not poll.
+Task<server::Error> AwaitElection(server::Server& server, EventLoop& loop, TimePoint deadline) {
+  if (const Duration wait = server.LeaderWait(); wait > Duration::zero()) {
+    const TimePoint until = std::min(deadline, SystemClock().Now() + wait);
+    (void)co_await WaitLinearizable(server, loop, until);
+    co_await loop.Switch();
+  }
+  if (!server.has_leader()) co_return server::Error::kNoLeader;
+  co_return SystemClock().Now() < deadline ? server::Error::kOk : server::Error::kDeadlineExceeded;
+}
 
 }  // namespace
 
@@ -142,8 +155,11 @@ Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& r
   if (call.deadline() != TimePoint::max() && SystemClock().Now() >= call.deadline()) {
     co_return server::Error::kDeadlineExceeded;
   }
-  const server::Error refused =
+  server::Error refused =
       context_.interceptors->Check(call.context, CallKind::kUnary, served.on_learner);
+  if (refused == server::Error::kNoLeader) {
+    refused = co_await AwaitElection(server(), call.loop(), call.deadline());
+  }
   if (refused != server::Error::kOk) co_return refused;
   if (MustBeRepeated(server(), call.context) &&
       (full_name_ == "etcdserverpb.KV" || full_name_ == "etcdserverpb.Lease")) {
@@ -233,8 +249,11 @@ Detached Service::ServeStream(ServiceLoop* home, size_t method,
     call.trace = context_.tracer->Begin(call.context, path, /*is_stream=*/true);
   }
 
-  const server::Error refused =
+  server::Error refused =
       context_.interceptors->Check(call.context, served.kind, served.on_learner);
+  if (refused == server::Error::kNoLeader) {
+    refused = co_await AwaitElection(server(), *own, call.deadline());
+  }
   grpc::Status status = ToStatus(refused);
   TimePoint began;
   if (status.ok()) {

@@ -26,12 +26,7 @@ constexpr Duration kCatchUpTimeout = std::chrono::seconds(3);
 Task<Error> CatchUp(server::Server& server, EventLoop& loop, TimePoint deadline) {
   const TimePoint now = SystemClock().Now();
   const Duration timeout = std::min<Duration>(kCatchUpTimeout, (deadline - now) / 2);
-  // Without a leader, the read waits. It fails when one is elected, and must then be repeated.
-  Error error = Error::kLeaderChanged;
-  while (error == Error::kLeaderChanged) {
-    error = co_await WaitLinearizable(server, loop, now + timeout);
-  }
-  co_return error;
+  co_return co_await WaitLinearizable(server, loop, now + timeout);
 }
 
 void WarnUnlessCaughtUp(const char* method, Error error) {

@@ -149,11 +149,9 @@ class WatchSession {
     const std::string_view key = create->key.empty() ? first_key : create->key;
     Error error = co_await authenticator_.Identify(call_, &user_);
     // Clients do not retry a refused watch, so it waits until this member can resolve the token.
-    while (!call_.over() &&
-           (error == Error::kTimeout || error == Error::kLeaderChanged || IsDiskFault(error) ||
-            IsQuarantine(error) || error == Error::kStopped)) {
-      if (error != Error::kTimeout && error != Error::kLeaderChanged)
-        co_await Sleep(call_.loop(), kTickMax);
+    while (!call_.over() && (error == Error::kTimeout || IsDiskFault(error) ||
+                             IsQuarantine(error) || error == Error::kStopped)) {
+      if (error != Error::kTimeout) co_await Sleep(call_.loop(), kTickMax);
       error = co_await authenticator_.Identify(call_, &user_);
     }
     const auto check = [&] { return auth_.MayRead(user_, key, create->range_end); };

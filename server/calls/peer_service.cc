@@ -324,23 +324,10 @@ void PeerService::OnUnreachable(MemberId id) {
   deps_.raft->Run([id](raft::RawNode& node) { node.ReportUnreachable(id); });
 }
 
-// If the leader's process has exited, the member skips the fixed part of the election timeout. It
-// keeps the random part, which avoids split votes among the members that all notice the exit.
-// Meanwhile proposals wait for the next leader instead of being sent to the dead one. A false alarm
-// is harmless: members that still receive heartbeats grant no pre-vote, and the leader's next
-// message makes this member follow it again.
 void PeerService::OnProcessEnded(MemberId id) {
   snapshots_.OnProcessEnded(id);
   deps_.transfers->GiveUp(id);
-  if (!deps_.config->pre_vote) return;  // A real vote would disrupt a healthy cluster.
-  const int ticks = static_cast<int>(deps_.config->election_ticks()) - 2;
-  deps_.raft->Run([id, ticks, self = deps_.membership->self()](raft::RawNode& node) {
-    if (node.leader() != id || id == self) return;
-    LOG_INFO("the leader's process has exited; fast-forwarding election ticks",
-             {"local-member-id", HexId(self)}, {"leader-id", HexId(id)}, {"forward-ticks", ticks});
-    node.ForgetLeader();
-    for (int i = 0; i < ticks; ++i) node.Tick();
-  });
+  deps_.raft->OnProcessEnded(id);
 }
 
 void PeerService::OnRemovedFromCluster() {

@@ -51,6 +51,7 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
   options.clock = deps.clock;
   options.tick_interval = std::chrono::milliseconds(config.heartbeat_interval_ms);
   options.election_timeout_ticks = raft.election_timeout_ticks;
+  options.pre_vote = raft.pre_vote;
   options.catchup_entries = config.snapshot_catchup_entries;
   // A low --snapshot-count also shortens the in-memory Raft log.
   options.compact_every = std::min(RaftLoop::kCompactEvery, config.snapshot_count);
@@ -290,6 +291,12 @@ RaftLoop::Output EtcdServer::RaftOutput() {
           },
       .successor =
           [this](const SuccessorNeeds& needs) { return peer_view_.Successor(raft_.node(), needs); },
+      .avoids_leadership =
+          [this] {
+            peer::Report own;
+            extensions_.AddToReport(&own);
+            return own.priority == 0;
+          },
       .timeout_reason = [timeout_reason](TimePoint began) { return timeout_reason->Of(began); },
       .on_lost_log =
           [this](const raft::RawNode& node) {

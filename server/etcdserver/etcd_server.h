@@ -197,6 +197,7 @@ class EtcdServer final : public Server {
   Term term() const override { return apply_.term(); }
   Revision revision() const override { return state_->store()->current_revision(); }
   bool has_leader() const override { return HasLeader(raft_.facts()); }
+  Duration LeaderWait() const override { return raft_.LeaderWait(); }
   bool is_learner() const override { return state_->membership().IsLearner(identity_.member); }
   std::string cluster_version() const override { return state_->membership().cluster_version(); }
   const Config& config() const override { return config_; }

@@ -145,6 +145,12 @@ void RaftLoop::OnSnapshotSent(MemberId to, bool ok) {
   });
 }
 
+void RaftLoop::OnProcessEnded(MemberId id) {
+  Run([this, id](raft::RawNode& node) {
+    election_.OnProcessEnded(node, id, options_.clock->Now());
+  });
+}
+
 // The next tick of DiskStall allows campaigns again.
 void RaftLoop::SetAbstains(bool abstains) {
   abstains_.store(abstains);
@@ -197,6 +203,13 @@ OwnFacts RaftLoop::facts() const {
   return facts;
 }
 
+Duration RaftLoop::LeaderWait() const {
+  const TimePoint until = led_at_.load(std::memory_order_relaxed) +
+                          2 * options_.election_timeout_ticks * options_.tick_interval;
+  const TimePoint now = options_.clock->Now();
+  return now < until && !fenced() ? until - now : Duration::zero();
+}
+
 std::optional<Index> RaftLoop::sole_voter_read_point() const {
   const uint64_t point = read_point_.load(std::memory_order_acquire);
   return point == 0 || removed_.load() ? std::nullopt : std::optional(Index(point));
@@ -207,7 +220,8 @@ std::optional<Index> RaftLoop::sole_voter_read_point() const {
 bool RaftLoop::Step(Wait wait) {
   // The first step does not block, because the node has output from startup.
   const bool block = wait == Wait::kYes && std::exchange(stepped_, true);
-  std::vector<Event> events = block ? inbox_.PopAll(next_tick_) : inbox_.TryPopAll();
+  std::vector<Event> events =
+      block ? inbox_.PopAll(std::min(next_tick_, election_.due())) : inbox_.TryPopAll();
   const TimePoint now = options_.clock->Now();
   // This thread writes small messages to the peers itself, unless a failpoint may stop it first.
   std::optional<WakeupBatch> sends;
@@ -217,7 +231,9 @@ bool RaftLoop::Step(Wait wait) {
 
 bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   const bool applied = CheckApplied();
-  if (events.empty() && !ticked && !applied && !node_.HasReady()) return false;
+  const bool due = ticked || now >= election_.due();
+  if (events.empty() && !due && !applied && !node_.HasReady()) return false;
+  if (was_leader_) led_at_.store(now, std::memory_order_relaxed);
   LimitGap();
   CheckForPause(now);  // Before the events, which include forwarded proposals.
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
@@ -225,6 +241,7 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   if (abstains()) node_.SetMayCampaign(false);
   CampaignIfSoleVoter();
   fence_.Enforce(node_, output_.successor);  // After the disk policies, which may allow campaigns.
+  election_.Step(node_, now, [this] { return OwnTurn(); });
   held_.GiveUpDeposed(node_);  // After the events, because one may have deposed this leader.
   ProposeHeld();
   RequestReadIndex(now);
@@ -324,6 +341,16 @@ void RaftLoop::CampaignIfSoleVoter() {
   if (alone) node_.Campaign();
 }
 
+EarlyElection::Turn RaftLoop::OwnTurn() const {
+  using Turn = EarlyElection::Turn;
+  const OwnFacts own = facts();
+  if (abstains() || own.fenced || own.outvoted || own.removed || disk_stall_.stalled()) {
+    return Turn::kNever;
+  }
+  const bool fit = AcceptsLeadership(own) && !own.space_low && !own.blocked;
+  return fit && !output_.avoids_leadership() ? Turn::kInOrder : Turn::kLast;
+}
+
 void RaftLoop::CheckForPause(TimePoint now) {
   if (!pause_.Detect(node_, now)) return;
   const uint64_t id = deps_.request_ids->Next();
@@ -336,6 +363,9 @@ bool RaftLoop::Takes(const raft::Message& message) const {
   if (message.type == raft::MessageType::kTimeoutNow) return AcceptsLeadership(facts());
   if (message.type == raft::MessageType::kVote || message.type == raft::MessageType::kPreVote) {
     return !abstains();
+  }
+  if (message.type == raft::MessageType::kPreVoteResp) {
+    return message.reject || !election_.Yields(options_.clock->Now());
   }
   return message.type != raft::MessageType::kApp || message.entries.empty() || !LogIsOverLimit();
 }
@@ -360,7 +390,18 @@ void RaftLoop::Handle(Received& received) {
                                  .deadline = options_.clock->Now() + timeout});
     return;
   }
+  using Type = raft::MessageType;
+  const Type type = received.message.type;
+  const MemberId from = received.message.from;
+  const Term term = received.message.term;
+  if (type == Type::kPreVote) election_.OnPreVote(node_, received.message, options_.clock->Now());
   node_.Step(std::move(received.message));
+  if ((type == Type::kApp || type == Type::kHeartbeat || type == Type::kSnap) &&
+      from == node_.leader() && term == node_.term()) {
+    const TimePoint now = options_.clock->Now();
+    led_at_.store(now, std::memory_order_relaxed);
+    election_.OnLeaderMessage(node_, now);
+  }
   if (const std::optional<raft::LostLog>& lost = node_.lost_log()) {
     output_.on_lost_log(node_);
     EndByLostLog(node_.id(), *lost);
@@ -529,12 +570,8 @@ void RaftLoop::OnSoftState(const raft::SoftState& state) {
   leader_.store(state.leader.value(), std::memory_order_release);
   if (state.leader != raft::kNone && state.leader != old_leader) {
     leader_changes_total.Add();
-    if (node_.TermBeganByTransfer()) {
-      deps_.read_index->OnLeaderTransfer();
-      RequestReadIndex(options_.clock->Now());
-    } else {
-      deps_.read_index->OnLeaderChange();
-    }
+    deps_.read_index->OnLeaderChange();
+    RequestReadIndex(options_.clock->Now());
   }
   const bool leads = state.role == raft::Role::kLeader;
   if (leads != was_leader_) output_.on_leadership(leads);

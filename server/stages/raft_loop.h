@@ -35,6 +35,7 @@
 #include "server/own_facts.h"
 #include "server/stages/apply_stall.h"
 #include "server/stages/disk_health.h"
+#include "server/stages/early_election.h"
 #include "server/stages/held_proposals.h"
 #include "server/stages/leader_pause.h"
 #include "server/stages/log_retention.h"
@@ -66,6 +67,7 @@ class RaftLoop : public Stage {
     Clock* clock = nullptr;
     Duration tick_interval;
     int election_timeout_ticks = 0;          // Must match the node's setting.
+    bool pre_vote = false;                   // Must match the node's setting.
     uint64_t catchup_entries = 0;            // Applied entries retained for lagging followers.
     uint64_t compact_every = kCompactEvery;  // In applied entries; at most kCompactEvery.
     LogBounds log_bounds;
@@ -101,6 +103,8 @@ class RaftLoop : public Stage {
     std::function<void(bool is_leader)> on_leadership;
     // Chooses the next leader when a fault of its disk makes this member give up the leadership.
     SuccessorChoice successor = {};
+    // Returns true if this member is configured to leave the leadership to the other voters.
+    std::function<bool()> avoids_leadership = [] { return false; };
     // Returns the error for a request that started at `began` and timed out.
     std::function<Error(TimePoint began)> timeout_reason;
     // Called before the process exits because of RawNode::lost_log. It may block.
@@ -128,6 +132,8 @@ class RaftLoop : public Stage {
   bool Run(std::function<void(raft::RawNode&)> work);
   // Reports that the transport has delivered, or failed to deliver, a snapshot passed to `send`.
   void OnSnapshotSent(MemberId to, bool ok);
+  // Reports that the process of member `id` appears to have exited; see EarlyElection.
+  void OnProcessEnded(MemberId id);
   // Takes this member out of every quorum, or lets it return; see RaftFence.
   void SetFenced(bool fenced);
   // A member that abstains neither votes nor campaigns, but follows a leader as usual. Call it
@@ -158,6 +164,8 @@ class RaftLoop : public Stage {
   // ---- Published state ----
   MemberId leader() const { return MemberId(leader_.load(std::memory_order_acquire)); }
   bool is_leader() const { return leader() == id_; }
+  // See Server::LeaderWait.
+  Duration LeaderWait() const;
   bool fenced() const { return fence_.raised(); }
   bool abstains() const { return abstains_.load(); }
   bool withholds_acks() const { return fence_.WithholdsAcks(facts_.load().ahead); }
@@ -216,6 +224,7 @@ class RaftLoop : public Stage {
   void UpdateFacts();
   void LimitGap();
   void CampaignIfSoleVoter();
+  EarlyElection::Turn OwnTurn() const;
   void CheckForPause(TimePoint now);
   bool AwaitsLeader() const;
   bool MayPropose() const;
@@ -252,6 +261,10 @@ class RaftLoop : public Stage {
   TimePoint next_tick_;
   HeldProposals held_;
   LeaderPause pause_;
+  EarlyElection election_{
+      {.pre_vote = options_.pre_vote,
+       .heartbeat_interval = options_.tick_interval,
+       .election_timeout = options_.election_timeout_ticks * options_.tick_interval}};
   // WAL writes that only advance the commit index. Nothing waits for them, so they are submitted
   // with the next urgent write or at the next tick, which saves a wakeup.
   WalStage::Append deferred_;
@@ -280,6 +293,8 @@ class RaftLoop : public Stage {
   // Written by the loop, read by any.
   std::atomic<uint64_t> leader_{0};
   std::atomic<bool> transferred_{false};  // Set before `leader_` is cleared.
+  // The time of the last message from a leader, or of this member's last step as the leader.
+  std::atomic<TimePoint> led_at_{TimePoint::min()};
   std::atomic<uint64_t> term_{0};
   std::atomic<uint64_t> committed_{0};
   std::atomic<uint64_t> first_index_{0};

@@ -95,17 +95,6 @@ void ReadIndexQueue::OnResponse(uint64_t id, Index index) {
 }
 
 void ReadIndexQueue::OnLeaderChange() {
-  Batch failed;
-  {
-    absl::MutexLock lock(&mutex_);
-    EndRound();
-    failed.swap(requesting_);
-  }
-  if (!failed.empty()) read_indexes_failed_total.Add();
-  Finish(failed, Error::kLeaderChanged);
-}
-
-void ReadIndexQueue::OnLeaderTransfer() {
   absl::MutexLock lock(&mutex_);
   requested_ids_.clear();
   retry_at_ = TimePoint::min();

@@ -13,8 +13,8 @@
 //
 // A round without a response is retried with a new ID, and a response to any of its IDs completes
 // it. A leader change discards those IDs, because the response could come from the old leader. The
-// round is then repeated if the change was a transfer, and otherwise fails with kLeaderChanged.
-// Reads that are only waiting for the apply stage are unaffected: their index is already confirmed.
+// round is then repeated. Reads that are only waiting for the apply stage are unaffected: their
+// index is already confirmed.
 //
 // Add, Abandon and Expire are thread-safe. OnApplied runs on the apply stage, and the rest on the
 // raft loop. Waiters are resumed outside the lock. Follows etcd server/etcdserver/read/read.go.
@@ -39,8 +39,9 @@ namespace kvorum::server {
 
 class ReadIndexQueue {
  public:
-  // A round without a response is retried after this interval.
-  static constexpr Duration kRetryInterval = std::chrono::milliseconds(500);
+  // A round without a response is retried after this interval, which bounds the delay that a
+  // broken peer connection causes. A needless retry costs one heartbeat.
+  static constexpr Duration kRetryInterval = std::chrono::milliseconds(200);
 
   // The reads of a round fail with kTimeout unless its index is confirmed and applied within
   // `round_timeout`. etcd limits only the confirmation, but there a stalled WAL blocks that too.
@@ -68,10 +69,8 @@ class ReadIndexQueue {
   bool StartRound(TimePoint now, uint64_t next_id, bool retry_now = false);
   // Reports the read index for request `id`. Ignored unless `id` belongs to the running round.
   void OnResponse(uint64_t id, Index index);
-  // Fails the running round.
-  void OnLeaderChange();
   // Makes the next StartRound repeat the running round, which keeps its deadline.
-  void OnLeaderTransfer();
+  void OnLeaderChange();
   // Fails the reads that need the apply stage with `error`, in any phase.
   void OnApplyStalled(Error error);
   // Fails the reads and the rounds whose deadlines have passed.

@@ -37,6 +37,7 @@ class FakeServer final : public server::Server {
   // A test write stays pending for this many calls of ProbeDisks, and then counts as stalled.
   std::atomic<int> polls_until_stall{0};
   std::atomic<bool> leader{true};
+  std::atomic<Duration> leader_wait{Duration::zero()};
   std::atomic<bool> stalled{false};  // The member sheds its clients and refuses uncached reads.
   std::atomic<server::Error> shedding{server::Error::kOk};  // Applies unless it is stalled.
   std::atomic<bool> learner{false};
@@ -154,6 +155,7 @@ class FakeServer final : public server::Server {
     return stalled ? server::Error::kDiskStalled : shedding.load();
   }
   bool has_leader() const override { return leader; }
+  Duration LeaderWait() const override { return leader_wait; }
   bool is_learner() const override { return learner; }
   std::string cluster_version() const override { return version_known ? "3.7.0" : ""; }
   const server::Config& config() const override { return settings; }

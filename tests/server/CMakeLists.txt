@@ -131,6 +131,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     bootstrap/older_backend_test.cc
     bootstrap/serving_quorum_test.cc
     calls/quorum_probe_test.cc
+    cluster_election_test.cc
     cluster_leases_test.cc
     cluster_members_test.cc
     cluster_quota_test.cc

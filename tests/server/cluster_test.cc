@@ -65,35 +65,6 @@ TEST(ClusterTest, FailsOverWhenTheLeaderDies) {
   EXPECT_EQ(cluster.Get(old, "a"), "2") << "the old leader catches up";
 }
 
-// Kills the leader and notifies its peers of the exit. Returns how long the cluster had no leader.
-Duration KillLeader(ClusterHarness& cluster, size_t leader) {
-  const MemberId id = cluster.IdOf(leader);
-  const TimePoint begin = cluster.clock.Now();
-  cluster.Crash(leader);
-  for (size_t i = 0; i < 3; ++i) {
-    if (i != leader) cluster.network.ReportEnded(cluster.IdOf(i), id);
-  }
-  EXPECT_TRUE(cluster.StepUntil([&] { return cluster.leader() != kNobody; }));
-  return cluster.clock.Now() - begin;
-}
-
-TEST(ClusterTest, LeaderExitSkipsTheElectionTimeout) {
-  constexpr int kKills = 10;
-  ClusterHarness cluster(3);
-  cluster.OpenAndWaitReady();
-  Duration without_leader = Duration::zero();
-  for (int i = 0; i < kKills; ++i) {
-    const size_t old = cluster.leader();
-    without_leader += KillLeader(cluster, old);
-    ASSERT_OK(cluster.Open(old));
-    ASSERT_TRUE(cluster.StepUntil([&] { return cluster.AllReady(); }));
-  }
-  const Config& config = cluster.nodes[0]->config;
-  const auto silence = std::chrono::milliseconds(config.election_timeout_ms);
-  EXPECT_LT(without_leader,
-            kKills * (silence - 2 * std::chrono::milliseconds(config.heartbeat_interval_ms)));
-}
-
 TEST(ClusterTest, WriteAtAFollowerSurvivesLeaderExit) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();

@@ -92,13 +92,16 @@ TEST_F(ClusterTransferTest, FailedElectionCountsAsTheLossOfTheLeader) {
   for (size_t i = 0; i < 3; ++i) EXPECT_FALSE(cluster_.at(i).has_leader()) << i;
 }
 
-TEST_F(ClusterTransferTest, CrashOfTheNewLeaderFailsReadsAsInEtcd) {
+TEST_F(ClusterTransferTest, CrashOfTheNewLeaderFailsNoRead) {
   Transfer();
   ASSERT_TRUE(cluster_.StepUntil([&] { return moved_.done(); }));
   cluster_.Crash(next_);
   for (const size_t i : {old_, third_, kLearner}) Read(i);
   cluster_.StepFor(std::chrono::seconds(6));
-  for (const TestWait& read : reads_) EXPECT_EQ(read.error, Error::kLeaderChanged);
+  for (const TestWait& read : reads_) {
+    ASSERT_TRUE(read.done());
+    EXPECT_EQ(read.error, Error::kOk);
+  }
 }
 
 }  // namespace

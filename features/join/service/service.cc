@@ -145,7 +145,7 @@ void Service::OnRequest(const std::string& bytes, const JoinPort::Done& respond)
   deps_.server->ReadIndex(
       Deadline(), server::NewInternalWait([this, request = *request, reply](server::Error error) {
         if (error == server::Error::kOk && !deps_.raft->is_leader()) {
-          error = server::Error::kLeaderChanged;  // The read was repeated after a transfer.
+          error = server::Error::kLeaderChanged;  // The read was repeated with the next leader.
         }
         if (error != server::Error::kOk) {
           return reply({.reason = Reason::kNoLeader, .detail = std::string(server::TextOf(error))});

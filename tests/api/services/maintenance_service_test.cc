@@ -330,6 +330,29 @@ TEST_F(MaintenanceServiceTest, InterceptorsComeBeforeHandlers) {
   EXPECT_TRUE(kv->Range(&fourth, range, &response).ok());
 }
 
+TEST_F(MaintenanceServiceTest, RequestThatRequiresALeaderWaitsForTheElection) {
+  server_.leader_wait = std::chrono::minutes(1);
+  server_.read_index_now = false;
+  for (const bool elected : {true, false}) {
+    server_.hold = true;
+    server_.leader = false;
+    const std::jthread election([&] {
+      server_.AwaitHeld(1);
+      server_.leader = elected;
+      server_.Release(elected ? server::Error::kOk : server::Error::kDeadlineExceeded);
+    });
+    grpc::ClientContext context;
+    context.AddMetadata("hasleader", "true");
+    etcdserverpb::RangeRequest range;
+    range.set_key("a");
+    range.set_serializable(true);
+    etcdserverpb::RangeResponse response;
+    EXPECT_EQ(
+        etcdserverpb::KV::NewStub(channel_)->Range(&context, range, &response).error_message(),
+        elected ? "" : "etcdserver: no leader");
+  }
+}
+
 TEST_F(MaintenanceServiceTest, MoveLeaderRespondsWithoutAHeader) {
   etcdserverpb::MoveLeaderRequest request;
   request.set_targetid(7);

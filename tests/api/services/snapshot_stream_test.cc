@@ -116,7 +116,7 @@ TEST_F(SnapshotStreamTest, CatchesUpAfterAnElection) {
   server_.hold = true;
   const std::jthread election([this] {
     server_.AwaitHeld(1);
-    server_.Release(Error::kLeaderChanged);
+    server_.Release();
   });
   testing::internal::CaptureStderr();
   EXPECT_EQ(RemainingAndSize().size(), 2u);

@@ -253,6 +253,26 @@ TEST_F(WatchServiceTest, StalledMemberEndsAndRefusesStreamsUntilItRecovers) {
   }
 }
 
+TEST_F(WatchServiceTest, NewRequireLeaderStreamWaitsForTheElection) {
+  server_.leader = false;
+  server_.leader_wait = std::chrono::minutes(1);
+  server_.read_index_now = false;
+  server_.hold = true;
+  grpc::ClientContext context;
+  context.AddMetadata("hasleader", "true");
+  auto stream = watch_->Watch(&context);
+  server_.AwaitHeld(1);
+  server_.leader = true;
+  server_.Release();
+  WatchRequest request;
+  request.mutable_create_request()->set_key("k");
+  ASSERT_TRUE(stream->Write(request));
+  WatchResponse response;
+  ASSERT_TRUE(stream->Read(&response));
+  EXPECT_TRUE(response.created());
+  context.TryCancel();
+}
+
 TEST_F(WatchServiceTest, RequireLeaderStreamsFailWithoutALeader) {
   grpc::ClientContext context;
   context.AddMetadata("hasleader", "true");

@@ -81,39 +81,29 @@ TEST_F(ReadIndexTest, FirstCommitOfATermRetriesAtOnce) {
   EXPECT_TRUE(Start(2, /*retry=*/true));
 }
 
-TEST_F(ReadIndexTest, LeaderChangeFailsTheRoundOnly) {
-  Read waits_for_store;
-  (void)reads_.Add(Never(), &waits_for_store);
+TEST_F(ReadIndexTest, LeaderChangeKeepsAConfirmedIndex) {
+  (void)reads_.Add(Never(), &a_);
   Start(1);
   reads_.OnResponse(1, Index(5));
-  (void)reads_.Add(Never(), &a_);
-  Start(2);
-  (void)reads_.Add(Never(), &b_);
   reads_.OnLeaderChange();
-  EXPECT_EQ(a_.error, Error::kLeaderChanged);
-  EXPECT_EQ(a_.resumed, 1);
-  EXPECT_EQ(b_.resumed, 0);
-  EXPECT_EQ(waits_for_store.resumed, 0);
-  reads_.OnResponse(2, Index(5));  // A response from the old leader.
-  EXPECT_TRUE(Start(3));
-  reads_.OnResponse(3, Index(5));
+  EXPECT_FALSE(Start(2));
   reads_.OnApplied(Index(5));
-  EXPECT_EQ(waits_for_store.resumed, 1);
-  EXPECT_EQ(b_.resumed, 1);
+  EXPECT_EQ(a_.resumed, 1);
+  EXPECT_EQ(a_.error, Error::kOk);
 }
 
-TEST_F(ReadIndexTest, TransferRepeatsTheRoundAndDiscardsEarlierResponses) {
+TEST_F(ReadIndexTest, LeaderChangeRepeatsTheRoundAndDiscardsEarlierResponses) {
   reads_.OnApplied(Index(5));
   (void)reads_.Add(Never(), &a_);
   Start(1);
-  reads_.OnLeaderTransfer();
+  reads_.OnLeaderChange();
   EXPECT_TRUE(Start(2));
   reads_.OnResponse(1, Index(5));
   EXPECT_EQ(a_.resumed, 0);
   reads_.OnResponse(2, Index(5));
   EXPECT_EQ(a_.resumed, 1);
   EXPECT_EQ(a_.error, Error::kOk);
-  reads_.OnLeaderTransfer();
+  reads_.OnLeaderChange();
   EXPECT_FALSE(Start(3)) << "no round is running";
 }
 
@@ -121,7 +111,7 @@ TEST_F(ReadIndexTest, RepeatedRoundKeepsItsDeadline) {
   (void)reads_.Add(Never(), &a_);
   Start(1);
   clock_.Advance(std::chrono::seconds(6));
-  reads_.OnLeaderTransfer();
+  reads_.OnLeaderChange();
   Start(2);
   clock_.Advance(std::chrono::seconds(1));
   reads_.Expire(clock_.Now());
