@@ -76,8 +76,10 @@ void RawNode::Step(Message m) {
   if (static_cast<int>(m.type) >= kMessageTypeCount || IsLocalMessage(m.type)) return;
   if (m.from == kNone || m.to != id()) return;
   if (IsRequest(m.type)) {
+    // Only the leader of its term may append a proposal that has a term, and nobody forwards it.
+    const bool bound_here = m.type == MessageType::kProp && m.term == term() && leader() == id();
+    if (m.term != Term(0) && !bound_here) return;
     // A request may come from this member itself, if a peer has forwarded it back.
-    if (m.term != Term(0)) return;
     if (m.type == MessageType::kProp) m.from = id();
   } else {
     // kTransferLeader is exempt because its `from` names the transferee.

@@ -32,7 +32,7 @@ inline constexpr MemberId kNone{0};
 enum class MessageType : uint8_t {
   kHup = 0,              // Local: starts an election.
   kBeat = 1,             // Local: the leader's heartbeat tick.
-  kProp = 2,             // A proposal, forwarded to the leader. It has no term.
+  kProp = 2,             // A proposal, forwarded to the leader. A term binds it to that term.
   kApp = 3,              // From the leader: the entries after (log_term, index).
   kAppResp = 4,          // From a follower: accepts up to `index`, or rejects with a hint.
   kVote = 5,             // From a candidate: requests a vote.
@@ -79,7 +79,7 @@ struct Snapshot {
 using SnapshotPtr = std::shared_ptr<const Snapshot>;
 
 // A Raft message. The comments of MessageType and step_*.cc show which fields each type uses, and
-// unused fields are zero. `term` is 0 in kProp, kReadIndex and local messages.
+// unused fields are zero. `term` is 0 in local messages, and in the requests that Raft forwards.
 struct Message {
   MessageType type = MessageType::kHup;
   MemberId to;

@@ -162,6 +162,8 @@ kvorum_library(kvorum_server
     stages/local_snapshot.cc
     stages/log_read_stage.cc
     stages/log_retention.cc
+    stages/sent_proposals.cc
+    stages/proposal_filter.cc
     stages/raft_fence.cc
     stages/raft_loop.cc
     stages/read_pool.cc

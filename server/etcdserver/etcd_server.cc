@@ -326,6 +326,7 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
             const bool leads = raft_.is_leader() && raft_.term() == term;
             extensions_.observers().Notify(&ApplyObserver::OnTermChanged, index, term, leads);
           },
+      .on_term_applied = [this](Term term) { raft_.OnTermApplied(term); },
       .on_compaction = [this] { compactions_.runner().RunSoon(); },
       .install = [this](const raft::SnapshotPtr& snapshot) { return Install(*snapshot); },
       .reclaim_space = [this] { space_.guard().ReclaimSpace(); },

@@ -206,6 +206,7 @@ void ApplyStage::TimeOutRequests() {
 void ApplyStage::Finish() {
   AppliedBatch batch = std::exchange(batch_, {});
   if (options_.digests != nullptr) options_.digests->OnCommitted(batch_index_);
+  const bool new_term = term() != batch_term_;
   term_.store(batch_term_.value(), std::memory_order_relaxed);
   applied_.store(batch_index_.value(), std::memory_order_release);
   for (auto& [index, change] : batch.conf_changes) {
@@ -216,6 +217,7 @@ void ApplyStage::Finish() {
   // This must precede Complete, which would otherwise resume the requests that wait for the alarm.
   if (!batch.raise_no_space.empty()) output_.raise_no_space(std::move(batch.raise_no_space));
   const std::vector<WaitList::SlowCall> slow = options_.wait_list->Complete(batch.results);
+  if (new_term && output_.on_term_applied) output_.on_term_applied(batch_term_);
   options_.read_index->OnApplied(batch_index_);
   wakeups_.reset();
   if (batch.compacted) output_.on_compaction();

@@ -64,6 +64,9 @@ class ApplyStage : public Stage {
     // Optional. Receives each entry whose term differs from that of the entry or snapshot before
     // it, ahead of on_applied.
     std::function<void(Index, Term)> on_term_changed;
+    // Optional. Receives the term of the last applied entry whenever it has changed, but only after
+    // the wait list has received the results.
+    std::function<void(Term)> on_term_applied = {};
     // Signals that a compaction was applied and the compactor has work.
     std::function<void()> on_compaction;
     // Replaces the store, and all state derived from it, with the database received for this

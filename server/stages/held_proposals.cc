@@ -1,8 +1,11 @@
 #include "server/stages/held_proposals.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 #include <vector>
+
+#include "server/stages/sent_proposals.h"
 
 namespace kvorum::server {
 namespace {
@@ -62,6 +65,14 @@ void HeldProposals::Hold(ForwardedProposal proposal) {
   if (TryReserve(CostOf(proposal.message))) forwarded_.push_back(std::move(proposal));
 }
 
+void HeldProposals::HoldLost() {
+  std::vector<Proposal> lost = pending_.TakeLost();
+  for (Proposal& proposal : std::views::reverse(lost)) {
+    bytes_ += CostOf(proposal);
+    writes_.push_front(std::move(proposal));
+  }
+}
+
 void HeldProposals::Expire(TimePoint now) {
   const auto expired = [&](const auto& proposal) {
     if (proposal.deadline > now) return false;
@@ -110,13 +121,9 @@ void HeldProposals::ProposeTo(raft::RawNode& node) {
 }
 
 void HeldProposals::ProposeWritesTo(raft::RawNode& node) {
-  std::vector<SharedBytes> batch;
-  batch.reserve(writes_.size());
-  for (const Proposal& proposal : writes_) batch.push_back(proposal.data);
-  const raft::ProposeResult result = node.ProposeBatch(std::move(batch));
-  for (const Proposal& proposal : writes_) {
-    if (result != raft::ProposeResult::kOk) wait_list_.Fail(proposal.request_id, ErrorOf(result));
-    bytes_ -= CostOf(proposal);
+  for (const Proposal& proposal : writes_) bytes_ -= CostOf(proposal);
+  if (const Error error = ErrorOf(pending_.Propose(node, writes_)); error != Error::kOk) {
+    for (const Proposal& proposal : writes_) wait_list_.Fail(proposal.request_id, error);
   }
   writes_.clear();
 }

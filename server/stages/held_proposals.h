@@ -21,6 +21,8 @@
 
 namespace kvorum::server {
 
+class SentProposals;
+
 struct Proposal {
   uint64_t request_id = 0;  // The request's ID in the wait list.
   TimePoint deadline;
@@ -28,6 +30,8 @@ struct Proposal {
   // If not 0, the proposal fails with kNotLeader once this member is no longer the leader of this
   // term, so that it never reaches another leader.
   Term required_leader_term{0};
+  // If false, the proposal is not repeated after a loss, because it depends on its neighbors.
+  bool repeatable = true;
 };
 
 struct ConfChangeProposal {
@@ -48,20 +52,23 @@ int64_t CostOf(const ConfChangeProposal& proposal);
 
 class HeldProposals {
  public:
-  // `wait_list` must outlive this. An empty buffer accepts a proposal of any size.
-  HeldProposals(int64_t limit_bytes, WaitList* wait_list)
-      : limit_bytes_(limit_bytes), wait_list_(*wait_list) {}
+  // Both pointers must outlive this. An empty buffer accepts a proposal of any size.
+  HeldProposals(int64_t limit_bytes, WaitList* wait_list, SentProposals* pending)
+      : limit_bytes_(limit_bytes), wait_list_(*wait_list), pending_(*pending) {}
 
   // Buffers the proposal, or fails it with kTooManyRequests if that would exceed the limit.
   void Hold(Proposal proposal);
   void Hold(ConfChangeProposal proposal);
   void Hold(ForwardedProposal proposal);
+  // Buffers the writes that an earlier leader has lost, ahead of all others. They may exceed the
+  // limit, because SentProposals has its own.
+  void HoldLost();
 
   bool empty() const { return writes_.empty() && changes_.empty() && forwarded_.empty(); }
   int64_t bytes() const { return bytes_; }
 
-  // Fails expired proposals with kDeadlineExceeded. They never entered the Raft log, so they are
-  // certain to have no effect.
+  // Fails expired proposals with kDeadlineExceeded. They are in no Raft log that can commit, so
+  // they are certain to have no effect.
   void Expire(TimePoint now);
   // Fails proposals with kNotLeader if `node` is not the leader in `required_leader_term`.
   void GiveUpDeposed(const raft::RawNode& node);
@@ -76,6 +83,7 @@ class HeldProposals {
 
   const int64_t limit_bytes_;
   WaitList& wait_list_;
+  SentProposals& pending_;
   std::deque<Proposal> writes_;
   std::deque<ConfChangeProposal> changes_;
   std::deque<ForwardedProposal> forwarded_;

@@ -88,7 +88,9 @@ RaftLoop::RaftLoop(Options options, const Deps& deps, Output output)
                                                                 /*ticked=*/false);
                                                       }}),
       next_tick_(options_.clock->Now() + options_.tick_interval),
-      held_(options_.log_bounds.proposal_bytes, deps.wait_list),
+      pending_(options_.log_bounds.proposal_bytes, deps.wait_list,
+               [this](raft::Message message) { SendOne(std::move(message)); }),
+      held_(options_.log_bounds.proposal_bytes, deps.wait_list, &pending_),
       pause_(options_.election_timeout_ticks * options_.tick_interval, options_.clock->Now()),
       disk_stall_({.election_timeout_ticks = options_.election_timeout_ticks,
                    .tick_interval = options_.tick_interval}),
@@ -111,6 +113,7 @@ bool RaftLoop::Propose(Proposal proposal) {
 }
 
 bool RaftLoop::ProposeTogether(std::vector<Proposal> proposals) {
+  for (Proposal& proposal : proposals) proposal.repeatable = proposals.size() == 1;
   return Run([this, proposals = std::move(proposals)](raft::RawNode&) {
     for (const Proposal& proposal : proposals) held_.Hold(proposal);
   });
@@ -190,6 +193,10 @@ void RaftLoop::OnApplied(Index index) {
     if (!waits_for_applied_.load()) return;
   }
   inbox_.Push(Event(Applied{index}), 0);
+}
+
+void RaftLoop::OnTermApplied(Term term) {
+  Run([this, term](raft::RawNode&) { pending_.OnTermApplied(term); });
 }
 
 OwnFacts RaftLoop::facts() const {
@@ -289,6 +296,7 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   FlushDeferred();
   held_.Expire(now);
   deps_.wait_list->Expire(now, output_.timeout_reason);
+  pending_.Tick();
   deps_.read_index->Expire(now);
   return true;
 }
@@ -381,7 +389,9 @@ bool RaftLoop::LogIsOverLimit() const {
 
 void RaftLoop::Handle(Received& received) {
   received_bytes_.fetch_sub(received.cost, std::memory_order_relaxed);
+  pending_.OnMessage(node_, received.message);
   if (!fence_.Accepts(received.message) || !Takes(received.message)) return;
+  if (!filter_.Admits(node_, received.message)) return;
   if (received.message.type == raft::MessageType::kProp && AwaitsLeader()) {
     // Raft would drop the proposal, and its client would wait until it times out. Allow one
     // election timeout for a transfer and another for the election.
@@ -475,6 +485,8 @@ bool RaftLoop::MayPropose() const {
 }
 
 void RaftLoop::ProposeHeld() {
+  // A lost write is taken as late as possible, because its client may go away meanwhile.
+  if (!AwaitsLeader()) held_.HoldLost();
   if (!held_.empty() && MayPropose()) held_.ProposeTo(node_);
 }
 
@@ -496,6 +508,7 @@ void RaftLoop::RequestReadIndex(TimePoint now) {
 void RaftLoop::HandleReady(raft::Ready ready) {
   // Publish before sending, so that a local read cannot miss a commit that a peer has learned of.
   Publish();
+  if (ready.snapshot) pending_.OnSnapshot();
   if (ready.soft_state) OnSoftState(*ready.soft_state);
   for (const raft::ReadState& state : ready.read_states) {
     CHECK_EQ(state.context.size(), sizeof(uint64_t));
@@ -631,11 +644,18 @@ void RaftLoop::Send(std::vector<raft::Message> messages) {
       return message.type == raft::MessageType::kHeartbeatResp;
     });
   }
-  for (const raft::Message& message : messages) {
+  for (raft::Message& message : messages) {
     if (message.type == raft::MessageType::kSnap) ++snapshots_under_way_[message.to];
+    filter_.Announce(message);
   }
   fence_.Filter(&messages, facts_.load().ahead);
   if (!messages.empty()) output_.send(std::move(messages));
+}
+
+void RaftLoop::SendOne(raft::Message message) {
+  std::vector<raft::Message> messages;
+  messages.push_back(std::move(message));
+  Send(std::move(messages));
 }
 
 void RaftLoop::Publish() {

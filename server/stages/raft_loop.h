@@ -2,7 +2,7 @@
 // RaftLoop is the only driver of raft::RawNode. An entry takes this path: Propose -> inbox -> held
 // until there is a leader -> RawNode -> Ready -> WalStage -> OnDurable -> Ready -> ApplyStage ->
 // OnApplied. An entry that the other members commit first need not wait for OnDurable
-// (docs/design/early-apply.md).
+// (docs/design/early-apply.md). A write that was provably lost is repeated (sent_proposals.h).
 //
 // The loop does no disk I/O, so ticks, heartbeats and ReadIndex rounds continue during a WAL sync.
 // The leader, term and commit index are published in atomics.
@@ -39,6 +39,8 @@
 #include "server/stages/held_proposals.h"
 #include "server/stages/leader_pause.h"
 #include "server/stages/log_retention.h"
+#include "server/stages/sent_proposals.h"
+#include "server/stages/proposal_filter.h"
 #include "server/stages/raft_fence.h"
 #include "server/stages/stage.h"
 #include "server/stages/wal_stage.h"
@@ -119,8 +121,8 @@ class RaftLoop : public Stage {
   // caller's WakeupBatch.
   [[nodiscard]] bool Propose(Proposal proposal);
   // Queues proposals that should be adjacent in the Raft log. They are passed to Raft as one batch,
-  // but may fail or be lost individually. The inbox does not limit them, so they must be rare.
-  // Returns false after Close.
+  // but may fail or be lost individually, and are not repeated unless there is only one. The inbox
+  // does not limit them, so they must be rare. Returns false after Close.
   [[nodiscard]] bool ProposeTogether(std::vector<Proposal> proposals);
   // Queues a membership change. It fails at its deadline if there was no leader to accept it.
   void ProposeConfChange(ConfChangeProposal proposal);
@@ -152,6 +154,9 @@ class RaftLoop : public Stage {
   // be in order and precede OnApplied for `index`.
   void OnConfChange(Index index, raftpb::ConfChange change);
   void OnApplied(Index index);
+  // Reports that an entry of a new term is applied. The wait list must already have received the
+  // results of all entries before it, or their writes would be applied twice.
+  void OnTermApplied(Term term);
 
   bool Step(Wait wait) override;
   void Wake() override { inbox_.Wake(); }
@@ -239,6 +244,7 @@ class RaftLoop : public Stage {
   void HandOutCommitted(std::vector<LogEntry> entries);
   void TrimLog(Index applied);
   void Send(std::vector<raft::Message> messages);
+  void SendOne(raft::Message message);
   void Publish();
   Index ReadPoint();
 
@@ -259,7 +265,9 @@ class RaftLoop : public Stage {
 
   // Accessed only by the loop.
   TimePoint next_tick_;
+  SentProposals pending_;
   HeldProposals held_;
+  ProposalFilter filter_;
   LeaderPause pause_;
   EarlyElection election_{
       {.pre_vote = options_.pre_vote,

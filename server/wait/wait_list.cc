@@ -37,6 +37,11 @@ bool WaitList::Contains(uint64_t id) const {
   return entries_.contains(id) || (!receipts_.empty() && receipts_.contains(id));
 }
 
+bool WaitList::HasWaiter(uint64_t id) const {
+  absl::MutexLock lock(&mutex_);
+  return entries_.contains(id);
+}
+
 void WaitList::RecordReceipt(const Result& result) {
   const auto node = receipts_.extract(result.id);
   if (node.empty()) return;

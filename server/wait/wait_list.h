@@ -73,6 +73,8 @@ class WaitList {
                          OwnRemoval own_removal = OwnRemoval::kNo);
   // Returns true if a waiter or a receipt is registered for `id`.
   bool Contains(uint64_t id) const;
+  // Returns true if a request still waits for `id`. A receipt does not count.
+  bool HasWaiter(uint64_t id) const;
 
   // Moves the responses from `results` to the remaining waiters and resumes them, in one batch per
   // resumer. Returns the successful requests that took longer than kSlow.

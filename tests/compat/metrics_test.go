@@ -56,6 +56,7 @@ var ownMetrics = map[string]string{
 	"kvorum_mvcc_rows_fetched_total":             "reads that memory could not answer",
 	"kvorum_peer_unreachable":                    "etcd exports only the momentary state of a peer",
 	"kvorum_pool_thread_start_failures_total":    "etcd has no thread pools",
+	"kvorum_proposals_repeated_total":            "etcd repeats no proposal",
 	"kvorum_raft_log_memory_bytes":               "what the raft log takes of the memory",
 	"kvorum_snapshot_fallbacks_total":            "etcd has one snapshot format",
 	"kvorum_snapshot_resumes_total":              "etcd does not resume a snapshot",

@@ -148,6 +148,27 @@ TEST(MembershipTest, ANewLeaderWaitsUntilItHasAppliedItsLog) {
   EXPECT_EQ(net.at(2).memory_log().entries.back().type, EntryType::kNormal);
 }
 
+TEST(MembershipTest, OnlyTheLeaderOfItsTermAppendsAProposalWithATerm) {
+  Network net;
+  net.Elect(1);
+  net.Stabilize();
+  const Term term = net.node(1).term();
+  const Index before = net.node(1).last_index();
+  const auto propose = [&](uint64_t to, Term bound_to) {
+    net.node(to).Step({.type = MessageType::kProp,
+                       .to = MemberId(to),
+                       .from = MemberId(3),
+                       .term = bound_to,
+                       .entries = {{.data = SharedBytes("write")}}});
+    net.Stabilize();
+    return net.node(1).last_index();
+  };
+  EXPECT_EQ(propose(2, term), before) << "a follower does not forward it";
+  EXPECT_EQ(propose(1, term + 1), before);
+  EXPECT_EQ(net.node(1).term(), term);
+  EXPECT_EQ(propose(1, term), before + 1);
+}
+
 TEST(MembershipTest, AChangeThatDoesNotParseIsRefused) {
   Network net;
   net.Elect(1);

@@ -40,6 +40,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     stages/leader_transfers_test.cc
     stages/log_read_stage_test.cc
     stages/log_retention_test.cc
+    stages/sent_proposals_test.cc
     stages/raft_loop_test.cc
     stages/read_pool_test.cc
     stages/timeout_reason_test.cc
@@ -135,6 +136,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     cluster_leases_test.cc
     cluster_members_test.cc
     cluster_quota_test.cc
+    cluster_repeat_test.cc
     cluster_test.cc
     cluster_transfer_test.cc
     corruption/cluster_corruption_test.cc

@@ -126,7 +126,7 @@ TEST(ClusterTest, AMinorityNeitherWritesNorReads) {
 
 // ---- Errors of requests that time out ----
 
-// Both followers accept the request and forward it to a leader that is already gone.
+// Both followers forward requests to a leader that is already gone. Only the puts are repeated.
 TEST(ClusterTest, TimeoutReportsAPreviousLeaderFailure) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
@@ -140,7 +140,7 @@ TEST(ClusterTest, TimeoutReportsAPreviousLeaderFailure) {
   change.id = old_id;
   change.peer_urls = {ClusterHarness::UrlOf(old)};
   for (const size_t i : {(old + 1) % 3, (old + 2) % 3}) {
-    puts[i] = cluster.StartPut(i, "a", "lost");
+    puts[i] = cluster.StartPut(i, "a", "repeated");
     changes[i] = std::make_unique<TestCall>();
     cluster.at(i).ChangeMember(change, TimePoint::max(), changes[i].get());
   }
@@ -150,7 +150,7 @@ TEST(ClusterTest, TimeoutReportsAPreviousLeaderFailure) {
     ASSERT_TRUE(cluster.StepUntil([&] { return call->done() && changes[i]->done(); }));
     const bool leads = cluster.leader() == i;
     const Error expected = leads ? Error::kTimeoutDueToLeaderFail : Error::kTimeout;
-    EXPECT_EQ(call->error, expected) << "member " << i << (leads ? " leads" : "");
+    EXPECT_EQ(call->error, Error::kOk) << "member " << i;
     EXPECT_EQ(changes[i]->error, expected) << "member " << i << (leads ? " leads" : "");
   }
 }
@@ -160,7 +160,12 @@ TEST(ClusterTest, TimeoutReportsALostConnection) {
   cluster.OpenAndWaitReady();
   const size_t other = (cluster.leader() + 1) % 3;
   cluster.network.Cut(cluster.IdOf(other));
-  const auto lost = cluster.StartPut(other, "a", "lost");
+  MemberChange change;  // Unlike a put, it is not repeated.
+  change.kind = MemberChange::Kind::kUpdate;
+  change.id = cluster.IdOf(other);
+  change.peer_urls = {ClusterHarness::UrlOf(other)};
+  const auto lost = std::make_unique<TestCall>();
+  cluster.at(other).ChangeMember(change, TimePoint::max(), lost.get());
   cluster.StepFor(std::chrono::milliseconds(300));
   cluster.network.Heal(cluster.IdOf(other));
   ASSERT_TRUE(cluster.StepUntil([&] { return lost->done(); }));

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "server/stages/sent_proposals.h"
 #include "tests/server/member_ids.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/manual_clock.h"
@@ -79,7 +80,8 @@ class HeldProposalsTest : public testing::Test {
   std::unique_ptr<raft::RawNode> node_;
   WaitList wait_list_{clock_};
   std::deque<Call> calls_;
-  HeldProposals held_{1000, &wait_list_};
+  SentProposals pending_{1000, &wait_list_, [](const raft::Message&) {}};
+  HeldProposals held_{1000, &wait_list_, &pending_};
 };
 
 TEST_F(HeldProposalsTest, ProposalsOverCapacityFail) {
