@@ -180,12 +180,31 @@ void RaftChecker::CheckLeaderEntry(MemberId leader, Term term, raft::EntryId ent
                 applied->second.term.value(), " was applied"));
 }
 
+// Follows the log backwards, through the entries that any leader has sent. This also covers the
+// entries that the member has received in a snapshot, or has applied before a restart.
+void RaftChecker::CheckRequests(MemberId member, raft::EntryId last) {
+  Term term = last.term;
+  for (Index index = last.index;; index = index - 1) {
+    const auto found = entries_.find({index, term});
+    if (found == entries_.end() || !checked_.insert(index).second) return;
+    const EntryContent& entry = found->second;
+    term = entry.previous_term;
+    if (entry.type != EntryType::kNormal || entry.data.empty()) continue;
+    const auto [other, is_new] = requests_.try_emplace(entry.data.view(), index);
+    if (is_new) continue;
+    Report(
+        "at most once", member,
+        StrCat("applied the same request at the indexes ", std::min(index, other->second).value(),
+               " and ", std::max(index, other->second).value()));
+  }
+}
+
 void RaftChecker::OnApplied(MemberId member, raft::EntryId entry) {
   const Term highest = committed_.empty() ? entry.term : committed_.rbegin()->first;
   const AppliedEntry first =
       applied_.try_emplace(entry.index, AppliedEntry{entry.term, std::max(highest, entry.term)})
           .first->second;
-  if (first.term == entry.term) return;
+  if (first.term == entry.term) return CheckRequests(member, entry);
   Report("state machine safety", member,
          StrCat("applied an entry of term ", entry.term.value(), " at index ", entry.index.value(),
                 ", where one of term ", first.term.value(), " was applied"));

@@ -12,11 +12,14 @@
 //   persistence           A restart keeps the votes and the acknowledged entries.
 //   one change at a time  A log holds at most one membership change above its commit index, on a
 //                         leader and after a crash. Otherwise two quorums need not overlap.
+//   at most once          No request is applied at two indexes, whichever members applied them.
 
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "raft/raw_node.h"
@@ -66,6 +69,8 @@ class RaftChecker {
   void CheckEarlierChanges(const raft::Message& append, raft::EntryId change);
   // Checks that the leader of `term` has no other entry at an index that was applied.
   void CheckLeaderEntry(MemberId leader, Term term, raft::EntryId entry);
+  // Checks that the requests in the log up to `last`, which is applied, are all different.
+  void CheckRequests(MemberId member, raft::EntryId last);
 
   Violations& found_;
   std::map<MemberId, Member> members_;
@@ -73,6 +78,9 @@ class RaftChecker {
   std::map<Term, Index> committed_;  // The highest commit index of any member in each term.
   std::map<std::pair<Index, Term>, EntryContent> entries_;
   std::map<Index, AppliedEntry> applied_;
+  std::set<Index> checked_;  // The entries that CheckRequests has seen.
+  // The applied requests, including their IDs. The keys point into `entries_`.
+  std::map<std::string_view, Index> requests_;
 };
 
 }  // namespace kvorum::sim

@@ -166,6 +166,16 @@ TEST_F(RaftCheckerTest, RejectsAWalWithTwoUncommittedMembershipChanges) {
   EXPECT_THAT(found_, Violates("one change at a time", "indexes 3 and 4"));
 }
 
+TEST_F(RaftCheckerTest, RejectsARequestThatIsAppliedTwice) {
+  // The first copy of "y" is overwritten, so its repetition is correct.
+  Append(1, 2, {Term(2), Index(5)}, {{2, "y"}});
+  Append(2, 3, {Term(2), Index(5)}, {{3, ""}, {3, "y"}, {3, "x"}, {3, "z"}});
+  checker_.OnApplied(MemberId(2), {Term(3), Index(7)});
+  EXPECT_THAT(found_, IsEmpty());
+  checker_.OnApplied(MemberId(3), {Term(3), Index(9)});
+  EXPECT_THAT(found_, Violates("at most once", "indexes 5 and 8"));
+}
+
 TEST_F(RaftCheckerTest, RejectsARestartThatBreaksAPromise) {
   Restart(2, {2, 3, 5});
   EXPECT_THAT(found_, Violates("persistence", "lost its vote"));
