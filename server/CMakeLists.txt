@@ -162,11 +162,11 @@ kvorum_library(kvorum_server
     stages/local_snapshot.cc
     stages/log_read_stage.cc
     stages/log_retention.cc
-    stages/sent_proposals.cc
     stages/proposal_filter.cc
     stages/raft_fence.cc
     stages/raft_loop.cc
     stages/read_pool.cc
+    stages/sent_proposals.cc
     stages/stage.cc
     stages/timeout_reason.cc
     stages/wal_stage.cc
@@ -186,7 +186,7 @@ kvorum_library(kvorum_server
   DEPS
     kvorum_base kvorum_proto kvorum_raft kvorum_wal kvorum_mvcc kvorum_server_lease
     kvorum_server_member kvorum_server_peer kvorum_tls
-    kvorum_server_tokens nlohmann_json::nlohmann_json)
+    kvorum_server_tokens absl::flat_hash_set nlohmann_json::nlohmann_json)
 foreach(part auth discovery lease health peer)
   add_subdirectory(${part})
 endforeach()

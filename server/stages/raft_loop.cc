@@ -296,7 +296,7 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   FlushDeferred();
   held_.Expire(now);
   deps_.wait_list->Expire(now, output_.timeout_reason);
-  pending_.Tick();
+  pending_.Tick(node_);
   deps_.read_index->Expire(now);
   return true;
 }
@@ -378,6 +378,15 @@ bool RaftLoop::Takes(const raft::Message& message) const {
   return message.type != raft::MessageType::kApp || message.entries.empty() || !LogIsOverLimit();
 }
 
+// Returns false if `message` is not for Raft: a duplicate proposal, a loss query or its response.
+bool RaftLoop::PassesFilter(const raft::Message& message) {
+  if (!ProposalFilter::IsLossQuery(message)) {
+    return !ProposalFilter::IsLossReport(message) && filter_.Admits(node_, message);
+  }
+  if (auto report = filter_.ReportLosses(node_, message)) SendOne(*std::move(report));
+  return false;
+}
+
 bool RaftLoop::LogIsOverLimit() const {
   // The leader's flow control counts acknowledged entries, not applied ones, so limit the memory
   // here. Do so only while there are entries to apply: otherwise this member may need the next
@@ -391,7 +400,7 @@ void RaftLoop::Handle(Received& received) {
   received_bytes_.fetch_sub(received.cost, std::memory_order_relaxed);
   pending_.OnMessage(node_, received.message);
   if (!fence_.Accepts(received.message) || !Takes(received.message)) return;
-  if (!filter_.Admits(node_, received.message)) return;
+  if (!PassesFilter(received.message)) return;
   if (received.message.type == raft::MessageType::kProp && AwaitsLeader()) {
     // Raft would drop the proposal, and its client would wait until it times out. Allow one
     // election timeout for a transfer and another for the election.

@@ -39,9 +39,9 @@
 #include "server/stages/held_proposals.h"
 #include "server/stages/leader_pause.h"
 #include "server/stages/log_retention.h"
-#include "server/stages/sent_proposals.h"
 #include "server/stages/proposal_filter.h"
 #include "server/stages/raft_fence.h"
+#include "server/stages/sent_proposals.h"
 #include "server/stages/stage.h"
 #include "server/stages/wal_stage.h"
 #include "server/wait/read_index.h"
@@ -213,6 +213,7 @@ class RaftLoop : public Stage {
   void Handle(ConfChangeProposal& proposal) { held_.Hold(std::move(proposal)); }
   void Handle(Received& received);
   bool Takes(const raft::Message& message) const;
+  bool PassesFilter(const raft::Message& message);
   bool LogIsOverLimit() const;
   void Handle(Work& work) { work(node_); }
   void Handle(ReadsWaiting&) {}

@@ -40,9 +40,9 @@ kvorum_test(server_unit_test PROGRAM server_tests
     stages/leader_transfers_test.cc
     stages/log_read_stage_test.cc
     stages/log_retention_test.cc
-    stages/sent_proposals_test.cc
     stages/raft_loop_test.cc
     stages/read_pool_test.cc
+    stages/sent_proposals_test.cc
     stages/timeout_reason_test.cc
     stages/wal_stage_test.cc
     wait/log_timeline_test.cc

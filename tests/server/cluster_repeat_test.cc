@@ -131,5 +131,32 @@ TEST_F(RepeatedWriteTest, AWriteThatASnapshotContainsTimesOut) {
   EXPECT_EQ(TimesApplied(), 1);
 }
 
+TEST_F(RepeatedWriteTest, AWriteThatAConnectionHasLostIsSentAgainInTheSameTerm) {
+  const Term term = cluster_.at(leader_).status().raft_term;
+  const TimePoint begin = cluster_.clock.Now();
+  CaptureProposals();
+  const TestCall& call = Start(follower_);
+  ASSERT_EQ(captured_.size(), 1u);
+  LoseNothing();
+  EXPECT_EQ(Await(call), Error::kOk);
+  EXPECT_LT(cluster_.clock.Now() - begin, std::chrono::milliseconds(200));
+  cluster_.network.Inject(captured_[0]);  // The original was only delayed.
+  EXPECT_EQ(TimesApplied(), 1);
+  EXPECT_EQ(cluster_.at(leader_).status().raft_term, term);
+}
+
+TEST_F(RepeatedWriteTest, AWriteThatIsOnlySlowIsSentOnce) {
+  int copies = 0;
+  cluster_.network.lose = [&](const raft::Message& message) {
+    copies += message.type == raft::MessageType::kProp ? 1 : 0;
+    return message.type == raft::MessageType::kAppResp;
+  };
+  const TestCall& call = Start(follower_);
+  cluster_.StepFor(std::chrono::seconds(2));
+  LoseNothing();
+  EXPECT_EQ(Await(call), Error::kOk);
+  EXPECT_EQ(copies, 1);
+}
+
 }  // namespace
 }  // namespace kvorum::server

@@ -90,12 +90,13 @@ void MemberProbe::OnLogLine(std::string_view msg) {
 void MemberProbe::OnSent(const raft::Message& message) {
   using Type = raft::MessageType;
   if (message.type == Type::kApp && scheduler_.task_name() == "wal") raft_ran_inline.Hit();
-  if (message.type == Type::kReadIndex) read_sent_at_ = scheduler_.Now();
+  if (message.type == Type::kReadIndex && !message.entries.empty())
+    read_sent_at_ = scheduler_.Now();
   if (message.type == Type::kVoteResp && !message.reject) on_milestone_(Milestone::kVote);
 }
 
 void MemberProbe::OnReceived(const raft::Message& message) {
-  if (message.type == raft::MessageType::kReadIndexResp) read_sent_at_.reset();
+  if (message.type == raft::MessageType::kReadIndexResp && !message.reject) read_sent_at_.reset();
 }
 
 void MemberProbe::OnStoreCommit(const StoreCommit& commit) {

@@ -140,7 +140,7 @@ void Network::PeerEndpoint::SendOne(const raft::Message& message, size_t to) {
   }
   std::string bytes;
   server::peer::AppendMessage(&bytes, message);
-  if (message.type != raft::MessageType::kProp) {
+  if (message.type != raft::MessageType::kProp || message.term != Term(0)) {
     last_sent_[message.type] = {.to = to, .bytes = bytes};
     if (draw.OneIn(loss.duplicate_one_in)) {
       message_duplicated.Hit();

@@ -87,9 +87,9 @@ class SentProposalsTest : public testing::Test {
   WaitList wait_list_;
   std::deque<Request> requests_;
   std::vector<raft::Message> sent_;
-  ProposalFilter filter_;
+  ProposalFilter filter_{/*generation_batches=*/4};
   SentProposals pending_{kLimitBytes, &wait_list_,
-                            [this](raft::Message message) { sent_.push_back(std::move(message)); }};
+                         [this](raft::Message message) { sent_.push_back(std::move(message)); }};
 };
 
 TEST_F(SentProposalsTest, AWriteIsLostOnlyOnceALaterTermIsApplied) {
@@ -155,9 +155,86 @@ TEST_F(SentProposalsTest, MemoryIsLimitedAndReleased) {
   Propose({Write(3)});
   EXPECT_EQ(sent_.size(), 2u);
   Complete(3);
-  pending_.Tick();
+  pending_.Tick(*node_);
   EXPECT_EQ(pending_.bytes(), 0);
   EXPECT_THAT(LostAt(2), testing::IsEmpty());
+}
+
+TEST_F(SentProposalsTest, AReportedLossIsSentAgainOnceWithItsOriginalLabels) {
+  Propose({Write(1), Write(2)});
+  Propose({Write(3)});
+  const raft::Message original = sent_[0];
+  pending_.OnMessage(*node_, {.type = raft::MessageType::kHeartbeat,
+                              .term = Term(1),
+                              .reject_hint = original.reject_hint + 1});
+  pending_.Tick(*node_);
+  ASSERT_TRUE(ProposalFilter::IsLossQuery(sent_.back()));
+  EXPECT_THAT(ProposalFilter::BatchesIn(sent_.back()), testing::ElementsAre(1, 3));
+  const raft::Message report{.type = raft::MessageType::kReadIndexResp,
+                             .term = Term(1),
+                             .index = sent_.back().index,
+                             .reject = true,
+                             .context = SharedBytes(BigEndian64(1))};
+  ASSERT_TRUE(wait_list_.Abandon(&requests_.front()));
+  sent_.clear();
+  pending_.OnMessage(*node_, report);
+  pending_.OnMessage(*node_, report);
+  ASSERT_EQ(sent_.size(), 1u);
+  EXPECT_EQ(sent_[0].entries.size(), 1u);
+  EXPECT_EQ(sent_[0].term, original.term);
+  EXPECT_EQ(sent_[0].index, original.index);
+  EXPECT_EQ(sent_[0].reject_hint, original.reject_hint);
+}
+
+// The member leads, and receives the batches of its followers.
+class ProposalFilterTest : public SentProposalsTest {
+ protected:
+  void SetUp() override { Lead(); }
+
+  raft::Message Batch(uint64_t id, MemberId from = kPeer) const {
+    raft::Message heartbeat{.type = raft::MessageType::kHeartbeat, .to = from};
+    filter_.Announce(heartbeat);
+    return {.type = raft::MessageType::kProp,
+            .from = from,
+            .term = node_->term(),
+            .index = Index(id),
+            .reject_hint = heartbeat.reject_hint};
+  }
+  bool Admits(const raft::Message& batch) { return filter_.Admits(*node_, batch); }
+};
+
+TEST_F(ProposalFilterTest, AdmitsEachBatchOnceInAnyOrder) {
+  EXPECT_TRUE(Admits(Batch(2)));
+  EXPECT_TRUE(Admits(Batch(1)));
+  EXPECT_TRUE(Admits(Batch(1, MemberId(3))));
+  EXPECT_FALSE(Admits(Batch(1)));
+  EXPECT_FALSE(Admits(Batch(2)));
+}
+
+TEST_F(ProposalFilterTest, RefusesBatchesThatItMayHaveForgotten) {
+  const raft::Message first = Batch(1);
+  const raft::Message delayed = Batch(2);
+  const raft::Message too_late = Batch(3);
+  const raft::Message of_a_paused_member = Batch(1, MemberId(3));
+  EXPECT_TRUE(Admits(first));
+  for (uint64_t id = 4; id < 8; ++id) EXPECT_TRUE(Admits(Batch(id)));
+  EXPECT_TRUE(Admits(delayed));
+  for (uint64_t id = 10; id < 30; ++id) {
+    EXPECT_TRUE(Admits(Batch(id))) << "a full generation does not block new batches";
+    EXPECT_FALSE(Admits(first));
+  }
+  EXPECT_FALSE(Admits(too_late));
+  EXPECT_TRUE(Admits(of_a_paused_member));
+}
+
+TEST_F(ProposalFilterTest, AnIdIsFreeAgainInALaterTerm) {
+  const raft::Message earlier = Batch(2);
+  EXPECT_TRUE(Admits(Batch(1)));
+  node_->StepDown();
+  EXPECT_FALSE(Admits(earlier));
+  ASSERT_NO_FATAL_FAILURE(Lead());
+  EXPECT_FALSE(Admits(earlier));
+  EXPECT_TRUE(Admits(Batch(1)));
 }
 
 }  // namespace
