@@ -242,9 +242,7 @@ class FrontEndImpl final : public FrontEnd {
     const auto uses_cert_auth = [this, server] {
       return options_.tls.client_cert_auth && server->auth().enabled();
     };
-    const auto sheds_clients = [server] {
-      return server->SheddingReason() != server::Error::kOk || !server->has_leader();
-    };
+    const auto sheds_clients = [server] { return server->SheddingReason() != server::Error::kOk; };
     const Gateway::Options options = {.max_concurrent_streams = options_.max_concurrent_streams,
                                       .max_request_bytes = grpc_->max_request_bytes(),
                                       .max_held_bytes = options_.gateway_memory_bytes,

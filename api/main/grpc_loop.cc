@@ -1,6 +1,9 @@
 #include "api/main/grpc_loop.h"
 
+#include <absl/container/flat_hash_set.h>
+
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "api/rpc/unserved_method.h"
@@ -15,6 +18,9 @@ constexpr Duration kMinShedPause = std::chrono::milliseconds(500);
 constexpr Duration kMaxShedPause = std::chrono::seconds(10);
 constexpr int kFaultToShedPause = 20;
 constexpr Duration kShedPingTimeout = std::chrono::seconds(1);
+// Shedding may add an eighth to the connections of an event loop, and this many.
+constexpr size_t kShedGrowthDivisor = 8;
+constexpr size_t kMinShedGrowth = 32;
 
 }  // namespace
 
@@ -68,6 +74,7 @@ void GrpcLoop::Begin(std::shared_ptr<LocalCall> call, std::string path) {
     begun.request.bytes = call->TakeOnlyRequest();
   }
   begun.stream = std::move(call);
+  deflector_.NoteIfMisplaced(begun);
   BeginCall(std::move(begun));
 }
 
@@ -82,12 +89,31 @@ void GrpcLoop::BeginCall(GrpcConnection::Begun call) {
   }
 }
 
-// A load balancer notices late that the member is unready, and keeps established connections.
+// A load balancer notices late that the member is unready, and keeps established connections. But a
+// client that has this member's own address returns at once, and keeps its old connection too while
+// a stream is open on it. Such clients use up the allowance, whereas those that leave renew it.
 void GrpcLoop::DrainConnections(Duration shedding_for) {
+  const auto usable = static_cast<size_t>(std::ranges::count_if(
+      connections_, [](const auto& entry) { return entry.first->accepts_calls(); }));
+  max_while_shedding_ = std::max(shedding_for == Duration::zero() ? 0 : max_while_shedding_,
+                                 usable + usable / kShedGrowthDivisor + kMinShedGrowth);
   const Duration pause = std::clamp(shedding_for / kFaultToShedPause, kMinShedPause, kMaxShedPause);
+  const bool only_writes_fail = WatchRefusal(*context_.server) == server::Error::kOk;
+  const auto misplaced = deflector_.TakeMisplaced();
   const TimePoint now = SystemClock().Now();
+  absl::flat_hash_set<std::string> streaming;
+  rpcs_.registry.ForEach(
+      [&](const StreamCall& call) { streaming.emplace(call.context.client_address()); });
+  size_t expected = connections_.size();
   ForEachConnection([&](GrpcConnection& connection) {
-    if (now - connection.started() >= pause) connection.Drain(kShedPingTimeout);
+    const Duration age = now - connection.started();
+    if (age < pause || !connection.accepts_calls()) return;
+    const std::string& address = connection.client().remote_address;
+    const bool is_failing = misplaced.contains(address);
+    if (!is_failing && (only_writes_fail || age <= shedding_for)) return;
+    const bool needs_allowance = !is_failing || streaming.contains(address);
+    if (needs_allowance && expected++ >= max_while_shedding_) return;
+    connection.Drain(kShedPingTimeout);
   });
 }
 

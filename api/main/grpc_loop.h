@@ -56,6 +56,7 @@ class GrpcLoop final : public LocalCaller {
   GrpcConnection::Settings settings_;
   ClientEvictor::Connections connections_;
   std::atomic<size_t> connection_count_ = 0;
+  size_t max_while_shedding_ = 0;  // No connection is drained if its successor would exceed it.
   ClientEvictor evictor_;
   RpcDeflector deflector_{context_.server, settings_.routes};
 };

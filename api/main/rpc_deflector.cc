@@ -2,15 +2,25 @@
 
 #include <absl/hash/hash.h>
 
+#include <algorithm>
+#include <initializer_list>
 #include <string>
-#include <tuple>
 
 #include "api/rpc/service.h"
+#include "api/wire/errors.h"
 #include "api/wire/wire.h"
 #include "server/for_each_put.h"
 
 namespace kvorum::api {
 namespace {
+
+using server::Error;
+
+// The attempts of one request have the same deadline, apart from their different network delays.
+constexpr Duration kDeadlinePrecision = std::chrono::milliseconds(64);
+constexpr Duration kLastAttemptTime = std::chrono::milliseconds(100);
+// etcdctl's default. It prints a warning for each attempt, so it should not need all 100.
+constexpr Duration kToolTimeout = std::chrono::seconds(5);
 
 // Returns true if any member can serve the method equally. Keepalive streams work on this member,
 // and the other services include methods that are meant for one member.
@@ -22,11 +32,25 @@ bool IsPortable(const Route& route) {
          service == "v3lockpb.Lock" || service == "v3electionpb.Election";
 }
 
+bool CallsAnyOf(const Routes& routes, const GrpcConnection::Begun& call,
+                std::initializer_list<const char*> paths) {
+  return std::ranges::any_of(paths,
+                             [&](const char* path) { return call.route == routes.Find(path); });
+}
+
+bool IsRepeatedAfterUnavailable(const Routes& routes, const GrpcConnection::Begun& call) {
+  return CallsAnyOf(
+      routes, call,
+      {"/etcdserverpb.KV/Range", "/etcdserverpb.KV/RangeStream", "/etcdserverpb.Watch/Watch",
+       "/etcdserverpb.Lease/LeaseTimeToLive", "/etcdserverpb.Cluster/MemberList",
+       "/etcdserverpb.Auth/Authenticate", "/v3electionpb.Election/Observe"});
+}
+
 bool NeedsSpace(const Routes& routes, const GrpcConnection::Begun& call) {
-  for (const char* path :
-       {"/etcdserverpb.KV/Put", "/etcdserverpb.Lease/LeaseGrant", "/v3lockpb.Lock/Lock",
-        "/v3electionpb.Election/Campaign", "/v3electionpb.Election/Proclaim"}) {
-    if (call.route == routes.Find(path)) return true;
+  if (CallsAnyOf(routes, call,
+                 {"/etcdserverpb.KV/Put", "/etcdserverpb.Lease/LeaseGrant", "/v3lockpb.Lock/Lock",
+                  "/v3electionpb.Election/Campaign", "/v3electionpb.Election/Proclaim"})) {
+    return true;
   }
   if (call.route != routes.Find("/etcdserverpb.KV/Txn") || call.request.compressed) return false;
   etcdserverpb::TxnRequest txn;
@@ -38,34 +62,63 @@ bool NeedsSpace(const Routes& routes, const GrpcConnection::Begun& call) {
 
 }  // namespace
 
-bool RpcDeflector::Deflects(const GrpcConnection::Begun& call) {
-  const server::Error reason = server_.SheddingReason();
-  // After an empty bootstrap, the other endpoints are quarantined too or belong to another cluster.
-  // They would deflect the retry, even of the `member remove` that ends the quarantine.
-  if (reason == server::Error::kOk || reason == server::Error::kEmptyBootstrap) return false;
-  if (call.route == nullptr || !IsPortable(*call.route)) return false;
-  if (!call.request.refusal.ok() || call.request.bytes.size() > kMaxRequestBytes) return false;
-  const CallContext& context = call.stream->context();
-  // Other libraries may report the reset instead of retrying, which would hide the reason.
-  if (!IsGoClient(context)) return false;
-  // The retry fails if it is deflected too, so a request that this member can serve must stay.
-  if (reason == server::Error::kNoSpace && !NeedsSpace(routes_, call)) return false;
-  using Identity = std::tuple<const void*, const void*, std::string>;
-  return IsFirstAttempt(
-      absl::Hash<Identity>()({context.client.get(), call.route, call.request.bytes.ToString()}));
+bool RpcDeflector::NoteIfMisplaced(const GrpcConnection::Begun& call) {
+  const Error reason = server_.SheddingReason();
+  if (reason == Error::kOk || call.route == nullptr || !IsPortable(*call.route)) return false;
+  if (reason == Error::kNoSpace && !NeedsSpace(routes_, call)) return false;
+  if (misplaced_.size() < RecentAttempts::kMaxRequests) {
+    misplaced_.emplace(call.stream->context().client_address());
+  }
+  return true;
 }
 
-bool RpcDeflector::IsFirstAttempt(size_t hash) {
+bool RpcDeflector::Deflects(const GrpcConnection::Begun& call) {
+  if (!NoteIfMisplaced(call) || !call.request.refusal.ok()) return false;
+  const Error reason = server_.SheddingReason();
+  // After an empty bootstrap, the other endpoints are quarantined too or belong to another cluster.
+  // They would deflect the retry, even of the `member remove` that ends the quarantine.
+  if (reason == Error::kOk || reason == Error::kEmptyBootstrap) return false;
+  const CallContext& context = call.stream->context();
+  // Other libraries would report the deflection instead of retrying.
+  if (!IsGoClient(context) || !context.Find("client-api-version")) return false;
   const TimePoint now = SystemClock().Now();
+  const auto hash = [&] {
+    return absl::HashOf(context.client.get(), call.route, call.request.bytes.ToString(),
+                        context.deadline.time_since_epoch() / kDeadlinePrecision);
+  };
+  if (IsRepeatedAfterUnavailable(routes_, call)) return attempts_.IsFirst(hash(), now);
+
+  // At its deadline, the client would report that instead of the cause.
+  if (context.deadline < now + kLastAttemptTime) return false;
+  // Identical requests without their own deadlines can pass for retries, and must not fail for it.
+  const bool can_wait = context.deadline > now + kToolTimeout && NeedsSpace(routes_, call);
+  if (!can_wait && attempts_.KeepsReturning(hash(), now)) return false;
+  const Error cause = reason == Error::kDiskExhausted ? Error::kNoSpace : reason;
+  call.stream->Finish({grpc::CANCELLED, std::string(DescribeError(cause).text)});
+  return true;
+}
+
+bool RecentAttempts::IsFirst(size_t hash, TimePoint now) {
+  Attempt* const latest = FindOrAdd(hash, now);
+  if (latest == nullptr || now < latest->at + kRetryTime) return false;
+  latest->at = now;
+  return true;
+}
+
+bool RecentAttempts::KeepsReturning(size_t hash, TimePoint now) {
+  Attempt* const latest = FindOrAdd(hash, now);
+  if (latest == nullptr) return false;
+  const bool is_retry = now >= latest->at + kMinBackoff && now < latest->at + kRetryTime;
+  *latest = {.at = now, .retries = is_retry ? latest->retries + 1 : 0};
+  return latest->retries >= kMaxRetries;
+}
+
+RecentAttempts::Attempt* RecentAttempts::FindOrAdd(size_t hash, TimePoint now) {
   if (now >= next_cleanup_) {
     next_cleanup_ = now + kRetryTime;
-    absl::erase_if(retry_until_, [now](const auto& entry) { return entry.second <= now; });
+    absl::erase_if(latest_, [now](const auto& old) { return old.second.at + kRetryTime <= now; });
   }
-  if (retry_until_.size() >= kMaxRequests) return false;
-  TimePoint& until = retry_until_[hash];
-  if (now < until) return false;
-  until = now + kRetryTime;
-  return true;
+  return latest_.size() < kMaxRequests ? &latest_[hash] : nullptr;
 }
 
 }  // namespace kvorum::api

@@ -1,18 +1,26 @@
 #pragma once
 // RpcDeflector moves the RPCs of Go clients to their other endpoints while the member sheds its
-// clients (Server::SheddingReason).
+// clients (Server::SheddingReason). A deflected RPC has no effect.
 //
 // GOAWAY does not help a client that has all endpoints, because it reconnects at once and keeps
-// sending a share of its RPCs. clientv3 does not repeat a write or a txn after an error. But
-// grpc-go repeats any RPC once, on the next endpoint, if its stream is reset with REFUSED_STREAM,
-// which promises that it was not processed. A client without another endpoint sends the same
-// request again. That one is handled as usual, so the client learns the reason.
+// sending a share of its RPCs. There are two ways to make it repeat one on its next endpoint:
+//
+//   - grpc-go repeats any RPC once if its stream is reset with REFUSED_STREAM. Concurrent callers
+//     share one round robin, so that retry often returns. This suffices for a read or a watch,
+//     which clientv3 repeats after any Unavailable error.
+//   - clientv3 repeats a unary RPC, even a write, up to 100 times if it fails with Canceled while
+//     its context is live. The error's text gives the cause, and clientv3 returns the last one.
+//
+// A client without another endpoint keeps returning. Its request is then handled as usual.
 //
 // Each event loop has one for its own connections, and uses it only on its thread.
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/container/flat_hash_set.h>
 
 #include <cstddef>
+#include <string>
+#include <utility>
 
 #include "api/transport/grpc_connection.h"
 #include "base/clock.h"
@@ -20,30 +28,51 @@
 
 namespace kvorum::api {
 
+// Remembers deflected requests by their hashes, to recognize their retries.
+class RecentAttempts {
+ public:
+  // A request that returns within this time counts as a retry. It must exceed a round trip.
+  static constexpr Duration kRetryTime = std::chrono::milliseconds(250);
+  // With one endpoint, clientv3 waits about 25 ms before each retry.
+  static constexpr Duration kMinBackoff = std::chrono::milliseconds(20);
+  static constexpr int kMaxRetries = 16;
+  // While this many are remembered, no retry of a further request is recognized.
+  static constexpr size_t kMaxRequests = 1 << 16;
+
+  // Both methods record an attempt. This one returns false for a retry, or if it cannot record.
+  bool IsFirst(size_t hash, TimePoint now);
+  // Returns true if the request has returned kMaxRetries times in a row, each after a backoff.
+  bool KeepsReturning(size_t hash, TimePoint now);
+
+ private:
+  struct Attempt {
+    TimePoint at = TimePoint::min();
+    int retries = 0;
+  };
+  Attempt* FindOrAdd(size_t hash, TimePoint now);
+
+  absl::flat_hash_map<size_t, Attempt> latest_;
+  TimePoint next_cleanup_;
+};
+
 class RpcDeflector {
  public:
-  // A request that returns within this time counts as the retry. It must exceed a round trip, but a
-  // client's next identical request is not deflected within it.
-  static constexpr Duration kRetryTime = std::chrono::milliseconds(250);
-  // While this many are remembered, further requests are handled as usual.
-  static constexpr size_t kMaxRequests = 1 << 16;
-  // grpc-go keeps only 256 KiB of an RPC's messages for a retry.
-  static constexpr size_t kMaxRequestBytes = 255 << 10;
-
   // Both arguments must outlive this object.
   RpcDeflector(const server::Server* server, const Routes* routes)
       : server_(*server), routes_(*routes) {}
 
-  // Returns true if the RPC must be reset instead of started.
+  // Returns true, and remembers the client, if another member would serve the RPC better.
+  bool NoteIfMisplaced(const GrpcConnection::Begun& call);
+  // Returns the addresses of those clients, and forgets them.
+  absl::flat_hash_set<std::string> TakeMisplaced() { return std::exchange(misplaced_, {}); }
+  // Returns true if the RPC must not be started. It must then be reset, unless it was finished.
   bool Deflects(const GrpcConnection::Begun& call);
 
  private:
-  bool IsFirstAttempt(size_t hash);
-
   const server::Server& server_;
   const Routes& routes_;
-  absl::flat_hash_map<size_t, TimePoint> retry_until_;  // By the hash of a deflected request.
-  TimePoint next_cleanup_;
+  RecentAttempts attempts_;
+  absl::flat_hash_set<std::string> misplaced_;
 };
 
 }  // namespace kvorum::api

@@ -13,9 +13,8 @@ inline grpc::Status RepeatableError() {
   return {grpc::UNAVAILABLE, "there is no connection available"};
 }
 
-// Returns true if a KV or lease request should get RepeatableError, because the retry after
-// RpcDeflector may reach the same member. The error hides its cause, so it suits only a removed
-// member, which is about to exit.
+// Returns true if a KV or lease request should get RepeatableError, although RpcDeflector has let
+// it pass. The error hides its cause, so it suits only a removed member, which is about to exit.
 inline bool MustBeRepeated(const server::Server& server, const CallContext& context) {
   return server.SheddingReason() == server::Error::kRemoved && IsGoClient(context);
 }

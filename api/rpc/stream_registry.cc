@@ -49,8 +49,7 @@ Detached StreamRegistry::StartMonitor(Duration election_timeout,
     const TimePoint now = SystemClock().Now();
     if (server_->has_leader()) led = now;
     const bool leaderless = now - led >= kLeaderlessTimeouts * election_timeout;
-    // A member without a leader cannot know whether the others have one.
-    if (server_->SheddingReason() == Error::kOk && !(leaderless && server_->member_count() > 1)) {
+    if (server_->SheddingReason() == Error::kOk) {
       shedding_since.reset();
     } else if (now >= next_shed) {
       next_shed = now + kShedInterval;

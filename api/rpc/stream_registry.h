@@ -3,8 +3,8 @@
 // closes all of them at shutdown, and those that require a leader ("hasleader") after three
 // election timeouts without one. Within kTickMax, it also notifies streams of auth changes.
 //
-// While the member sheds its clients or has no leader, it has their connections drained once per
-// kShedInterval. If the member applies no entries, it then closes the streams that wait for them.
+// While the member sheds its clients, it has their connections drained once per kShedInterval. If
+// the member applies no entries, it then closes the streams that wait for them.
 //
 // The list belongs to the event loop's thread. StopAll and StartMonitor may be called on any thread
 // and switch to it. Follows the stream side of etcd server/etcdserver/api/v3rpc/interceptor.go

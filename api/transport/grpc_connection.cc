@@ -344,7 +344,7 @@ void GrpcConnection::BeginCall(Begun begun) {
   if (!settings_.deflects || !settings_.deflects(begun)) return settings_.begin(std::move(begun));
   Call& call = static_cast<Call&>(*begun.stream);
   absl::MutexLock lock(&mutex_);
-  if (call.over_) return;
+  if (call.over_ || call.ended_) return;
   session_.Refuse(&call);
   SendSoon();
 }

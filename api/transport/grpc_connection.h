@@ -69,7 +69,8 @@ class GrpcConnection final : public IoHandler,
     Duration keepalive_interval{};
     Duration keepalive_timeout{};
     std::function<void(Begun)> begin;  // Called on the event loop for each new RPC.
-    // Optional. If it returns true, the RPC is reset with REFUSED_STREAM instead of begun.
+    // Optional. If it returns true, the RPC is not begun. It is reset with REFUSED_STREAM, unless
+    // this function has finished it.
     std::function<bool(const Begun&)> deflects;
     // Called on the event loop when the connection has closed.
     std::function<void(GrpcConnection*)> on_end;

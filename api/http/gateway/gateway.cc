@@ -81,8 +81,8 @@ void Gateway::Handle(std::shared_ptr<http::Exchange> exchange) {
   }
 }
 
-void Gateway::CloseIfShedding(http::Headers* headers) const {
-  if (options_.sheds_clients && options_.sheds_clients())
+void Gateway::CloseIfShedding(int status, http::Headers* headers) const {
+  if ((status == 429 || status >= 500) && options_.sheds_clients && options_.sheds_clients())
     headers->emplace_back("Connection", "close");
 }
 
@@ -93,7 +93,7 @@ Detached Gateway::ServeUnary(std::shared_ptr<http::Exchange> exchange, const Gat
   const auto call = std::make_shared<LocalCall>(&loop_, exchange->request().remote_host);
   ResponseBudget::Reservation reservation(call->context().client.get());
   http::Reply reply = co_await CallUnary(*exchange, *route, call, &reservation);
-  CloseIfShedding(&reply.headers);
+  CloseIfShedding(reply.status, &reply.headers);
   if (reply.status == 401 && exchange->request().Header(http::kAvoid401Header) != nullptr) {
     reply.status = 403;
   }

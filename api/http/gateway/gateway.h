@@ -99,8 +99,9 @@ class Gateway {
   };
 
   void Handle(std::shared_ptr<http::Exchange> exchange);
-  // Adds "Connection: close", HTTP/1.1's counterpart of GOAWAY, while the member sheds its clients.
-  void CloseIfShedding(http::Headers* headers) const;
+  // Adds "Connection: close", HTTP/1.1's counterpart of GOAWAY, if the member sheds its clients and
+  // `status` shows that it has failed this one.
+  void CloseIfShedding(int status, http::Headers* headers) const;
   Detached ServeUnary(std::shared_ptr<http::Exchange> exchange, const GatewayRoute* route,
                       bool is_websocket);
   // Waits for `reservation` before it converts a large response to JSON.

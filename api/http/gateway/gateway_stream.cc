@@ -167,8 +167,9 @@ Task<void> GatewayStream::EndResponse(grpc::Status status) {
   if (!responded_) {
     http::Headers headers;
     if (!status.ok()) headers = {{"Content-Type", "application/json"}};
-    gateway_.CloseIfShedding(&headers);
-    exchange_->StartResponse(HttpStatusOf(status.error_code()), std::move(headers));
+    const int http_status = HttpStatusOf(status.error_code());
+    gateway_.CloseIfShedding(http_status, &headers);
+    exchange_->StartResponse(http_status, std::move(headers));
   }
   if (!status.ok()) co_await ResponseWrite(exchange_.get(), &loop(), ErrorLine(status));
   exchange_->End();
