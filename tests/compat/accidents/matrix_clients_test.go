@@ -3,6 +3,7 @@ package accidents
 import (
 	"context"
 	"crypto/rand"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -16,12 +17,18 @@ type clientKind struct {
 	// hasPassword is true if the client logs in, which it does again for each stream. The others
 	// have a token, and behave like clients of a cluster without authentication.
 	hasPassword bool
+	// callers is the number of goroutines that send each request at the same time. 0 means 1.
+	callers int
 	// start sets the cell's request, and returns when its streams are established.
 	start func(*matrixTrial, *cell)
 }
 
 var clientKinds = []clientKind{
-	unary("put", func(ctx context.Context, c *cell) (any, error) { return c.client.Put(ctx, c.prefix, "value") }),
+	unary("put", putOwnKey),
+	concurrent(unary("concurrent puts", putOwnKey)),
+	concurrent(unary("concurrent deletes", func(ctx context.Context, c *cell) (any, error) {
+		return c.client.Delete(ctx, c.prefix+rand.Text())
+	})),
 	unary("txn", func(ctx context.Context, c *cell) (any, error) {
 		put := clientv3.OpPut(c.prefix, "value")
 		return c.client.Txn(ctx).If(clientv3.Compare(clientv3.Version(c.prefix), ">", 0)).Then(put).Else(put).Commit()
@@ -48,6 +55,7 @@ var clientKinds = []clientKind{
 	{name: "watch", start: watcher(false)},
 	{name: "watch with require-leader", start: watcher(true)},
 	{name: "watch with password", start: watcher(false), hasPassword: true},
+	{name: "many connections", start: startCrowd},
 	{name: "observe", start: startObserver},
 	{name: "lock holder", start: holder(lockMutex)},
 	{name: "elected leader", start: holder(winElection)},
@@ -68,6 +76,38 @@ func unary(name string, send func(context.Context, *cell) (any, error)) clientKi
 			return err
 		}
 	}}
+}
+
+func putOwnKey(ctx context.Context, c *cell) (any, error) {
+	return c.client.Put(ctx, c.prefix, "value")
+}
+
+// concurrent makes callers share the client's round robin, so a retry may return to the same member.
+func concurrent(kind clientKind) clientKind {
+	kind.callers = 16
+	return kind
+}
+
+const crowdSize = 32
+
+// startCrowd adds clients that each keep a watch open, and with it their connection. The cell counts
+// their connections, and its own client reads.
+func startCrowd(mt *matrixTrial, c *cell) {
+	for range crowdSize {
+		client := mt.connect(c.config)
+		select {
+		case <-client.Watch(mt.ctx, c.prefix, clientv3.WithCreatedNotify()):
+		case <-time.After(*settleTimeout):
+			mt.Fatalf("a watch of %s was not created", c.name())
+		}
+		if c.route == allEndpoints {
+			client.SetEndpoints(clientURLs(mt.members)...)
+		}
+	}
+	c.request = func(ctx context.Context) error {
+		_, err := c.client.Get(ctx, feedKey, clientv3.WithSerializable())
+		return err
+	}
 }
 
 func withLease(name string, send func(context.Context, *cell, clientv3.LeaseID) (any, error)) clientKind {

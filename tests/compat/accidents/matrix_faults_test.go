@@ -38,6 +38,7 @@ type activeFault struct {
 
 var matrixFaults = []fault{
 	{name: "full-disk", inflict: fillVictimsDisk},
+	{name: "low-disk", inflict: crowdVictimsDisk},
 	{name: "stalled-disk", inflict: stallVictimsDisk},
 	{name: "removal", planned: true, inflict: removeVictim},
 	{name: "restart", planned: true, inflict: restartVictim},
@@ -86,6 +87,43 @@ func fillVictimsDisk(mt *matrixTrial) activeFault {
 	var releases []func()
 	fill := func() { releases = append(releases, mt.victim.data.volume.FillBlocks()) }
 	return activeFault{mt.victimLacks(mt.writeBurst(fill)), func() {
+		for _, release := range releases {
+			release()
+		}
+	}}
+}
+
+// crowdVictimsDisk leaves 8 MiB free, which suffices for the light load but is less than kvorum reserves.
+func crowdVictimsDisk(mt *matrixTrial) activeFault {
+	volume := mt.victim.data.volume
+	freeMiB := func() uint64 {
+		var usage syscall.Statfs_t
+		mt.must(syscall.Statfs(volume.Root, &usage))
+		return usage.Bavail * uint64(usage.Bsize) >> 20
+	}
+	ballast := filepath.Join(volume.Root, "ballast")
+	mt.must(os.WriteFile(ballast, make([]byte, 8<<20), 0o600))
+	if mt.subject == onEtcd { // It would exit if it wrote while the volume is completely full.
+		mt.must(mt.victim.process.Signal(syscall.SIGSTOP))
+		defer mt.victim.process.Signal(syscall.SIGCONT)
+	}
+	releases := []func(){volume.FillBlocks()}
+	if mt.subject == onKvorum {
+		mt.await("the release of the spare WAL segment", func() error {
+			if freeMiB() < 32 {
+				return errors.New("the volume is still full")
+			}
+			return nil
+		})
+		releases = append(releases, volume.FillBlocks())
+	}
+	mt.must(os.Remove(ballast))
+	return activeFault{func() (string, error) {
+		if free := freeMiB(); free >= 16 {
+			return "", fmt.Errorf("the volume has %d MiB left", free)
+		}
+		return "The volume has less than 16 MiB left.", nil
+	}, func() {
 		for _, release := range releases {
 			release()
 		}

@@ -37,6 +37,7 @@ func cellName(kind string, r route) string { return kind + ", " + string(r) }
 type cell struct {
 	kind   clientKind
 	route  route
+	config clientv3.Config
 	client *clientv3.Client
 	prefix string // No other cell uses keys under it.
 	rpcs   rpcCounter
@@ -78,7 +79,7 @@ func (mt *matrixTrial) startCells() {
 			if kind.hasPassword {
 				config.Token, config.Username, config.Password = "", rootUser, rootPassword
 			}
-			c.client = mt.connect(config)
+			c.config, c.client = config, mt.connect(config)
 			kind.start(mt, c)
 			if r == allEndpoints {
 				c.client.SetEndpoints(clientURLs(mt.members)...)
@@ -93,18 +94,23 @@ func (mt *matrixTrial) sendLoad() {
 	for range ticks(mt.ctx, loadInterval) {
 		mt.background.Go(func() { mt.writeFeed(mt.ctx) }) // The next write makes up for a failure.
 		for _, c := range mt.cells {
-			mt.background.Go(func() {
-				ctx, cancel := context.WithTimeout(mt.ctx, requestTimeout)
-				defer cancel()
-				o := outcome{sent: time.Now()}
-				o.err = c.request(ctx)
-				o.ended = time.Now()
-				c.mu.Lock()
-				defer c.mu.Unlock()
-				c.outcomes = append(c.outcomes, o)
-			})
+			for range max(1, c.kind.callers) {
+				mt.background.Go(func() { c.send(mt.ctx) })
+			}
 		}
 	}
+}
+
+// send sends one request, and records its outcome.
+func (c *cell) send(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	o := outcome{sent: time.Now()}
+	o.err = c.request(ctx)
+	o.ended = time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.outcomes = append(c.outcomes, o)
 }
 
 // expectCellsServed checks that every client works before the fault, on the member that it should use.
@@ -125,6 +131,7 @@ func (mt *matrixTrial) expectCellsServed() {
 	}
 	for _, c := range mt.cells {
 		c.rpcs.Store(0)
+		c.rpcs.connections.Store(0)
 	}
 }
 
@@ -133,17 +140,21 @@ type figures struct {
 	// Outage is the longest time in seconds from a request to the first success of it or a later one.
 	Outage float64
 	// Failed is the percentage of the requests that failed or missed their deadline.
-	Failed    float64
-	Error     string `json:",omitempty"` // The most frequent one.
-	RPCs      int64  // It includes the retries, and so shows a client that spins.
-	LostClaim bool   `json:",omitempty"`
+	Failed float64
+	// LateFailures counts those in the last third of the fault, when the member has long detected it.
+	LateFailures int
+	// Connections is the number of open connections that the client has gained during the fault.
+	Connections int64
+	Error       string `json:",omitempty"` // The most frequent one.
+	RPCs        int64  // It includes the retries, and so shows a client that spins.
+	LostClaim   bool   `json:",omitempty"`
 }
 
 func (c *cell) figures(from, until time.Time) figures {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f := summarize(c.outcomes, from, until)
-	f.RPCs, f.LostClaim = c.rpcs.Load(), c.lostClaim.Load()
+	f.RPCs, f.Connections, f.LostClaim = c.rpcs.Load(), c.rpcs.connections.Load(), c.lostClaim.Load()
 	return f
 }
 
@@ -160,6 +171,9 @@ func summarize(outcomes []outcome, from, until time.Time) (f figures) {
 	for _, o := range slices.Backward(outcomes) {
 		if o.err != nil {
 			failed++
+			if until.Sub(o.sent) <= until.Sub(from)/3 {
+				f.LateFailures++
+			}
 			text := o.err.Error()
 			if counts[text]++; counts[text] > counts[f.Error] {
 				f.Error = text
@@ -173,8 +187,12 @@ func summarize(outcomes []outcome, from, until time.Time) (f figures) {
 	return f
 }
 
-// rpcCounter is a gRPC stats handler that counts the attempts of a client's RPCs.
-type rpcCounter struct{ atomic.Int64 }
+// rpcCounter is a gRPC stats handler that counts the attempts of a client's RPCs, and its open
+// connections.
+type rpcCounter struct {
+	atomic.Int64
+	connections atomic.Int64
+}
 
 func (r *rpcCounter) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context {
 	r.Add(1)
@@ -182,7 +200,13 @@ func (r *rpcCounter) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Co
 }
 func (*rpcCounter) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
 func (*rpcCounter) HandleRPC(context.Context, stats.RPCStats)                         {}
-func (*rpcCounter) HandleConn(context.Context, stats.ConnStats)                       {}
+func (r *rpcCounter) HandleConn(_ context.Context, event stats.ConnStats) {
+	if _, began := event.(*stats.ConnBegin); began {
+		r.connections.Add(1)
+	} else {
+		r.connections.Add(-1)
+	}
+}
 
 // pause waits for a period that is part of the scenario, and returns false if the context ends first.
 func pause(ctx context.Context, period time.Duration) bool {
@@ -226,6 +250,8 @@ func TestSummarize(t *testing.T) {
 			figures{Outage: 4, Failed: 75, Error: "a"}},
 		"an outage that lasts": {[]outcome{failed(0, "early"), served(1, 1), failed(2, "a"), served(11, 11)},
 			figures{Outage: 8, Failed: 50, Error: "a"}},
+		"a late failure": {[]outcome{served(1, 1), failed(8, "a")},
+			figures{Outage: 2, Failed: 50, LateFailures: 1, Error: "a"}},
 		"no request": {nil, figures{Outage: 9, Failed: 100, Error: "no request has ended"}},
 	} {
 		if got := summarize(test.outcomes, at(1), at(10)); got != test.want {

@@ -15,6 +15,9 @@ type refusal struct {
 }
 
 var deliberateRefusals = []refusal{
+	{"low-disk", []route{onlyFaulty}, []string{"put", "concurrent puts", "txn", "lease grant", "lock and unlock"},
+		"A member keeps the last of its disk space for the deletions and compactions that free it. " +
+			"etcd accepts writes until it exits."},
 	{"lost-disk", []route{onlyFaulty}, nil,
 		"A member whose directory is gone stops serving, and exits once a quorum serves without it. " +
 			"etcd keeps acknowledging writes to files that its next start will not find, " +

@@ -11,8 +11,8 @@ import (
 func matrixReport(results []*comparison) string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "# Faults and clients\n\n"+
-		"Each fault lasts %v. A cell gives a client's longest time without service in seconds, and its share of failed\n"+
-		"requests, as `kvorum / etcd`. tests/compat/accidents/README.md explains the marks.\n\n", faultTime)
+		"Each fault lasts %v. A cell gives a client's longest time without service, its failed requests and its added\n"+
+		"connections, as `kvorum / etcd`. tests/compat/accidents/README.md explains the marks.\n\n", faultTime)
 	marks := []verdict{worse, unconfirmed, deliberate, badOnBoth, badOnKvorum}
 	writeHeader(&out, "scenario", marks, "safety violations")
 	for _, c := range results {
@@ -90,9 +90,12 @@ func (c *comparison) notes() []string {
 }
 
 func (f figures) brief() string {
-	text := fmt.Sprintf("%.1f", f.Outage)
+	text := fmt.Sprintf("%.1f s", f.Outage)
 	if f.Failed > 0 {
-		text += fmt.Sprintf(" (%.0f %%)", f.Failed)
+		text += fmt.Sprintf(" (%.0f %%, %d late)", f.Failed, f.LateFailures)
+	}
+	if f.Connections > 0 {
+		text += fmt.Sprintf(" +%d conn.", f.Connections)
 	}
 	return text
 }

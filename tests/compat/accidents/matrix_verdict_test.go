@@ -31,6 +31,7 @@ const (
 	worseFactor        = 1.25
 	worseOutageSeconds = 3
 	worseFailedPercent = 10
+	worseConnections   = crowdSize / 4
 )
 
 // A cell is bad from these figures on, whatever the other server does.
@@ -42,6 +43,8 @@ const (
 func clearlyWorse(kvorum, etcd figures) bool {
 	return kvorum.Outage > worseFactor*etcd.Outage+worseOutageSeconds ||
 		kvorum.Failed > worseFactor*etcd.Failed+worseFailedPercent ||
+		kvorum.LateFailures > 0 && etcd.LateFailures == 0 ||
+		kvorum.Connections > max(0, etcd.Connections)+worseConnections ||
 		kvorum.LostClaim && !etcd.LostClaim
 }
 
@@ -62,8 +65,7 @@ type judgedCell struct {
 }
 
 func (c judgedCell) String() string {
-	return fmt.Sprintf("%s: %.1f s without service and %.0f %% failed, against %.1f s and %.0f %% on etcd",
-		cellName(c.kind, c.route), c.kvorum.Outage, c.kvorum.Failed, c.etcd.Outage, c.etcd.Failed)
+	return fmt.Sprintf("%s: %s, against %s on etcd", cellName(c.kind, c.route), c.kvorum.brief(), c.etcd.brief())
 }
 
 // comparison is the result of one scenario.
@@ -175,6 +177,9 @@ func TestVerdicts(t *testing.T) {
 		"one more election":        {stall, onlyHealthy, figures{Outage: 4, Failed: 12}, hiccup, acceptable, 0},
 		"a long outage":            {stall, allEndpoints, figures{Outage: 6}, hiccup, worse, 1},
 		"a third fails":            {stall, allEndpoints, figures{Outage: 1, Failed: 33}, hiccup, worse, 1},
+		"a few keep failing":       {stall, allEndpoints, figures{Failed: 9, LateFailures: 1}, hiccup, worse, 1},
+		"doubled connections":      {stall, onlyFaulty, figures{Connections: crowdSize}, figures{}, worse, 1},
+		"etcd has exited":          {stall, onlyFaulty, figures{}, figures{Connections: -crowdSize}, acceptable, 0},
 		"a lost lock":              {stall, viaBalancer, figures{LostClaim: true}, figures{}, worse, 2},
 		"no service on either":     {stall, onlyFaulty, dead, dead, badOnBoth, 0},
 		"no service on etcd":       {stall, viaBalancer, hiccup, dead, acceptable, 0},
