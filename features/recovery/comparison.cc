@@ -19,8 +19,9 @@ bool CannotTell(const ComparedMember& member) {
 bool MajorityRuns(const Comparison& members) {
   int margin = 0;
   for (const ComparedMember& member : members) {
-    const bool runs = member.position.ok() ? !member.position->fenced && !member.position->outvoted
-                                           : CannotTell(member);
+    const bool runs = member.position.ok()
+                          ? !member.position->fenced && !member.position->quarantined
+                          : CannotTell(member);
     if (!member.info.is_learner) margin += runs ? 1 : -1;
   }
   return margin > 0;
@@ -32,7 +33,7 @@ std::string Position::Encode() const {
   return nlohmann::json{{"cluster", cluster.value()}, {"id", id.value()},
                         {"term", last.term.value()},  {"index", last.index.value()},
                         {"has_leader", has_leader},   {"fenced", fenced},
-                        {"outvoted", outvoted},       {"recovering", recovering}}
+                        {"quarantined", quarantined}, {"recovering", recovering}}
       .dump();
 }
 
@@ -48,7 +49,7 @@ StatusOr<Position> Position::Parse(const std::string& json) {
                   .last = {.term = Term(number("term")), .index = Index(number("index"))},
                   .has_leader = fields["has_leader"] == true,
                   .fenced = fields["fenced"] == true,
-                  .outvoted = fields["outvoted"] == true,
+                  .quarantined = fields["quarantined"] == true,
                   .recovering = fields["recovering"] == true};
 }
 
@@ -59,10 +60,15 @@ std::string ComparedMember::Name() const {
 
 std::string ComparedMember::Describe() const {
   if (!position.ok()) return StrCat(Name(), ": NOT COMPARED: ", position.status().message());
-  return StrCat(
-      Name(), ": last term ", position->last.term.value(), ", index ", position->last.index.value(),
-      position->outvoted ? "; OUTVOTED: its data differs from the majority's (docs/divergence.md)"
-                         : "");
+  std::string text = StrCat(Name(), ": last term ", position->last.term.value(), ", index ",
+                            position->last.index.value());
+  if (position->fenced) text += "; it has lost a directory or entries";
+  if (position->quarantined) {
+    text +=
+        "; QUARANTINED: it is outvoted or has bootstrapped empty, and may have writes that the "
+        "others lack, so save its snapshot first";
+  }
+  return text;
 }
 
 Status Judge(const Comparison& members) {
@@ -80,11 +86,11 @@ Status Judge(const Comparison& members) {
       return refuse("another recovery is in progress on ", member.Name());
     }
   }
-  // Only the operator may choose the data of an outvoted member, by running the command there.
+  // Only the operator may choose the data of a quarantined member, by running the command there.
   const auto newest = std::ranges::max_element(members, {}, [&](const ComparedMember& member) {
     const Position position = member.position.value_or(Position());
     const raft::EntryId last =
-        position.outvoted && &member != &self ? raft::EntryId() : position.last;
+        position.quarantined && &member != &self ? raft::EntryId() : position.last;
     return std::pair(last.term, last.index);
   });
   if (newest != members.begin()) {

@@ -13,12 +13,12 @@ namespace kvorum::recovery {
 // The state that a member reports to its peers.
 struct Position {
   ClusterId cluster;
-  MemberId id;              // 0 while the server has not opened a member.
-  raft::EntryId last;       // The last entry of its Raft log, committed or not.
-  bool has_leader = false;  // It leads, or has heard from a leader within an election timeout.
-  bool fenced = false;      // It has lost a directory or entries, and does not vote.
-  bool outvoted = false;    // Its data differs from the majority's, and it never campaigns.
-  bool recovering = false;  // An operator has confirmed a recovery on it.
+  MemberId id;               // 0 while the server has not opened a member.
+  raft::EntryId last;        // The last entry of its Raft log, committed or not.
+  bool has_leader = false;   // It leads, or has heard from a leader within an election timeout.
+  bool fenced = false;       // It has lost a directory or entries, and does not vote.
+  bool quarantined = false;  // Its data is not its cluster's; see server/health/quarantine.h.
+  bool recovering = false;   // An operator has confirmed a recovery on it.
 
   std::string Encode() const;
   static StatusOr<Position> Parse(const std::string& json);

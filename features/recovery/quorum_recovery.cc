@@ -37,7 +37,7 @@ Position WithRaftState(Position position, const server::RaftLoop& loop) {
   position.last = loop.node().log().LastEntryId();
   position.has_leader = loop.node().HasActiveLeader();
   position.fenced = loop.fenced() || loop.abstains();
-  position.outvoted = loop.facts().outvoted;
+  position.quarantined = server::QuarantineRefusal(loop.facts()) != server::Error::kOk;
   return position;
 }
 
@@ -226,6 +226,7 @@ Status QuorumRecovery::Compare(const server::Config& config, ConfirmedRecovery* 
       ASSIGN_OR_RETURN(*members, ReadLocalState(&evidence.survivor.emplace()));
     }
     const Position own = *members->front().position;
+    evidence.is_quarantined = own.quarantined;
     const auto query = [&](ComparedMember* member) {
       Status rejected;
       for (const std::string& url : member->info.peer_urls) {

@@ -44,6 +44,12 @@ std::vector<Objection> ObjectionsOf(const RecoveryEvidence& evidence) {
          "rejoins any running cluster. If that server has no useful data, stop it, and repeat the "
          "command. A TLS proxy without a backend looks the same, so stop its listener."});
   }
+  if (evidence.is_quarantined) {
+    objections.push_back(
+        {"this member is quarantined, because it is outvoted or has bootstrapped empty",
+         "the acknowledged writes that only the other members have, at any revision",
+         "Run this command on a member that is not quarantined, or restore a backup."});
+  }
   if (HasNewUpload(evidence)) {
     objections.push_back(
         {"the backup is still being written, so members that this host cannot reach are running",

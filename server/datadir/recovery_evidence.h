@@ -52,6 +52,7 @@ struct RecoveryEvidence {
   BackupListing first;
   BackupListing latest;
   std::optional<SurvivorLog> survivor;  // Empty if the recovery starts from the backup.
+  bool is_quarantined = false;          // The survivor's data is not its cluster's.
   std::string how_to_restore;           // The remedy if the backup is newer than the survivor.
 };
 

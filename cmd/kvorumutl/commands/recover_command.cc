@@ -91,7 +91,7 @@ cli::Command RecoveryCommand(const std::string& name, const std::string& summary
                    .initial = "true",
                    .help = "Compact at the bumped revision; false also disables the bump"});
   toggle(server::kDiscardFlag,
-         "Recover although the backup shows newer writes, or a peer fails the TLS handshake");
+         "Recover in spite of a newer backup, a failed TLS handshake or a quarantine");
   toggle("yes", "Confirm that the unreachable members are gone; required without a terminal");
   return {.name = name,
           .use = name + " --data-dir DIR",

@@ -82,7 +82,8 @@ void Service::AwaitSafeStop(const std::function<void()>& on_delay,
       LOG_WARN("auto-join delays the stop, because the quorum needs this member",
                {"timeout", kMaxStopDelay},
                {"next-step",
-                "wait until a stopped voter has returned or a spare has replaced it; to stop the "
+                "wait until a stopped voter has returned or a spare has replaced it, or remove a "
+                "quarantined voter; to stop the "
                 "whole cluster, stop the spares and learners too; to stop at once and lose the "
                 "quorum, send SIGINT (Ctrl-C)"});
     }

@@ -50,11 +50,11 @@ TEST_F(SurvivorComparisonTest, AMajorityCountsOnlyMembersThatVote) {
   EXPECT_EQ(Verdict(), "OK");
 }
 
-TEST_F(SurvivorComparisonTest, AnOutvotedMemberIsNeitherRecommendedNorPartOfAQuorum) {
+TEST_F(SurvivorComparisonTest, AQuarantinedMemberIsNeitherRecommendedNorPartOfAQuorum) {
   Runs(1, 5, 100);
-  Runs(2, 5, 101).outvoted = true;
+  Runs(2, 5, 101).quarantined = true;
   EXPECT_EQ(Verdict(), "OK");
-  EXPECT_THAT(members_[2].Describe(), HasSubstr("OUTVOTED"));
+  EXPECT_THAT(members_[2].Describe(), HasSubstr("QUARANTINED"));
   std::swap(members_[0], members_[2]);
   EXPECT_EQ(Verdict(), "OK") << "the operator may choose its data";
 }
@@ -89,7 +89,7 @@ TEST_F(SurvivorComparisonTest, AConfirmationCoversOnlyWhatTheOperatorSaw) {
 
 TEST(SurvivorPositionTest, ParsesItsEncodingAndRejectsOtherText) {
   const std::string json = R"({"cluster":18446744073709551615,"fenced":true,"has_leader":true,)"
-                           R"("id":2,"index":4,"outvoted":true,"recovering":true,"term":3})";
+                           R"("id":2,"index":4,"quarantined":true,"recovering":true,"term":3})";
   EXPECT_EQ(Position::Parse(json).value().Encode(), json);
   for (const char* const text : {"", "[]", "{}", R"({"cluster":1,"id":2,"term":-3,"index":4})"}) {
     EXPECT_FALSE(Position::Parse(text).ok()) << text;

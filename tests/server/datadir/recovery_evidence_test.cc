@@ -44,6 +44,7 @@ TEST(RecoveryEvidenceTest, RefusesOnlyOnProofAndOnlyItsFlagOverrides) {
       {"a bare close", [](E& e) { e.unreached["m3"] = absl::UnavailableError("unexpected EOF"); }},
       {"another cluster", [](E& e) { e.unreached["m3"] = absl::NotFoundError("another cluster"); }},
       {"a certificate", RejectCertificate, "Correct the peer certificate", 1},
+      {"a quarantine", [](E& e) { e.is_quarantined = true; }, "Run this command on a member", 1},
       {"no backup", [](E& e) { e.first = e.latest = {}; }},
       {"an own upload", [](E& e) { e.latest.uploads["new"] = MemberId(1); }},
       {"a survivor's upload", [](E& e) { e.latest.uploads["new"] = MemberId(2); }},
