@@ -99,6 +99,8 @@ struct ProposalWaiter : Waiter {
   // Set if the request cleans up after a client that has left, so that nobody could repeat it on
   // another member. It is proposed even if this member cannot apply it.
   bool is_cleanup = false;
+  // Optional. A lost write is not repeated after its client has cancelled it.
+  std::weak_ptr<const Requester> requester;
 };
 
 // The result of a Range. The records are canonical serialized KeyValues, shared with the store's

@@ -31,6 +31,14 @@ class Resumer {
   const uint64_t serial_;
 };
 
+// The client's end of a request.
+class Requester {
+ public:
+  virtual ~Requester() = default;
+  // Returns true if the client has cancelled the request or disconnected. Thread-safe.
+  virtual bool cancelled() const = 0;
+};
+
 class Waiter {
  public:
   explicit Waiter(Resumer& resumer) : resumer_(&resumer) {}

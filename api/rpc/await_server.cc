@@ -86,6 +86,7 @@ Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, Un
   }
   WaitFor<server::ProposalWaiter> wait(call.loop());
   wait.caller = call.observed.CallerForProposal();
+  wait.requester = call.stream;
   const TimePoint deadline = call.deadline();
   const std::unique_ptr<WriteSpan> span = WriteSpan::Open(call.trace.get(), *request);
   if (span != nullptr) wait.times = &span->times;

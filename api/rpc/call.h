@@ -67,7 +67,7 @@ class UnaryCall {
   EventLoop& loop() { return *loop_; }
 
   const CallContext& context;
-  const ServerStream* stream = nullptr;  // Null for an internal call.
+  std::shared_ptr<const ServerStream> stream;  // Null for an internal call.
   ByteBuffer request;
   std::unique_ptr<PutSummary> put;  // Set for a large put, which releases `request` early.
   std::optional<CancellationObserver> client;  // Set for methods that may wait long.
@@ -111,6 +111,7 @@ class StreamCall {
 
   // Returns true if the stream is stopped or the client is gone, so that writes are pointless.
   bool over() const { return stopped_ || done_.signal.is_set(); }
+  std::weak_ptr<const server::Requester> requester() const { return stream_; }
   // Completes when the client is gone or the final status has been sent.
   Signal::Awaiter Done() { return done_.signal.Wait(); }
   TimePoint deadline() const { return context.deadline; }

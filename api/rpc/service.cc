@@ -102,7 +102,7 @@ Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<S
   Expand(stream->context().encoding, context_.max_request_bytes, &request);
   const grpc::Status received = request.refusal;
   UnaryCall call(loop, &stream->context(), std::move(request));
-  call.stream = stream.get();
+  call.stream = stream;
   call.observed.Begin(interceptors().observers(), full_name_, unary_[method].name);
   const WholeMessage message(context_.messages, call.request.size());
   if (unary_[method].may_wait_long) {

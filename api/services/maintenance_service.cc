@@ -247,6 +247,7 @@ Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
   request->mutable_cluster_version_set();
   WaitFor<server::ProposalWaiter> wait(call.loop());
   wait.caller = call.observed.CallerForProposal();
+  wait.requester = call.stream;
   co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
   co_return wait.error;
 }
@@ -262,6 +263,7 @@ Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::str
   request->mutable_downgrade_info_set()->set_ver(target);
   WaitFor<server::ProposalWaiter> wait(call.loop());
   wait.caller = call.observed.CallerForProposal();
+  wait.requester = call.stream;
   co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
   co_return wait.error;
 }

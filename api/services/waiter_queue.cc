@@ -200,6 +200,7 @@ Task<Error> WaiterQueue::ProposeOnce(RaftRequest request, server::ApplyResponse*
   }
   WaitFor<server::ProposalWaiter> wait(call_.executor());
   wait.caller = call_.observed.CallerForProposal();
+  wait.requester = call_.requester();
   wait.receipt = receipt;
   RaftRequest copy;
   if (call_.observed.has_active_observer()) copy = std::make_unique<InternalRaftRequest>(*request);

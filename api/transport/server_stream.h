@@ -10,6 +10,7 @@
 #include "api/async/event_loop.h"
 #include "api/transport/call_context.h"
 #include "api/wire/byte_buffer.h"
+#include "server/waiter.h"
 
 namespace kvorum::api {
 
@@ -21,10 +22,8 @@ struct ReceivedMessage {
   grpc::Status refusal;
 };
 
-class ServerStream {
+class ServerStream : public server::Requester {
  public:
-  virtual ~ServerStream() = default;
-
   const CallContext& context() const { return context_; }
   // Sets the event loop on which tags complete. Must precede any method that takes a tag.
   void Bind(EventLoop* loop) { loop_ = loop; }
@@ -42,7 +41,7 @@ class ServerStream {
   // Completes `tag` when the status has been sent or the client is gone.
   virtual void NotifyWhenOver(Tag* tag) = 0;
   // Returns true if the RPC ended before the server set a status.
-  virtual bool cancelled() const = 0;
+  bool cancelled() const override = 0;
 
  protected:
   CallContext context_;

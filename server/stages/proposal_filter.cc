@@ -50,7 +50,9 @@ bool ProposalFilter::Admits(const raft::RawNode& node, const raft::Message& mess
   if (generation != sender.generation && generation != sender.generation - 1) return false;
   auto& received = sender.received[generation % 2];
   if (!received.insert(message.index.value()).second) return false;
-  if (received.size() >= generation_batches_) sender.BeginGeneration();
+  // The previous generation is full, but receives batches until the follower learns of the next.
+  const size_t limit = generation_batches_ * (generation == sender.generation ? 1 : 2);
+  if (received.size() >= limit) sender.BeginGeneration();
   return true;
 }
 

@@ -128,7 +128,8 @@ void SentProposals::Resend(const raft::RawNode& node, const raft::Message& repor
   for (Write& write : writes_) {
     // A report says nothing about a copy that was sent after its query.
     if (write.term != node.term() || write.sent_after >= report.index.value()) continue;
-    if (!std::ranges::binary_search(lost, write.batch) || !Waits(write)) continue;
+    if (!std::ranges::binary_search(lost, write.batch)) continue;
+    if (!wait_list_.IsWanted(write.proposal.request_id)) continue;
     if (copies.empty() || copies.back().index != Index(write.batch)) {
       copies.push_back(BoundBatch(node, write.batch, write.generation));
     }
@@ -148,7 +149,7 @@ std::vector<Proposal> SentProposals::TakeLost() {
   std::vector<Proposal> lost;
   while (!writes_.empty() && writes_.front().term < applied_term_) {
     Write write = PopOldest();
-    if (!Waits(write)) continue;
+    if (!wait_list_.IsWanted(write.proposal.request_id)) continue;
     proposals_repeated_total.Add();
     lost.push_back(std::move(write.proposal));
   }

@@ -42,6 +42,17 @@ bool WaitList::HasWaiter(uint64_t id) const {
   return entries_.contains(id);
 }
 
+bool WaitList::IsWanted(uint64_t id) const {
+  std::shared_ptr<const Requester> requester;
+  {
+    absl::MutexLock lock(&mutex_);
+    const auto found = entries_.find(id);
+    if (found == entries_.end() || found->second.deadline <= clock_.Now()) return false;
+    requester = found->second.waiter->requester.lock();
+  }
+  return requester == nullptr || !requester->cancelled();  // It takes the connection's lock.
+}
+
 void WaitList::RecordReceipt(const Result& result) {
   const auto node = receipts_.extract(result.id);
   if (node.empty()) return;

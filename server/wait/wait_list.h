@@ -75,6 +75,8 @@ class WaitList {
   bool Contains(uint64_t id) const;
   // Returns true if a request still waits for `id`. A receipt does not count.
   bool HasWaiter(uint64_t id) const;
+  // Like HasWaiter, but also returns false if the deadline has passed or the client has gone.
+  bool IsWanted(uint64_t id) const;
 
   // Moves the responses from `results` to the remaining waiters and resumes them, in one batch per
   // resumer. Returns the successful requests that took longer than kSlow.

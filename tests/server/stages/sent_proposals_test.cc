@@ -130,6 +130,20 @@ TEST_F(SentProposalsTest, AWriteWithoutAClientIsNotRepeatedEvenIfItHasAReceipt) 
   EXPECT_THAT(LostAt(2), testing::IsEmpty());
 }
 
+TEST_F(SentProposalsTest, AWriteThatItsClientHasCancelledIsNotRepeated) {
+  struct Client : Requester {
+    bool cancelled() const override { return gone; }
+    bool gone = false;
+  };
+  const auto leaving = std::make_shared<Client>();
+  const auto staying = std::make_shared<Client>();
+  Propose({Write(1), Write(2)});
+  requests_.front().requester = leaving;
+  requests_.back().requester = staying;
+  leaving->gone = true;
+  EXPECT_THAT(LostAt(2), testing::ElementsAre(2));
+}
+
 TEST_F(SentProposalsTest, ABatchWithADependentWriteIsNotBound) {
   std::deque<Proposal> writes = {Write(1), Write(2)};
   writes[1].repeatable = false;
@@ -225,6 +239,14 @@ TEST_F(ProposalFilterTest, RefusesBatchesThatItMayHaveForgotten) {
   }
   EXPECT_FALSE(Admits(too_late));
   EXPECT_TRUE(Admits(of_a_paused_member));
+}
+
+TEST_F(ProposalFilterTest, AdmitsBatchesUntilTheFollowerLearnsOfTheNextGeneration) {
+  raft::Message batch = Batch(1);
+  for (; Batch(0).reject_hint == batch.reject_hint; batch.index = batch.index + 1) {
+    ASSERT_TRUE(Admits(batch));
+  }
+  for (int i = 0; i < 3; ++i, batch.index = batch.index + 1) EXPECT_TRUE(Admits(batch));
 }
 
 TEST_F(ProposalFilterTest, AnIdIsFreeAgainInALaterTerm) {
