@@ -242,7 +242,10 @@ class FrontEndImpl final : public FrontEnd {
     const auto uses_cert_auth = [this, server] {
       return options_.tls.client_cert_auth && server->auth().enabled();
     };
-    const auto sheds_clients = [server] { return server->SheddingReason() != server::Error::kOk; };
+    const auto sheds_clients = [server](bool failed) {
+      const server::Error reason = server->SheddingReason();
+      return reason == server::Error::kNoSpace ? failed : reason != server::Error::kOk;
+    };
     const Gateway::Options options = {.max_concurrent_streams = options_.max_concurrent_streams,
                                       .max_request_bytes = grpc_->max_request_bytes(),
                                       .max_held_bytes = options_.gateway_memory_bytes,

@@ -9,6 +9,7 @@
 #include "api/rpc/service.h"
 #include "api/wire/errors.h"
 #include "api/wire/wire.h"
+#include "server/apply/compaction_claim.h"
 #include "server/for_each_put.h"
 
 namespace kvorum::api {
@@ -21,6 +22,8 @@ constexpr Duration kDeadlinePrecision = std::chrono::milliseconds(64);
 constexpr Duration kLastAttemptTime = std::chrono::milliseconds(100);
 // etcdctl's default. It prints a warning for each attempt, so it should not need all 100.
 constexpr Duration kToolTimeout = std::chrono::seconds(5);
+// grpc-go does not keep a larger request for a retry.
+constexpr size_t kMaxResetRequestBytes = 200 << 10;
 
 // Returns true if any member can serve the method equally. Keepalive streams work on this member,
 // and the other services include methods that are meant for one member.
@@ -60,6 +63,14 @@ bool NeedsSpace(const Routes& routes, const GrpcConnection::Begun& call) {
   return has_put;
 }
 
+// A full member admits this write, which precedes the compaction that frees its space.
+bool ClaimsCompaction(const Routes& routes, const GrpcConnection::Begun& call) {
+  etcdserverpb::InternalRaftRequest request;
+  return call.route == routes.Find("/etcdserverpb.KV/Txn") &&
+         Decode(call.request.bytes, request.mutable_txn()).ok() &&
+         server::IsCompactionClaim(request);
+}
+
 }  // namespace
 
 bool RpcDeflector::NoteIfMisplaced(const GrpcConnection::Begun& call) {
@@ -80,7 +91,7 @@ bool RpcDeflector::Deflects(const GrpcConnection::Begun& call) {
   if (reason == Error::kOk || reason == Error::kEmptyBootstrap) return false;
   const CallContext& context = call.stream->context();
   // Other libraries would report the deflection instead of retrying.
-  if (!IsGoClient(context) || !context.Find("client-api-version")) return false;
+  if (!IsGoClient(context)) return false;
   const TimePoint now = SystemClock().Now();
   const auto hash = [&] {
     return absl::HashOf(context.client.get(), call.route, call.request.bytes.ToString(),
@@ -88,12 +99,17 @@ bool RpcDeflector::Deflects(const GrpcConnection::Begun& call) {
   };
   if (IsRepeatedAfterUnavailable(routes_, call)) return attempts_.IsFirst(hash(), now);
 
-  // At its deadline, the client would report that instead of the cause.
-  if (context.deadline < now + kLastAttemptTime) return false;
-  // Identical requests without their own deadlines can pass for retries, and must not fail for it.
-  const bool can_wait = context.deadline > now + kToolTimeout && NeedsSpace(routes_, call);
-  if (!can_wait && attempts_.KeepsReturning(hash(), now)) return false;
+  // Without clientv3's interceptor, or without time for its backoff, only grpc-go's retry remains.
+  if (!context.Find("client-api-version") || context.deadline < now + kLastAttemptTime) {
+    return call.request.bytes.size() <= kMaxResetRequestBytes &&
+           attempts_.IsFirst(
+               absl::HashOf(context.client.get(), call.route, call.request.bytes.ToString()), now);
+  }
   const Error cause = reason == Error::kDiskExhausted ? Error::kNoSpace : reason;
+  // Identical requests without their own deadlines can pass for retries, and must not fail for it.
+  const bool can_wait = cause == Error::kNoSpace && context.deadline > now + kToolTimeout &&
+                        NeedsSpace(routes_, call) && !ClaimsCompaction(routes_, call);
+  if (!can_wait && attempts_.KeepsReturning(hash(), now)) return false;
   call.stream->Finish({grpc::CANCELLED, std::string(DescribeError(cause).text)});
   return true;
 }

@@ -82,7 +82,7 @@ void Gateway::Handle(std::shared_ptr<http::Exchange> exchange) {
 }
 
 void Gateway::CloseIfShedding(int status, http::Headers* headers) const {
-  if ((status == 429 || status >= 500) && options_.sheds_clients && options_.sheds_clients())
+  if (options_.sheds_clients && options_.sheds_clients(status == 429 || status >= 500))
     headers->emplace_back("Connection", "close");
 }
 

@@ -54,8 +54,9 @@ class Gateway {
     // Returns true if client certificates currently identify users in gRPC. The gateway ignores the
     // CommonName, so it then rejects clients that present one. Null means never.
     std::function<bool()> uses_cert_auth;
-    // Returns true if clients should move to another member. Null means never.
-    std::function<bool()> sheds_clients = nullptr;
+    // Returns true if a client should move to another member, given whether this member has just
+    // failed its request. Null means never.
+    std::function<bool(bool failed)> sheds_clients = nullptr;
   };
 
   // The state that the gateways of all event loops share. Thread-safe.
@@ -99,8 +100,8 @@ class Gateway {
   };
 
   void Handle(std::shared_ptr<http::Exchange> exchange);
-  // Adds "Connection: close", HTTP/1.1's counterpart of GOAWAY, if the member sheds its clients and
-  // `status` shows that it has failed this one.
+  // Adds "Connection: close", HTTP/1.1's counterpart of GOAWAY, if the member sheds the client
+  // that receives `status`.
   void CloseIfShedding(int status, http::Headers* headers) const;
   Detached ServeUnary(std::shared_ptr<http::Exchange> exchange, const GatewayRoute* route,
                       bool is_websocket);

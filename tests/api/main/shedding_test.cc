@@ -11,6 +11,7 @@
 
 #include "api/main/rpc_deflector.h"
 #include "api/rpc/stream_registry.h"
+#include "base/threads/notification.h"
 #include "proto/rpc.grpc.pb.h"
 #include "tests/api/front_end_fixture.h"
 #include "tests/api/http/raw_client.h"
@@ -73,7 +74,8 @@ class SheddingTest : public FrontEndTest {
     }
     grpc::ClientContext context;
     context.AddMetadata("client-api-version", "3.7");
-    context.set_deadline(std::chrono::system_clock::now() + timeout);
+    if (timeout != Duration::max())
+      context.set_deadline(std::chrono::system_clock::now() + timeout);
     etcdserverpb::TxnResponse response;
     return go_client_->Txn(&context, txn, &response);
   }
@@ -86,12 +88,12 @@ class SheddingTest : public FrontEndTest {
   }
   // Sends the requests on one new connection. Returns which were reset with REFUSED_STREAM.
   std::vector<bool> Deflected(const std::string& method, const std::vector<std::string>& requests,
-                              const std::string& agent = kGoAgent) {
+                              const std::string& agent = kGoAgent, bool clientv3 = true) {
     std::string frames;
     for (uint32_t i = 0; i < requests.size(); ++i) {
       frames += Frame(FrameType::kHeaders, kEndHeaders, 2 * i + 1,
                       CallHead(method) + HeadLine("user-agent", agent) +
-                          HeadLine("client-api-version", "3.7")) +
+                          (clientv3 ? HeadLine("client-api-version", "3.7") : "")) +
                 Frame(FrameType::kData, kEndStream, 2 * i + 1, Message(requests[i]));
     }
     RawHttp2Client client(address());
@@ -244,8 +246,34 @@ TEST_F(SheddingTest, HandlesAWriteAsUsualShortlyBeforeItsDeadline) {
   grpc::Status status;
   do {
     status = Attempt(TxnWithPut(), std::chrono::milliseconds(90));
-  } while (status.error_code() == grpc::DEADLINE_EXCEEDED);
+  } while (status.error_code() == grpc::DEADLINE_EXCEEDED ||
+           status.error_code() == grpc::UNAVAILABLE);
   EXPECT_STATUS(status, grpc::RESOURCE_EXHAUSTED, kNoSpace);
+}
+
+TEST_F(SheddingTest, ResetsTheFirstAttemptOfAWriteWithoutClientv3) {
+  server_.shedding = Error::kNoSpace;
+  EXPECT_THAT(Deflected(kPut, {RequestFor("a"), RequestFor("a")}, kGoAgent, /*clientv3=*/false),
+              testing::ElementsAre(true, false));
+}
+
+TEST_F(SheddingTest, TheCompactionClaimOfAClientWithOneEndpointGetsThrough) {
+  etcdserverpb::TxnRequest claim;
+  etcdserverpb::Compare* const compare = claim.add_compare();
+  compare->set_key("compact_rev_key");
+  compare->set_version(1);
+  etcdserverpb::PutRequest* const put = claim.add_success()->mutable_request_put();
+  put->set_key(compare->key());
+  put->set_value("7");
+  claim.add_failure()->mutable_request_range()->set_key(compare->key());
+  // As in the API server, the request has no deadline, and clientv3 backs off between attempts.
+  server_.shedding = Error::kNoSpace;
+  grpc::Status status = grpc::Status::CANCELLED;
+  for (int attempt = 0; attempt < 100 && !status.ok(); ++attempt) {
+    Notification().WaitFor(std::chrono::milliseconds(25));
+    status = Attempt(claim, Duration::max());
+  }
+  EXPECT_TRUE(status.ok());
 }
 
 TEST_F(SheddingTest, DeflectsNothingThatWouldNotBeRetriedElsewhere) {
@@ -316,6 +344,8 @@ TEST_F(SheddingTest, GatewayClosesItsConnectionAfterARefusal) {
   server_.shedding = server_.propose_error = Error::kNoSpace;
   EXPECT_TRUE(closes("kv/put"));
   EXPECT_FALSE(closes("kv/range"));
+  server_.shedding = Error::kDiskExhausted;
+  EXPECT_TRUE(closes("kv/range")) << "its data is getting old";
 }
 
 TEST_F(SheddingTest, OnlyAnEmptyBootstrapRefusesSerializableReads) {
