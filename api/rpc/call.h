@@ -125,7 +125,7 @@ class StreamCall {
   // Called by Service to finish the stream with `status`. The status of an earlier Stop wins.
   Task<void> End(grpc::Status status);
   // Returns the status that End(status) sends.
-  const grpc::Status& FinalStatus(const grpc::Status& status) const {
+  grpc::Status FinalStatus(const grpc::Status& status) const {
     return stopped_ ? stop_status_ : status;
   }
   // Returns the final status code after End(status), which is CANCELLED if the client had left.
@@ -168,6 +168,7 @@ class StreamCall {
   template <typename Derived>
   class StreamOperation : public Tag {
    public:
+    // NOLINTNEXTLINE(bugprone-crtp-constructor-accessibility): only StreamCall can name it.
     explicit StreamOperation(StreamCall* call) : call_(*call) {}
     StreamOperation(const StreamOperation&) = delete;
 

@@ -574,7 +574,7 @@ TEST_F(SnapshotTest, PowerCutsDuringTheInstallation) {
       // Not becoming ready is acceptable, because the failed disk may have affected only the
       // transfer.
       if (cluster_.StepUntil([&] { return cluster_.AllReady(); })) break;
-    } catch (const PowerCut&) {
+    } catch (const PowerCut&) {  // NOLINT(bugprone-empty-catch): the crash follows.
     }
     cluster_.Crash(late_, {.seed = static_cast<uint64_t>(calls)});
     ++cuts;
