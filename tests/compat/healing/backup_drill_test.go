@@ -116,8 +116,12 @@ func TestNoAlarmSurvivesARestore(t *testing.T) {
 	c.relaunchEmpty(restoreBackup)
 	for way, member := range map[string]*member{"kvorumutl": restored, restoreBackup: m} {
 		got := retry(t, member.Alarm, &pb.AlarmRequest{Action: pb.AlarmRequest_GET})
-		if len(got.Alarms) > 0 || got.Header.Revision != revision {
-			t.Errorf("after %s, want revision %d and no alarm: %v", way, revision, got)
+		want := revision
+		if way == restoreBackup {
+			want += recoveryBump
+		}
+		if len(got.Alarms) > 0 || got.Header.Revision != want {
+			t.Errorf("after %s, want revision %d and no alarm: %v", way, want, got)
 		}
 	}
 }
