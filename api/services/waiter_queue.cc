@@ -175,22 +175,20 @@ Task<Error> WaiterQueue::ProposeAsClient(RaftRequest request, server::ApplyRespo
   if (identified != Error::kOk) co_return identified;
   StaleWriteRetry retry(&authenticator_, &call_.context, server_.config().request_timeout());
   for (;;) {
-    RaftRequest copy;
-    if (user_.revision != 0) copy = std::make_unique<InternalRaftRequest>(*request);
     // An attempt that is refused leaves the receipt empty, so the next attempt can use it.
-    const Error error = co_await ProposeOnce(std::move(request), response, receipt);
+    const Error error = co_await ProposeOnce(request, response, receipt);
     if (error == Error::kOk) admission.OnApplied();
-    if (error != Error::kAuthOldRevision || copy == nullptr || !retry.Next(&user_)) co_return error;
-    request = std::move(copy);
+    if (error != Error::kAuthOldRevision || request == nullptr || !retry.Next(&user_)) {
+      co_return error;
+    }
     admission.OnProposedAgain();
   }
 }
 
-Task<Error> WaiterQueue::ProposeOnce(RaftRequest request, server::ApplyResponse* response,
+Task<Error> WaiterQueue::ProposeOnce(RaftRequest& request, server::ApplyResponse* response,
                                      std::shared_ptr<server::TxnReceipt> receipt) {
   if (call_.over()) co_return Error::kContextCanceled;
-  request->mutable_header()->set_username(user_.username);
-  request->mutable_header()->set_auth_revision(user_.revision);
+  SetUser(user_, request.get());
   for (const std::unique_ptr<WriteCheck>& check : state_.services.interceptors->write_checks()) {
     if (check->SurelyPasses(*request)) continue;
     const Error error = co_await check->Check(call_.loop(), call_.deadline(), *request, &refusal_);
@@ -202,11 +200,13 @@ Task<Error> WaiterQueue::ProposeOnce(RaftRequest request, server::ApplyResponse*
   wait.caller = call_.observed.CallerForProposal();
   wait.requester = call_.requester();
   wait.receipt = receipt;
-  RaftRequest copy;
-  if (call_.observed.has_active_observer()) copy = std::make_unique<InternalRaftRequest>(*request);
-  co_await wait.Until([&] { server_.Propose(std::move(request), call_.deadline(), &wait); });
-  if (copy != nullptr && wait.error == Error::kOk) {
-    call_.observed.Notify(&RpcObserver::OnComposedWriteDone, *copy, wait.response);
+  const bool observed = call_.observed.has_active_observer();
+  RaftRequest proposal = observed || user_.revision != 0
+                             ? std::make_unique<InternalRaftRequest>(*request)
+                             : std::move(request);
+  co_await wait.Until([&] { server_.Propose(std::move(proposal), call_.deadline(), &wait); });
+  if (observed && wait.error == Error::kOk) {
+    call_.observed.Notify(&RpcObserver::OnComposedWriteDone, *request, wait.response);
   }
   *response = std::move(wait.response);
   co_return wait.error;

@@ -111,8 +111,8 @@ class WaiterQueue {
   server::Error MayReadContenders() const;
   Task<server::Error> ProposeAsClient(RaftRequest request, server::ApplyResponse* response,
                                       std::shared_ptr<server::TxnReceipt> receipt);
-  // Proposes `request` once as `user_`.
-  Task<server::Error> ProposeOnce(RaftRequest request, server::ApplyResponse* response,
+  // Proposes `request` once as `user_`. Moves from it, unless a retry or an observer may need it.
+  Task<server::Error> ProposeOnce(RaftRequest& request, server::ApplyResponse* response,
                                   std::shared_ptr<server::TxnReceipt> receipt);
   Task<server::Error> ProposeAsRoot(RaftRequest request);
   Task<server::Error> ScanForLeader(FoundKey* found);
