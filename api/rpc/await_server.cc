@@ -73,6 +73,12 @@ class PoolSwitch {
   bool entered_ = true;
 };
 
+// Without a requester, a lost write would be repeated after its client has cancelled it.
+void SetClient(UnaryCall& call, server::ProposalWaiter* wait) {
+  wait->caller = call.observed.CallerForProposal();
+  wait->requester = call.stream;
+}
+
 }  // namespace
 
 Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, UnaryCall& call,
@@ -85,8 +91,7 @@ Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, Un
     if (error != Error::kOk) co_return error;
   }
   WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = call.observed.CallerForProposal();
-  wait.requester = call.stream;
+  SetClient(call, &wait);
   const TimePoint deadline = call.deadline();
   const std::unique_ptr<WriteSpan> span = WriteSpan::Open(call.trace.get(), *request);
   if (span != nullptr) wait.times = &span->times;
@@ -96,6 +101,13 @@ Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, Un
   if (IsLarge(wait.response)) co_await EnterReadPool(server);
   call.observed.Notify(&RpcObserver::OnWriteDone, call, wait.response);
   co_return ToReply(interceptors, wait.response);
+}
+
+Task<Error> ProposeUnchecked(server::Server& server, UnaryCall& call, RaftRequest request) {
+  WaitFor<server::ProposalWaiter> wait(call.loop());
+  SetClient(call, &wait);
+  co_await wait.Until([&] { server.Propose(std::move(request), call.deadline(), &wait); });
+  co_return wait.error;
 }
 
 Task<Reply> Refuse(server::Server& server, UnaryCall& call, RaftRequest request, Error malformed) {

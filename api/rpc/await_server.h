@@ -17,6 +17,8 @@ using RaftRequest = std::unique_ptr<etcdserverpb::InternalRaftRequest>;
 // header filled in, or the error. Resumes on the event loop or on the read pool.
 Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, UnaryCall& call,
                     RaftRequest request);
+// Like Propose, without write checks and without a response. Resumes on the event loop.
+Task<server::Error> ProposeUnchecked(server::Server& server, UnaryCall& call, RaftRequest request);
 
 // Rejects a malformed request with `malformed`, or with an error that takes precedence
 // (Server::Refuse).

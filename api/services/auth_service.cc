@@ -251,12 +251,8 @@ Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
     co_return NewResponse<Response>();
   }
   if (divergence != server::Divergence::kNone) co_return Rejection(divergence);
-  WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = call.observed.CallerForProposal();
-  wait.requester = call.stream;
-  const TimePoint deadline = call.deadline();
-  co_await wait.Until([&] { server().Propose(std::move(request), deadline, &wait); });
-  if (wait.error != Error::kOk) co_return wait.error;
+  const Error applied = co_await ProposeUnchecked(server(), call, std::move(request));
+  if (applied != Error::kOk) co_return applied;
   co_return NewResponse<Response>();
 }
 

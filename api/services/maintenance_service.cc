@@ -245,11 +245,7 @@ Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
   if (!server().cluster_version().starts_with("3.5.")) co_return Error::kOk;
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   request->mutable_cluster_version_set();
-  WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = call.observed.CallerForProposal();
-  wait.requester = call.stream;
-  co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
-  co_return wait.error;
+  co_return co_await ProposeUnchecked(server(), call, std::move(request));
 }
 
 // An empty target cancels the downgrade in progress.
@@ -261,11 +257,7 @@ Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::str
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   request->mutable_downgrade_info_set()->set_enabled(!target.empty());
   request->mutable_downgrade_info_set()->set_ver(target);
-  WaitFor<server::ProposalWaiter> wait(call.loop());
-  wait.caller = call.observed.CallerForProposal();
-  wait.requester = call.stream;
-  co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
-  co_return wait.error;
+  co_return co_await ProposeUnchecked(server(), call, std::move(request));
 }
 
 Task<grpc::Status> MaintenanceService::Snapshot(StreamCall& call) {
