@@ -49,26 +49,21 @@ bool IsRepeatedAfterUnavailable(const Routes& routes, const GrpcConnection::Begu
        "/etcdserverpb.Auth/Authenticate", "/v3electionpb.Election/Observe"});
 }
 
-bool NeedsSpace(const Routes& routes, const GrpcConnection::Begun& call) {
+// `except_claim` excludes the write that precedes a compaction, which a full member admits.
+bool NeedsSpace(const Routes& routes, const GrpcConnection::Begun& call,
+                bool except_claim = false) {
   if (CallsAnyOf(routes, call,
                  {"/etcdserverpb.KV/Put", "/etcdserverpb.Lease/LeaseGrant", "/v3lockpb.Lock/Lock",
                   "/v3electionpb.Election/Campaign", "/v3electionpb.Election/Proclaim"})) {
     return true;
   }
   if (call.route != routes.Find("/etcdserverpb.KV/Txn") || call.request.compressed) return false;
-  etcdserverpb::TxnRequest txn;
-  if (!Decode(call.request.bytes, &txn).ok()) return false;
-  bool has_put = false;
-  server::ForEachPut(txn, [&has_put](const auto&) { has_put = true; });
-  return has_put;
-}
-
-// A full member admits this write, which precedes the compaction that frees its space.
-bool ClaimsCompaction(const Routes& routes, const GrpcConnection::Begun& call) {
   etcdserverpb::InternalRaftRequest request;
-  return call.route == routes.Find("/etcdserverpb.KV/Txn") &&
-         Decode(call.request.bytes, request.mutable_txn()).ok() &&
-         server::IsCompactionClaim(request);
+  if (!Decode(call.request.bytes, request.mutable_txn()).ok()) return false;
+  if (except_claim && server::IsCompactionClaim(request)) return false;
+  bool has_put = false;
+  server::ForEachPut(request.txn(), [&has_put](const auto&) { has_put = true; });
+  return has_put;
 }
 
 }  // namespace
@@ -108,7 +103,7 @@ bool RpcDeflector::Deflects(const GrpcConnection::Begun& call) {
   const Error cause = reason == Error::kDiskExhausted ? Error::kNoSpace : reason;
   // Identical requests without their own deadlines can pass for retries, and must not fail for it.
   const bool can_wait = cause == Error::kNoSpace && context.deadline > now + kToolTimeout &&
-                        NeedsSpace(routes_, call) && !ClaimsCompaction(routes_, call);
+                        NeedsSpace(routes_, call, /*except_claim=*/true);
   if (!can_wait && attempts_.KeepsReturning(hash(), now)) return false;
   call.stream->Finish({grpc::CANCELLED, std::string(DescribeError(cause).text)});
   return true;
