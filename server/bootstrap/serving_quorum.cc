@@ -87,9 +87,9 @@ Status CheckNoServingQuorum(const Config& config, const RecordedMembers& recorde
           absl::StrJoin(serving->peer_urls, ","),
           " has confirmed. A forced start would remove them and lose their latest writes, so "
           "nothing was changed. Remove the flag, or ETCD_FORCE_NEW_CLUSTER, before any other "
-          "member is "
-          "stopped, because a restart without their quorum obeys it. Then start this member "
-          "again. To continue from this member's data instead, stop the other members first"));
+          "member is stopped, because a restart without their quorum obeys it. Then start this "
+          "member again. To continue from this member's data instead, stop the other members "
+          "first"));
     }
     if (!has_quorum || clock.Now() >= deadline) return absl::OkStatus();
     Notification().WaitFor(election_timeout / 10);

@@ -48,7 +48,7 @@ void Service::AwaitSafeStop(const std::function<void()>& on_delay,
   std::set<std::string> successors;  // They stay here after their promotion.
   bool delayed = false;
   for (int futile = 0;;) {
-    // Of two voters that set this flag and then survey each other, at least one sees the other's.
+    // If two voters set this flag and then survey each other, at least one sees the other's flag.
     stopping_ = true;
     successors.merge(deps_.status->NewcomerUrls());
     const State self = OwnState();
@@ -83,9 +83,8 @@ void Service::AwaitSafeStop(const std::function<void()>& on_delay,
                {"timeout", kMaxStopDelay},
                {"next-step",
                 "wait until a stopped voter has returned or a spare has replaced it, or remove a "
-                "quarantined voter; to stop the "
-                "whole cluster, stop the spares and learners too; to stop at once and lose the "
-                "quorum, send SIGINT (Ctrl-C)"});
+                "quarantined voter; to stop the whole cluster, stop the spares and learners too; "
+                "to stop at once and lose the quorum, send SIGINT (Ctrl-C)"});
     }
     // Each voter pauses for a different time, so that their next attempts do not collide.
     Notification().WaitFor(timeout / 10 * (2 + (own - self.members.data())));

@@ -186,15 +186,13 @@ void Routes::AcceptStream(const Exchange& exchange, MemberId from, StreamKind ki
     RefuseStream(exchange, 404, "error sender not found");
     return;
   }
-  // A sender that has bootstrapped again may address the member that this one has replaced.
-  if (request.HeaderText("X-Raft-To") != local &&
-      HasOtherDirectory(*context_, from, request.headers)) {
-    return RefuseStream(exchange, http::kPreconditionFailed, kOtherDirectory);
-  }
-  if (request.HeaderText("X-Raft-To") != local) {
+  if (const std::string to = request.HeaderText("X-Raft-To"); to != local) {
+    // A sender that has bootstrapped again may address the member that this one has replaced.
+    if (HasOtherDirectory(*context_, from, request.headers)) {
+      return RefuseStream(exchange, http::kPreconditionFailed, kOtherDirectory);
+    }
     LOG_WARN("ignored streaming request; ID mismatch", {"local-member-id", local},
-             {"remote-peer-id-stream-handler", local},
-             {"remote-peer-id-header", request.HeaderText("X-Raft-To")},
+             {"remote-peer-id-stream-handler", local}, {"remote-peer-id-header", to},
              {"remote-peer-id-from", HexId(from)},
              {"cluster-id", HexId(context_->identity.cluster())});
     RefuseStream(exchange, 412, "to field mismatch");
