@@ -91,6 +91,9 @@ RaftLoop::RaftLoop(Options options, const Deps& deps, Output output)
       pending_(options_.log_bounds.proposal_bytes, deps.wait_list,
                [this](raft::Message message) { SendOne(std::move(message)); }),
       held_(options_.log_bounds.proposal_bytes, deps.wait_list, &pending_),
+      // A low limit on proposals also shortens the generations. Only tests set one.
+      filter_(std::min(ProposalFilter::kGenerationBatches,
+                       static_cast<size_t>(options_.log_bounds.proposal_bytes) / 512)),
       pause_(options_.election_timeout_ticks * options_.tick_interval, options_.clock->Now()),
       disk_stall_({.election_timeout_ticks = options_.election_timeout_ticks,
                    .tick_interval = options_.tick_interval}),

@@ -4,6 +4,7 @@
 
 #include "mvcc/watch/watchable_store.h"
 #include "raft/raw_node.h"
+#include "server/stages/proposal_filter.h"
 #include "tests/sim/backend/memory_backend.h"
 #include "tests/sim/coverage.h"
 #include "tests/sim/seeded_scheduler.h"
@@ -68,6 +69,7 @@ CoveragePoint log_truncated("Raft log truncated");
 CoveragePoint crash_before_apply("crash between append and apply");
 CoveragePoint crash_in_gap("crash between apply and sync");
 CoveragePoint read_across_leaders("read index across a leader change");
+CoveragePoint batches_forgotten("leader forgot a generation of proposal batches");
 CoveragePoint slow_watcher_synced("slow watcher caught up");
 CoveragePoint watch_batch_dropped("watch event batch dropped");
 CoveragePoint raft_ran_inline("raft loop ran inline");
@@ -92,6 +94,7 @@ void MemberProbe::OnSent(const raft::Message& message) {
   if (message.type == Type::kApp && scheduler_.task_name() == "wal") raft_ran_inline.Hit();
   if (message.type == Type::kReadIndex && !message.entries.empty())
     read_sent_at_ = scheduler_.Now();
+  if (server::ProposalFilter::Announced(message) > 2) batches_forgotten.Hit();
   if (message.type == Type::kVoteResp && !message.reject) on_milestone_(Milestone::kVote);
 }
 

@@ -21,7 +21,7 @@ server::LogBounds DrawLogBounds(Draw& draw) {
   // Raft requires that one message fits in the in-flight limit.
   bounds.message_bytes =
       std::min(bounds.inflight_bytes, draw.OneOf<uint64_t>({1, 300, bounds.message_bytes}));
-  if (draw.OneIn(4)) bounds.proposal_bytes = 2'000;
+  if (draw.OneIn(4)) bounds.proposal_bytes = 2'000;  // ProposalFilter's generations get 3 batches.
   bounds.segment_bytes = draw.OneOf<uint64_t>({8 << 10, 32 << 10, 128 << 10});
   return bounds;
 }
