@@ -82,9 +82,17 @@ func (mt *matrixTrial) victimLacks(revision int64) func() (string, error) {
 	}
 }
 
-// fillVictimsDisk fills the volume repeatedly, because kvorum frees its spare WAL segment.
+// fillVictimsDisk fills the volume before each write. kvorum deletes its spare WAL segment when the
+// disk is full, and a member that lags does so after the last write. A hard link keeps that space in use.
 func fillVictimsDisk(mt *matrixTrial) activeFault {
+	spares, err := filepath.Glob(filepath.Join(mt.victim.walDir(), "*.tmp"))
+	mt.must(err)
 	var releases []func()
+	for _, spare := range spares {
+		link := filepath.Join(mt.victim.data.mountPoint, "spare-"+filepath.Base(spare))
+		mt.must(os.Link(spare, link))
+		releases = append(releases, func() { mt.must(os.Remove(link)) })
+	}
 	fill := func() { releases = append(releases, mt.victim.data.volume.FillBlocks()) }
 	return activeFault{mt.victimLacks(mt.writeBurst(fill)), func() {
 		for _, release := range releases {
