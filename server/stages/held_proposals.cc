@@ -99,6 +99,16 @@ void HeldProposals::GiveUpDeposed(const raft::RawNode& node) {
   });
 }
 
+void HeldProposals::GiveUpCancelled() {
+  std::erase_if(writes_, [&](const Proposal& proposal) {
+    const uint64_t id = proposal.request_id;
+    if (!proposal.repeatable || wait_list_.IsWanted(id) || !wait_list_.HasWaiter(id)) return false;
+    bytes_ -= CostOf(proposal);
+    wait_list_.Fail(id, Error::kDeadlineExceeded);
+    return true;
+  });
+}
+
 void HeldProposals::ProposeTo(raft::RawNode& node) {
   if (!writes_.empty()) ProposeWritesTo(node);
   for (; !forwarded_.empty(); forwarded_.pop_front()) {

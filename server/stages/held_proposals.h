@@ -72,6 +72,8 @@ class HeldProposals {
   void Expire(TimePoint now);
   // Fails proposals with kNotLeader if `node` is not the leader in `required_leader_term`.
   void GiveUpDeposed(const raft::RawNode& node);
+  // Fails the writes whose clients have gone. These could overwrite a retry at another member.
+  void GiveUpCancelled();
   // Proposes all writes, and membership changes until one is pending, because Raft would silently
   // drop a second one.
   void ProposeTo(raft::RawNode& node);

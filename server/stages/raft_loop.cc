@@ -499,7 +499,11 @@ bool RaftLoop::MayPropose() const {
 void RaftLoop::ProposeHeld() {
   // A lost write is taken as late as possible, because its client may go away meanwhile.
   if (!AwaitsLeader()) held_.HoldLost();
-  if (!held_.empty() && MayPropose()) held_.ProposeTo(node_);
+  if (held_.empty()) return;
+  const bool waited = std::exchange(held_waits_, !MayPropose());
+  if (held_waits_) return;
+  if (waited) held_.GiveUpCancelled();
+  held_.ProposeTo(node_);
 }
 
 void RaftLoop::RequestReadIndex(TimePoint now) {

@@ -268,6 +268,7 @@ class RaftLoop : public Stage {
   TimePoint next_tick_;
   SentProposals pending_;
   HeldProposals held_;
+  bool held_waits_ = false;  // The last attempt to propose them was postponed.
   ProposalFilter filter_;
   LeaderPause pause_;
   EarlyElection election_{

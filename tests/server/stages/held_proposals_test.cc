@@ -95,6 +95,20 @@ TEST_F(HeldProposalsTest, ProposalsOverCapacityFail) {
   EXPECT_EQ(change.error, Error::kTooManyRequests);
 }
 
+TEST_F(HeldProposalsTest, AWriteWhoseClientHasGoneIsGivenUp) {
+  struct Gone : Requester {
+    bool cancelled() const override { return true; }
+  };
+  const auto gone = std::make_shared<Gone>();
+  Hold(1, 10);
+  const int64_t bytes_of_one = held_.bytes();
+  Hold(2, 20).requester = gone;
+  held_.GiveUpCancelled();
+  EXPECT_EQ(held_.bytes(), bytes_of_one);
+  EXPECT_TRUE(wait_list_.HasWaiter(1));
+  EXPECT_FALSE(wait_list_.HasWaiter(2));
+}
+
 TEST_F(HeldProposalsTest, ExpiredProposalsFailAndFreeCapacity) {
   Call& write = Hold(1, 500);
   Call& change = HoldChange(2, 2);
