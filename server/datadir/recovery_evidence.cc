@@ -44,18 +44,19 @@ std::vector<Objection> ObjectionsOf(const RecoveryEvidence& evidence) {
          "rejoins any running cluster. If that server has no useful data, stop it, and repeat the "
          "command. A TLS proxy without a backend looks the same, so stop its listener."});
   }
-  if (evidence.is_quarantined) {
-    objections.push_back(
-        {"this member is quarantined, because it is outvoted or has bootstrapped empty",
-         "the acknowledged writes that only the other members have, at any revision",
-         "Run this command on a member that is not quarantined, or restore a backup."});
-  }
   if (HasNewUpload(evidence)) {
     objections.push_back(
         {"the backup is still being written, so members that this host cannot reach are running",
          "all further writes of the running members that still write the backup",
          "Repair the network, which loses none of their writes. To recover in spite of "
          "them, stop them, and repeat the command."});
+  }
+  if (evidence.is_quarantined) {
+    objections.push_back(
+        {"this member is quarantined, because it is outvoted or has bootstrapped empty",
+         "the acknowledged writes that only the other members have, at any revision",
+         "Run this command on a member that is not quarantined. If all of those are gone, restore "
+         "a backup."});
   }
   const size_t others = objections.size();
   for (const BackupListing::End& end : evidence.latest.ends) {

@@ -50,6 +50,12 @@ TEST(RecoveryEvidenceTest, RefusesOnlyOnProofAndOnlyItsFlagOverrides) {
       {"a survivor's upload", [](E& e) { e.latest.uploads["new"] = MemberId(2); }},
       {"the retention", [](E& e) { e.latest.uploads.clear(); }},
       {"a hidden member", [](E& e) { e.latest.uploads["new"] = MemberId(3); }, "the network", 1},
+      {"a quarantine and a hidden member",
+       [](E& e) {
+         e.is_quarantined = true;
+         e.latest.uploads["new"] = MemberId(3);
+       },
+       "the network", 2},
       {"an unknown uploader", [](E& e) { e.latest.uploads["new"] = {}; }, "the network", 1},
       {"an older backup", [](E& e) { EndBackupAt(e, 9, 90); }},
       {"an uncommitted entry", [](E& e) { EndBackupAt(e, 12, 120); }},
