@@ -80,7 +80,15 @@ Status Judge(const Comparison& members) {
     if (!member.position.ok()) continue;
     if (member.position->has_leader) {
       const std::string text = StrCat("a quorum exists, because ", member.Name(), " has a leader");
-      return MajorityRuns(members) ? refuse(text) : absl::UnavailableError(text);
+      if (MajorityRuns(members)) return refuse(text);
+      // A quarantined member that cannot store entries still keeps the leader in office.
+      const bool has_quarantined = std::ranges::any_of(members, [](const ComparedMember& one) {
+        return one.position.ok() && one.position->quarantined;
+      });
+      const char* const way_out =
+          ". If writes time out, save the snapshot of the quarantined member, stop the member "
+          "whose data you give up, and run this command on the other";
+      return absl::UnavailableError(StrCat(text, has_quarantined ? way_out : ""));
     }
     if (member.position->recovering && &member != &self) {
       return refuse("another recovery is in progress on ", member.Name());
