@@ -317,8 +317,6 @@ Task<Reply> AuthService::RoleGrantPermission(UnaryCall& call) {
   if (!parsed.ok()) co_return parsed;
   KeyedLock::Guard guard(role_lock_, request->auth_role_grant_permission().name(), call.loop());
   co_await guard.Lock();
-  const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
-  if (current != Error::kOk) co_return current;
   co_return co_await Log<etcdserverpb::AuthRoleGrantPermissionResponse>(call, std::move(request));
 }
 
