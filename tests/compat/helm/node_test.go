@@ -154,6 +154,13 @@ func (r *nodeRelease) restoreBackup() {
 	r.awaitDeletion([]string{"pods", "--selector", r.selector}, func() { r.follow("Restore a backup") })
 }
 
+// uninstall removes the release, and waits until its pods are gone. Helm 4.2's own --wait can fail
+// long before its timeout, while the StatefulSet is still terminating.
+func (r *nodeRelease) uninstall() {
+	r.t.Helper()
+	r.awaitDeletion([]string{"pods", "--selector", r.selector}, func() { r.must("", "helm", "uninstall", "kvorum") })
+}
+
 // awaitDeletion runs `remove`, and waits until the objects that existed before it are gone.
 func (r *nodeRelease) awaitDeletion(objects []string, remove func()) {
 	r.t.Helper()
@@ -298,7 +305,7 @@ func TestOnNodeLifeCycle(t *testing.T) {
 	r.waitForSize(3)
 	r.expectKeys(keys)
 
-	r.must("", "helm", "uninstall", "kvorum", "--cascade=foreground", "--wait")
+	r.uninstall()
 	r.install(3)
 	r.expectKeys(keys)
 }
@@ -396,7 +403,7 @@ func TestOnNodeEmptyVolumesCreateAClusterOnlyInANewInstallation(t *testing.T) {
 	}
 	loseAllVolumes()
 
-	r.must("", "helm", "uninstall", "kvorum", "--cascade=foreground", "--wait")
+	r.uninstall()
 	r.kubectl("delete", "pvc", "--all")
 	r.addVolumes(3)
 	r.install(3)
