@@ -26,16 +26,29 @@ func TestMain(m *testing.M) {
 // A bed is a cluster with default timeouts, whose members either have their own hosts, or reach each other through
 // proxies.
 type bed struct {
-	members   []peers.Seat
-	network   *netns.Network
-	proxies   []*delay.Proxy
-	apiServer *APIServer
+	members []peers.Seat
+	network *netns.Network
+	proxies []*delay.Proxy
+	setup   Setup // It lacks the survivors, which depend on the fault.
 }
 
 func startOnHosts(t *testing.T, programs []peers.Program) *bed {
 	b := &bed{network: netns.New(t, len(programs))}
 	site := func(i int) peers.Site { return peers.Site{IP: b.network.Hosts[i].IP, Enter: b.network.Hosts[i].Enter} }
 	b.members = peers.Seats(t, peers.StartClusterAt(t, site, programs).Members...)
+	return b
+}
+
+// startWithAuth starts three members on this host, and enables authentication with simple tokens.
+func startWithAuth(t *testing.T) *bed {
+	b := &bed{setup: Setup{User: "root", Password: "failover"}}
+	site := func(int) peers.Site { return peers.Site{User: b.setup.User, Password: b.setup.Password} }
+	cluster := peers.StartClusterAt(t, site, slices.Repeat([]peers.Program{peers.KvorumProgram}, 3), "--bcrypt-cost=4")
+	admin := cluster.Members[0].Client(t)
+	peers.MustValue(admin.UserAdd(peers.WithTimeout(t), b.setup.User, b.setup.Password))(t)
+	peers.MustValue(admin.UserGrantRole(peers.WithTimeout(t), b.setup.User, "root"))(t)
+	peers.MustValue(admin.AuthEnable(peers.WithTimeout(t)))(t)
+	b.members = peers.Seats(t, cluster.Members...)
 	return b
 }
 
@@ -72,10 +85,10 @@ func (b *bed) startAPIServer(t *testing.T) {
 		_ = cmd.Wait()
 	})
 	transport := &http.Transport{TLSClientConfig: peers.Trusting(filepath.Join(dir, "apiserver.crt")), ForceAttemptHTTP2: true}
-	b.apiServer = &APIServer{Client: &http.Client{Transport: transport}, URL: "https://" + address, Token: token}
+	b.setup.APIServer = &APIServer{Client: &http.Client{Transport: transport}, URL: "https://" + address, Token: token}
 	for _, path := range []string{"/readyz", "/api/v1/namespaces/default"} {
 		peers.Eventually(t, func() string {
-			if err := b.apiServer.Send(peers.WithTimeout(t), http.MethodGet, path, ""); err != nil {
+			if err := b.setup.APIServer.Send(peers.WithTimeout(t), http.MethodGet, path, ""); err != nil {
 				output, _ := os.ReadFile(log.Name())
 				return fmt.Sprintf("%v; the server log ends with %s", err, output[max(0, len(output)-1000):])
 			}
@@ -147,7 +160,8 @@ func transfer(target int) fault {
 // try injects and repairs a fault under load, and checks that every member has applied each write once.
 func (b *bed) try(t *testing.T, f fault, leader int) *Trial {
 	b.transferTo(t, leader)
-	setup, all := Setup{APIServer: b.apiServer}, []string{}
+	setup, all := b.setup, []string{}
+	setup.EveryStep = true
 	for i, m := range b.members {
 		peers.MustValue(m.Conn.Get(peers.WithTimeout(t), "caught up"))(t)
 		all = append(all, m.Addr)

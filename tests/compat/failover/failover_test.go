@@ -62,41 +62,60 @@ func TestBrokenPeerConnectionsFailNoRequest(t *testing.T) {
 			b.startAPIServer(t)
 		}
 		b.expectNoFailure(t, brokenConnections)
+		repeated := func(m peers.Seat) bool { return m.Metrics(t).Sum("kvorum_proposals_repeated_total", "") > 0 }
+		if !slices.ContainsFunc(b.members, repeated) {
+			t.Error("the fault has lost no proposal")
+		}
 	})
+}
+
+// The kube-apiserver cannot log in, so this cluster has none.
+func TestAFailoverFailsNoAuthenticatedRequest(t *testing.T) {
+	b := startWithAuth(t)
+	for _, f := range []fault{exit, kill, freeze} {
+		t.Run(f.name, func(t *testing.T) { b.expectNoFailure(t, f) })
+	}
 }
 
 // Requests may fail here, as they do among the other program's own members.
 func TestMixedClustersLoseAndRepeatNothing(t *testing.T) {
-	const ours, theirs = 0, 2
 	for name, other := range map[string]peers.Program{
 		"FormerKvorum": peers.FormerKvorumProgram,
 		"Etcd37":       peers.EtcdProgram, "Etcd36": peers.Etcd36Program, "Etcd35": peers.Etcd35Program,
 	} {
-		t.Run(name, func(t *testing.T) {
-			if other == peers.Etcd36Program || other == peers.Etcd35Program {
-				peers.FullOnly(t)
-			}
-			b := startBehindProxies(t, []peers.Program{peers.KvorumProgram, peers.KvorumProgram, other}, 20*time.Millisecond)
-			try := func(t *testing.T, f fault, leader int) {
-				trial := b.try(t, f, leader)
+		for majority, middle := range map[string]peers.Program{"OurMajority": peers.KvorumProgram, "TheirMajority": other} {
+			t.Run(name+"/"+majority, func(t *testing.T) {
+				if other == peers.Etcd36Program || other == peers.Etcd35Program || middle == other {
+					peers.FullOnly(t)
+				}
+				t.Parallel() // It mostly waits for requests to time out.
+				programs := []peers.Program{peers.KvorumProgram, middle, other}
+				tryEitherLeader(t, startBehindProxies(t, programs, 20*time.Millisecond))
+			})
+		}
+	}
+}
+
+// tryEitherLeader expects that the first of three members is ours, and the last is not.
+func tryEitherLeader(t *testing.T, b *bed) {
+	const ours, theirs = 0, 2
+	// A transfer makes the other program the successor, which an election rarely does.
+	for _, c := range []struct {
+		name              string
+		leader, successor int
+	}{{"WeLead", ours, theirs}, {"TheyLead", theirs, ours}} {
+		faults := []fault{exit, kill, freeze, brokenConnections, transfer(c.successor)}
+		if testing.Short() && c.leader == ours {
+			faults = []fault{transfer(c.successor)}
+		} else if testing.Short() {
+			faults = []fault{kill}
+		}
+		for _, f := range faults {
+			t.Run(c.name+"/"+f.name, func(t *testing.T) {
+				trial := b.try(t, f, c.leader)
 				t.Logf("%d of %d requests failed", len(trial.Failures), trial.Requests)
-			}
-			// A transfer makes the other program the successor, which an election rarely does.
-			for _, c := range []struct {
-				name              string
-				leader, successor int
-			}{{"WeLead", ours, theirs}, {"TheyLead", theirs, ours}} {
-				faults := []fault{kill, freeze, brokenConnections, transfer(c.successor)}
-				if testing.Short() && c.leader == ours {
-					faults = []fault{transfer(c.successor)}
-				} else if testing.Short() {
-					faults = []fault{kill}
-				}
-				for _, f := range faults {
-					t.Run(c.name+"/"+f.name, func(t *testing.T) { try(t, f, c.leader) })
-				}
-			}
-		})
+			})
+		}
 	}
 }
 

@@ -14,8 +14,24 @@ import (
 // A plot is the sequence of a story's requests.
 type plot func(*story)
 
-// etcdPlots have every kind of write but membership changes, logins, downgrades and enabling authentication.
-var etcdPlots = []plot{putAndDelete, transact, useLease, keepAlive, compact, lock, elect, changeRole, changeUser, disarm}
+// steps counts the plot's requests without sending any.
+func (p plot) steps() (count int) {
+	p(&story{failed: true, cleansUp: true, beforeStep: func() { count++ }})
+	return count
+}
+
+// etcdPlots returns plots with every kind of write but membership changes and downgrades. Enabling or disabling
+// authentication is a Raft entry even if it changes nothing.
+func etcdPlots(setup Setup) []plot {
+	plots := []plot{putAndDelete, transact, useLease, keepAlive, compact, lock, elect, changeRole, changeUser, disarm}
+	if setup.User == "" {
+		return append(plots, func(s *story) { s.call(authDisable, &pb.AuthDisableRequest{}, nil) })
+	}
+	return append(plots, func(s *story) {
+		s.call(authenticate, &pb.AuthenticateRequest{Name: setup.User, Password: setup.Password}, nil)
+		s.call(authEnable, &pb.AuthEnableRequest{}, nil)
+	})
+}
 
 const leaseSeconds = 3600 // No lease expires during a trial.
 
@@ -102,12 +118,17 @@ func elect(s *story) {
 func changeRole(s *story) {
 	s.call(roleAdd, &pb.AuthRoleAddRequest{Name: s.name}, nil, effect{roleObject(s.name), 1})
 	s.call(roleGrant, &pb.AuthRoleGrantPermissionRequest{Name: s.name, Perm: &authpb.Permission{Key: []byte(s.name)}}, nil)
+	s.call(roleRevoke, &pb.AuthRoleRevokePermissionRequest{Role: s.name, Key: []byte(s.name)}, nil)
 	s.call(roleDelete, &pb.AuthRoleDeleteRequest{Role: s.name}, nil, effect{roleObject(s.name), 0})
 }
 
 func changeUser(s *story) {
 	s.call(userAdd, &pb.AuthUserAddRequest{Name: s.name, Options: &authpb.UserAddOptions{NoPassword: true}}, nil,
 		effect{userObject(s.name), 1})
+	s.call(userGrant, &pb.AuthUserGrantRoleRequest{User: s.name, Role: "root"}, nil)
+	s.call(userRevoke, &pb.AuthUserRevokeRoleRequest{Name: s.name, Role: "root"}, nil)
+	// A hash saves the server the time for bcrypt.
+	s.call(userPassword, &pb.AuthUserChangePasswordRequest{Name: s.name, HashedPassword: "aGFzaA=="}, nil)
 	s.call(userDelete, &pb.AuthUserDeleteRequest{Name: s.name}, nil, effect{userObject(s.name), 0})
 }
 

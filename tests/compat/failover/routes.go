@@ -39,9 +39,16 @@ var (
 	resign          = method{"/v3electionpb.Election/Resign", "election/resign"}
 	roleAdd         = method{"/etcdserverpb.Auth/RoleAdd", "auth/role/add"}
 	roleGrant       = method{"/etcdserverpb.Auth/RoleGrantPermission", "auth/role/grant"}
+	roleRevoke      = method{"/etcdserverpb.Auth/RoleRevokePermission", "auth/role/revoke"}
 	roleDelete      = method{"/etcdserverpb.Auth/RoleDelete", "auth/role/delete"}
 	userAdd         = method{"/etcdserverpb.Auth/UserAdd", "auth/user/add"}
+	userGrant       = method{"/etcdserverpb.Auth/UserGrantRole", "auth/user/grant"}
+	userRevoke      = method{"/etcdserverpb.Auth/UserRevokeRole", "auth/user/revoke"}
+	userPassword    = method{"/etcdserverpb.Auth/UserChangePassword", "auth/user/changepw"}
 	userDelete      = method{"/etcdserverpb.Auth/UserDelete", "auth/user/delete"}
+	authenticate    = method{"/etcdserverpb.Auth/Authenticate", "auth/authenticate"}
+	authEnable      = method{"/etcdserverpb.Auth/AuthEnable", "auth/enable"}
+	authDisable     = method{"/etcdserverpb.Auth/AuthDisable", "auth/disable"}
 	alarm           = method{"/etcdserverpb.Maintenance/Alarm", "maintenance/alarm"}
 )
 
@@ -55,12 +62,13 @@ type route struct {
 	invoke invoker
 }
 
-func newClient(member string) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: []string{member}, DialTimeout: requestTimeout, Logger: zap.NewNop()})
+func newClient(setup Setup, member string) (*clientv3.Client, error) {
+	return clientv3.New(clientv3.Config{Endpoints: []string{member}, Username: setup.User, Password: setup.Password,
+		DialTimeout: requestTimeout, Logger: zap.NewNop()})
 }
 
 // connect returns the routes, and a function that closes them, also after an error.
-func connect(setup Setup) (routes []*route, closeAll func(), err error) {
+func connect(ctx context.Context, setup Setup) (routes []*route, closeAll func(), err error) {
 	var clients []*clientv3.Client
 	web := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}}
 	closeAll = func() {
@@ -69,21 +77,29 @@ func connect(setup Setup) (routes []*route, closeAll func(), err error) {
 			client.Close()
 		}
 	}
+	plots := etcdPlots(setup)
 	for _, member := range setup.Survivors {
-		client, err := newClient(member)
+		client, err := newClient(setup, member)
 		if err != nil {
 			return nil, closeAll, err
 		}
 		clients = append(clients, client)
 		g := gateway{client: web, url: "http://" + member}
+		if setup.User != "" {
+			login, err := client.Authenticate(ctx, setup.User, setup.Password)
+			if err != nil {
+				return nil, closeAll, err
+			}
+			g.token = login.Token
+		}
 		overGRPC := invokerOf(client)
 		requiringLeader := func(ctx context.Context, m method, request, response proto.Message) error {
 			return overGRPC(clientv3.WithRequireLeader(ctx), m, request, response)
 		}
 		routes = append(routes,
-			&route{"clientv3 at " + member, etcdPlots, overGRPC},
-			&route{"clientv3 with WithRequireLeader at " + member, etcdPlots, requiringLeader},
-			&route{"the gateway at " + member, etcdPlots, g.invoke})
+			&route{"clientv3 at " + member, plots, overGRPC},
+			&route{"clientv3 with WithRequireLeader at " + member, plots, requiringLeader},
+			&route{"the gateway at " + member, plots, g.invoke})
 	}
 	if setup.APIServer != nil {
 		routes = append(routes, &route{name: "kube-apiserver", plots: []plot{setup.APIServer.editConfigMap}})
@@ -105,6 +121,7 @@ func invokerOf(client *clientv3.Client) invoker {
 type gateway struct {
 	client *http.Client
 	url    string
+	token  string // It is empty without authentication.
 }
 
 func (g gateway) invoke(ctx context.Context, m method, request, response proto.Message) error {
@@ -112,7 +129,11 @@ func (g gateway) invoke(ctx context.Context, m method, request, response proto.M
 	if err != nil {
 		return err
 	}
-	body, err = send(ctx, g.client, http.MethodPost, g.url+"/v3/"+m.gateway, http.Header{}, body)
+	header := http.Header{}
+	if g.token != "" {
+		header.Set("Authorization", g.token)
+	}
+	body, err = send(ctx, g.client, http.MethodPost, g.url+"/v3/"+m.gateway, header, body)
 	if err != nil || response == nil {
 		return err
 	}
@@ -146,10 +167,10 @@ func send(ctx context.Context, client *http.Client, verb, url string, header htt
 }
 
 // readVersions returns the versions of a member's leases, roles and users, and of a trial's keys.
-func readVersions(ctx context.Context, member, prefix string) (map[string]int64, error) {
+func readVersions(ctx context.Context, setup Setup, member, prefix string) (map[string]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
-	client, err := newClient(member)
+	client, err := newClient(setup, member)
 	if err != nil {
 		return nil, err
 	}

@@ -18,8 +18,21 @@ type story struct {
 	// A deletion hides an earlier write that was applied twice, so only half of the stories delete their objects.
 	cleansUp bool
 
+	beforeStep func() // It may be nil. It is also called after a failure.
+
 	due    time.Time // The next request's latency counts from this time.
 	failed bool
+}
+
+// holdAt makes the story call `hold` before one of its steps, which count from 0.
+func (s *story) holdAt(step int, hold func()) {
+	s.cleansUp = true // The deletions are steps too.
+	s.beforeStep = func() {
+		if step--; step == -1 {
+			hold()
+			s.due, s.cleansUp = time.Now(), false
+		}
+	}
 }
 
 // An effect is the version that a write gives an object: a key's version, 1 for any other object, or 0 for a deletion.
@@ -35,6 +48,9 @@ func userObject(name string) string { return "user " + name }
 
 // step sends one request with `send`, and records its latency, its outcome and its effects.
 func (s *story) step(method string, send func(context.Context) error, effects ...effect) {
+	if s.beforeStep != nil {
+		s.beforeStep()
+	}
 	if s.failed {
 		return
 	}

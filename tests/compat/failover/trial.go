@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -31,6 +32,11 @@ const (
 type Setup struct {
 	Survivors []string   // The client addresses of the members that the fault spares.
 	APIServer *APIServer // It may be nil, and otherwise uses only the survivors.
+	// If authentication is enabled, the clients log in as this user, who has the role root.
+	User, Password string
+	// An outage stops each scheduled story at its first request. EveryStep therefore adds two bursts, just before and
+	// just after the fault begins. Each has every request of every plot on every route.
+	EveryStep bool
 }
 
 // Failure is a request that has failed.
@@ -45,7 +51,9 @@ type Trial struct {
 	Slowest  time.Duration // It includes failed requests.
 	Failures []Failure
 
-	id int64 // It distinguishes this trial's objects from those of others.
+	setup   Setup
+	id      int64 // It distinguishes this trial's objects from those of others.
+	stories atomic.Int64
 
 	mu        sync.Mutex
 	versions  map[string][]int64   // The versions that each object may have now; 0 means absent.
@@ -56,18 +64,27 @@ type Trial struct {
 // Run calls `inject` under load. It returns when every route has completed a story that began after `inject` had
 // returned, and all requests have ended.
 func Run(ctx context.Context, setup Setup, inject func() error) (*Trial, error) {
-	routes, closeRoutes, err := connect(setup)
+	routes, closeRoutes, err := connect(ctx, setup)
 	defer closeRoutes()
 	if err != nil {
 		return nil, err
 	}
-	t := &Trial{id: 1 + rand.Int64N(1<<30), versions: map[string][]int64{}, completed: map[*route]time.Time{}}
+	t := &Trial{setup: setup, id: 1 + rand.Int64N(1<<30), versions: map[string][]int64{},
+		completed: map[*route]time.Time{}}
 	scheduling, stop := context.WithCancel(ctx)
 	var load sync.WaitGroup
+	before, after := make(chan struct{}), make(chan struct{})
+	if setup.EveryStep {
+		t.prepareBurst(ctx, routes, before, &load)
+		t.prepareBurst(ctx, routes, after, &load)
+	}
 	load.Go(func() { t.schedule(ctx, scheduling, routes) })
-	if err = t.awaitService(ctx, routes, time.Now()); err == nil {
+	err = t.awaitService(ctx, routes, time.Now())
+	close(before)
+	if err == nil {
 		err = inject()
 	}
+	close(after)
 	if err == nil {
 		err = t.awaitService(ctx, routes, time.Now())
 	}
@@ -77,6 +94,32 @@ func Run(ctx context.Context, setup Setup, inject func() error) (*Trial, error) 
 		return nil, fmt.Errorf("%w\n%s", err, t.DescribeFailures())
 	}
 	return t, nil
+}
+
+func (t *Trial) newStory(ctx context.Context, r *route, due time.Time) *story {
+	n := t.stories.Add(1)
+	return &story{ctx: ctx, trial: t, route: r, due: due, id: t.id<<32 | n, cleansUp: rand.IntN(2) == 0,
+		name: fmt.Sprintf("%s%d", t.prefix(), n)}
+}
+
+// prepareBurst starts a story for each step of each plot on each route. It returns when each has reached its step,
+// where it waits until `release` is closed.
+func (t *Trial) prepareBurst(ctx context.Context, routes []*route, release <-chan struct{}, running *sync.WaitGroup) {
+	var arriving sync.WaitGroup
+	for _, r := range routes {
+		for _, plot := range r.plots {
+			for step := range plot.steps() {
+				s := t.newStory(ctx, r, time.Now())
+				arriving.Add(1)
+				s.holdAt(step, func() {
+					arriving.Done()
+					<-release
+				})
+				running.Go(func() { plot(s) })
+			}
+		}
+	}
+	arriving.Wait()
 }
 
 // schedule starts stories until `scheduling` is cancelled, and waits for their ends.
@@ -93,8 +136,7 @@ func (t *Trial) schedule(ctx, scheduling context.Context, routes []*route) {
 		}
 		r := routes[n%len(routes)]
 		plot := r.plots[(n/len(routes)+n%len(routes))%len(r.plots)]
-		s := &story{ctx: ctx, trial: t, route: r, due: due, id: t.id<<32 | int64(n), cleansUp: rand.IntN(2) == 0,
-			name: fmt.Sprintf("%s%d", t.prefix(), n)}
+		s := t.newStory(ctx, r, due)
 		running.Go(func() {
 			plot(s)
 			t.mu.Lock()
@@ -149,7 +191,7 @@ func (t *Trial) DescribeFailures() string {
 func (t *Trial) Verify(ctx context.Context, members []string) error {
 	errs := slices.Clone(t.wrong)
 	for _, member := range members {
-		found, err := readVersions(ctx, member, t.prefix())
+		found, err := readVersions(ctx, t.setup, member, t.prefix())
 		if err != nil {
 			return fmt.Errorf("reading from %s: %w", member, err)
 		}
