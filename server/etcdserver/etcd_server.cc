@@ -135,7 +135,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       identity_(recovered.identity),
       recovered_commit_(std::max(recovered.written.commit, recovered.applied)),
       state_(std::move(state)),
-      request_ids_(identity_.member, deps.clock->WallNow()),
+      request_ids_(identity_.member, deps.clock->WallNow(), deps.new_random()->Next()),
       digests_(*state_, *raft.storage),
       wait_list_(*deps.clock, /*has_timeline=*/config.tracing.enabled),
       read_index_(config.request_timeout()),

@@ -11,19 +11,22 @@ uint64_t UnixMillis(WallTime t) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(t.time_since_epoch()).count();
 }
 
+uint64_t NextSuffix(std::atomic<uint64_t>& counter) {
+  return (counter.fetch_add(1, std::memory_order_relaxed) + 1) & kSuffixMask;
+}
+
 }  // namespace
 
-RequestIdGenerator::RequestIdGenerator(MemberId member, WallTime now)
-    : prefix_(member.value() << kSuffixBits), suffix_(UnixMillis(now) << kCounterBits) {}
+RequestIdGenerator::RequestIdGenerator(MemberId member, WallTime now, uint64_t random)
+    : prefix_(member.value() << kSuffixBits),
+      requests_(random),
+      leases_(UnixMillis(now) << kCounterBits) {}
 
-uint64_t RequestIdGenerator::Next() {
-  const uint64_t suffix = suffix_.fetch_add(1, std::memory_order_relaxed) + 1;
-  return prefix_ | (suffix & kSuffixMask);
-}
+uint64_t RequestIdGenerator::Next() { return prefix_ | NextSuffix(requests_); }
 
 LeaseId RequestIdGenerator::NextLeaseId() {
   while (true) {
-    const auto id = static_cast<int64_t>(Next() & ~(uint64_t{1} << 63));
+    const auto id = static_cast<int64_t>((prefix_ | NextSuffix(leases_)) & ~(uint64_t{1} << 63));
     if (id != 0) return LeaseId(id);
   }
 }

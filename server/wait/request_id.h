@@ -1,7 +1,13 @@
 #pragma once
-// Generates request IDs, which match an applied entry to its waiting request and also serve as
-// lease IDs. They are unique in the cluster provided that the member IDs differ in their low 16
-// bits and a restart takes at least a millisecond. The layout is that of etcd's pkg/idutil/id.go.
+// Generates lease IDs, and request IDs, which match an applied entry to its waiting request. Both
+// consist of the low 16 bits of the member ID and a 48-bit counter, as in etcd's pkg/idutil/id.go.
+//
+// The counter of requests starts at a random value. One that started at the time would repeat the
+// previous process's IDs after the clock was set back. The leader would then drop new writes as
+// duplicates, and an old entry could complete a new request.
+//
+// The counter of leases starts at the time, because a lease can outlive many processes, and a
+// repeated ID only fails the grant.
 
 #include <atomic>
 #include <cstdint>
@@ -14,9 +20,8 @@ namespace kvorum::server {
 // Thread-safe.
 class RequestIdGenerator {
  public:
-  // An ID consists of 16 bits of the member ID, 40 bits of Unix time in milliseconds at `now`, and
-  // an 8-bit counter that overflows into the time.
-  RequestIdGenerator(MemberId member, WallTime now);
+  // Lease IDs start at 256 times the Unix time in milliseconds.
+  RequestIdGenerator(MemberId member, WallTime now, uint64_t random);
 
   uint64_t Next();
   // Returns an ID that is positive as a lease ID.
@@ -24,7 +29,8 @@ class RequestIdGenerator {
 
  private:
   const uint64_t prefix_;
-  std::atomic<uint64_t> suffix_;
+  std::atomic<uint64_t> requests_;
+  std::atomic<uint64_t> leases_;
 };
 
 }  // namespace kvorum::server

@@ -131,10 +131,10 @@ TEST_F(AgingTest, AJwtTokenExpiresOnTimeAfter2038) {
   EXPECT_FALSE(tokens->Find(token, 2));
 }
 
-TEST_F(AgingTest, RequestIdsKeepTheirMemberWhenTheTimeWraps) {
-  RequestIdGenerator ids(MemberId(0x1234), kSeptember2039 - milliseconds(1));
+TEST_F(AgingTest, LeaseIdsKeepTheirMemberWhenTheTimeWraps) {
+  RequestIdGenerator ids(MemberId(0x1234), kSeptember2039 - milliseconds(1), /*random=*/0);
   std::set<uint64_t> seen;
-  for (int i = 0; i < 1000; ++i) seen.insert(ids.Next());
+  for (int i = 0; i < 1000; ++i) seen.insert(static_cast<uint64_t>(ids.NextLeaseId().value()));
   EXPECT_EQ(seen.size(), 1000u);
   EXPECT_EQ(*seen.begin(), 0x1234'0000'0000'0000u);
   EXPECT_EQ(*seen.rbegin(), 0x1234'ffff'ffff'ffffu);

@@ -29,7 +29,7 @@ constexpr uint64_t kBoundBytes = 1 << 20;
 class RaftLoopTest : public testing::Test {
  protected:
   RaftLoopTest()
-      : request_ids_(kSelf, WallTime()),
+      : request_ids_(kSelf, WallTime(), /*random=*/0),
         loop_(MakeOptions(),
               {.wait_list = &wait_list_, .read_index = &reads_, .request_ids = &request_ids_},
               {.append = [this](WalStage::Append append) { writes_.push_back(std::move(append)); },
