@@ -303,9 +303,8 @@ Status Joiner::FinishReplacement() {
 // The files may still be good enough for Raft, and the cluster may need this member's vote.
 Status Joiner::GiveUpReplacement() {
   LOG_WARN("auto-join found no leader to replace this member; starting on the damaged files");
-  RETURN_IF_ERROR(directory_.RemoveRecord());
-  outcome_.emplace();
-  return absl::OkStatus();
+  view_.old_id = MemberId(0);
+  return LoadLog(std::nullopt);
 }
 
 Status Joiner::CreateLog(const server::ClusterPlan& plan, bool restores) {
@@ -506,8 +505,10 @@ StatusOr<Duration> Joiner::Act(const Decision& decision) {
     case Decision::Kind::kResume:
       LOG_WARN(
           "auto-join found no leader that confirms the removal; starting on the member's files");
-      RETURN_IF_ERROR(directory_.RemoveRecord());
-      outcome_.emplace();
+      view_.was_removed = false;
+      view_.old_id = MemberId(0);
+      // A blank log names no peers, so Raft would have nobody to reject this member again.
+      RETURN_IF_ERROR(LoadLog(std::nullopt));
       break;
     case Decision::Kind::kStayOut:
       if (deps_.hooks.on_removed) deps_.hooks.on_removed();

@@ -236,6 +236,23 @@ TEST_F(NewcomerTest, AMemberResumesIfNoLeaderConfirmsItsRemoval) {
   }
 }
 
+TEST_F(NewcomerTest, AMemberWithABlankLogResumesOnlyWithPeers) {
+  Host& host = hosts_[4];
+  ASSERT_OK(server::CreateMemberLog(host.config, *host.env, clock_,
+                                    {.cluster = kCluster, .self = MemberId(4), .joins = true}));
+  ASSERT_OK(RecordRemoval(host.config, *host.env, *random_, MemberId(4), /*members=*/{}));
+  running_.clear();
+  Start(4);
+  Run();
+  ASSERT_FALSE(host.started());
+  running_ = {{1, {}}, {2, {}}, {3, {}}};
+  Run();
+  ASSERT_TRUE(host.started()) << host.reason << host.error;
+  EXPECT_EQ(host.Identity().node, MemberId(4));
+  EXPECT_FALSE(host.joiner->outcome()->has_data);
+  EXPECT_EQ(host.joiner->outcome()->peers, Listing().members);
+}
+
 TEST_F(NewcomerTest, ReportsWhyItsSeedHasNotResponded) {
   running_.clear();
   hosts_[4].config.cluster_exists = true;
