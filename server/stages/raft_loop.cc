@@ -247,7 +247,10 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   LimitGap();
   CheckForPause(now);  // Before the events, which include forwarded proposals.
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
-  if (ticked) CheckDisks();  // After the events, which report completed writes.
+  if (ticked) {
+    CheckDisks();       // After the events, which report completed writes.
+    held_.Expire(now);  // After the events, which include proposals that waited out a stall.
+  }
   if (abstains()) node_.SetMayCampaign(false);
   CampaignIfSoleVoter();
   fence_.Enforce(node_, output_.successor);  // After the disk policies, which may allow campaigns.
@@ -297,7 +300,6 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   }
   node_.Tick();
   FlushDeferred();
-  held_.Expire(now);
   deps_.wait_list->Expire(now, output_.timeout_reason);
   pending_.Tick(node_);
   deps_.read_index->Expire(now);

@@ -370,6 +370,15 @@ TEST_F(PausedLeaderTest, AShortDelayHoldsNothing) {
   EXPECT_EQ(SentEntries(MessageType::kApp), 1u);
 }
 
+TEST_F(PausedLeaderTest, DropsAWriteThatHasExpiredInTheInbox) {
+  ASSERT_TRUE(loop_.Propose({.request_id = request_ids_.Next(),
+                             .deadline = clock_.Now() + kTick,
+                             .data = SharedBytes(std::string("late"))}));
+  clock_.Advance(3 * kTick);
+  StepAll();
+  EXPECT_EQ(SentEntries(MessageType::kApp), 0u);
+}
+
 TEST_F(PausedLeaderTest, ForwardsQueuedWritesToItsSuccessor) {
   clock_.Advance(std::chrono::seconds(5));
   Write();
