@@ -53,10 +53,12 @@ class NullObserver final : public Observer {
   void OnStoreCommit(const StoreCommit&) override {}
 };
 
-// A backend shares its table files with the checkpoint from which it was built, as hard links.
+// A backend shares its table files with the checkpoint from which it was built, as hard links. So
+// does the orphaned backend of an interrupted attempt to build it.
 bool NamesDamagedFile(const std::string& reason, const std::string& path) {
-  const std::string link = absl::StrReplaceAll(path, {{"/store-", "/checkpoint-"}});
-  return reason.find(path) != std::string::npos || reason.find(link) != std::string::npos;
+  const std::string store = absl::StrReplaceAll(path, {{".orphaned/", "/"}});
+  const std::string checkpoint = absl::StrReplaceAll(store, {{"/store-", "/checkpoint-"}});
+  return reason.contains(path) || reason.contains(store) || reason.contains(checkpoint);
 }
 
 }  // namespace
