@@ -179,6 +179,7 @@ def run_clang_tidy(batch: Batch) -> subprocess.CompletedProcess[str]:
     paths = [path for path in batch.sources if path in batch.needed]
     paths += [path for path in batch.pending if path not in paths]
     with tempfile.NamedTemporaryFile("w", suffix=".cc") as unit:
+        unit.write("#include <cstdint>\n")  # The containers of Debian's Abseil omit it.
         unit.writelines(f'#include "{path}"  // NOLINT\n' for path in paths)
         unit.flush()
         command = ["clang-tidy-22", "--quiet", f"--config-file={CONFIG}", unit.name, "--"]

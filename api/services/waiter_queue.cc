@@ -203,7 +203,7 @@ Task<Error> WaiterQueue::ProposeOnce(RaftRequest& request, server::ApplyResponse
   const bool observed = call_.observed.has_active_observer();
   RaftRequest proposal = observed || user_.revision != 0
                              ? std::make_unique<InternalRaftRequest>(*request)
-                             : std::move(request);
+                             : std::exchange(request, nullptr);
   co_await wait.Until([&] { server_.Propose(std::move(proposal), call_.deadline(), &wait); });
   if (observed && wait.error == Error::kOk) {
     call_.observed.Notify(&RpcObserver::OnComposedWriteDone, *request, wait.response);
