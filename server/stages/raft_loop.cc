@@ -249,7 +249,7 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
   if (ticked) {
     CheckDisks();       // After the events, which report completed writes.
-    held_.Expire(now);  // After the events, which include proposals that waited out a stall.
+    held_.Expire(now);  // Again, for proposals that have waited out a stall in the inbox.
   }
   if (abstains()) node_.SetMayCampaign(false);
   CampaignIfSoleVoter();
@@ -300,6 +300,7 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   }
   node_.Tick();
   FlushDeferred();
+  held_.Expire(now);  // Before the wait list, whose error would leave the outcome open.
   deps_.wait_list->Expire(now, output_.timeout_reason);
   pending_.Tick(node_);
   deps_.read_index->Expire(now);
