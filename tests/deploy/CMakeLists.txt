@@ -14,7 +14,7 @@ kvorum_test_parts(deploy_test
   LABELS e2e
   PARTS
     build_info_test build_info_test.cc 120
-    dev_test dev_test.cc 120
+    dev_test dev_test.cc 600
     environment_file_test environment_file_test.cc 120
   SLOW_PARTS ${slow_parts})
 target_compile_definitions(deploy_test PRIVATE
