@@ -73,39 +73,36 @@ void HeldProposals::HoldLost() {
   }
 }
 
-void HeldProposals::Expire(TimePoint now) {
-  const auto expired = [&](const auto& proposal) {
-    if (proposal.deadline > now) return false;
+template <typename Queue, typename Predicate>
+void HeldProposals::FailIf(Queue& queue, Error error, Predicate fails) {
+  std::erase_if(queue, [&](const auto& proposal) {
+    if (!fails(proposal)) return false;
     bytes_ -= CostOf(proposal);
-    wait_list_.Fail(RequestId(proposal), Error::kDeadlineExceeded);
+    wait_list_.Fail(RequestId(proposal), error);
     return true;
-  };
-  std::erase_if(writes_, expired);
-  std::erase_if(changes_, expired);
-  for (; !forwarded_.empty() && forwarded_.front().deadline <= now; forwarded_.pop_front()) {
+  });
+}
+
+void HeldProposals::Expire(TimePoint now) {
+  const auto expired = [&](const auto& proposal) { return proposal.deadline <= now; };
+  FailIf(writes_, Error::kDeadlineExceeded, expired);
+  FailIf(changes_, Error::kDeadlineExceeded, expired);
+  for (; !forwarded_.empty() && expired(forwarded_.front()); forwarded_.pop_front()) {
     bytes_ -= CostOf(forwarded_.front().message);
   }
 }
 
 void HeldProposals::GiveUpDeposed(const raft::RawNode& node) {
-  const bool leads = node.role() == raft::Role::kLeader;
-  std::erase_if(writes_, [&](const Proposal& proposal) {
-    if (proposal.required_leader_term == Term(0) ||
-        (leads && proposal.required_leader_term == node.term()))
-      return false;
-    bytes_ -= CostOf(proposal);
-    wait_list_.Fail(proposal.request_id, Error::kNotLeader);
-    return true;
+  const Term led = node.role() == raft::Role::kLeader ? node.term() : Term(0);
+  FailIf(writes_, Error::kNotLeader, [&](const Proposal& proposal) {
+    return proposal.required_leader_term != Term(0) && proposal.required_leader_term != led;
   });
 }
 
 void HeldProposals::GiveUpCancelled() {
-  std::erase_if(writes_, [&](const Proposal& proposal) {
+  FailIf(writes_, Error::kDeadlineExceeded, [&](const Proposal& proposal) {
     const uint64_t id = proposal.request_id;
-    if (!proposal.repeatable || wait_list_.IsWanted(id) || !wait_list_.HasWaiter(id)) return false;
-    bytes_ -= CostOf(proposal);
-    wait_list_.Fail(id, Error::kDeadlineExceeded);
-    return true;
+    return proposal.repeatable && !wait_list_.IsWanted(id) && wait_list_.HasWaiter(id);
   });
 }
 

@@ -81,6 +81,8 @@ class HeldProposals {
  private:
   bool TryReserve(int64_t cost);
   bool ReserveOrFail(uint64_t request_id, int64_t cost);
+  template <typename Queue, typename Predicate>
+  void FailIf(Queue& queue, Error error, Predicate fails);
   void ProposeWritesTo(raft::RawNode& node);
 
   const int64_t limit_bytes_;
