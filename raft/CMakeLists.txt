@@ -12,6 +12,7 @@ kvorum_library(kvorum_raft
     raft_core.cc
     raw_node.cc
     read_only.cc
+    reads.cc
     replication.cc
     step.cc
     step_candidate.cc

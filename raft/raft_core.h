@@ -9,7 +9,8 @@
 //   step.cc           Term and vote handling, which is common to all roles.
 //   step_follower.cc  Received appends, heartbeats and snapshots.
 //   step_candidate.cc Elections.
-//   step_leader.cc    Proposals, reads, and dispatch of responses.
+//   step_leader.cc    Proposals, and dispatch of responses.
+//   reads.cc          The leader's side of linearizable reads.
 //   step_down.cc      Leadership transfer and the quorum check.
 //   replication.cc    Log replication and commit.
 //   membership.cc     Configuration changes.
@@ -71,6 +72,7 @@ class RaftCore {
   void Tick();
   void Step(Message m);
   ProposeResult Propose(Message m);
+  uint64_t NumberHeartbeats();
   void StepDown();
   void SetMayCampaign(bool may);
   void OnAppended(AppendAck ack);
@@ -98,6 +100,7 @@ class RaftCore {
   MemberId transferee() const { return IsLeader() ? lead().transferee : kNone; }
   bool TermBeganByTransfer() const { return transfer_ticks_ > 0; }
   uint64_t uncommitted_bytes() const { return IsLeader() ? lead().uncommitted_bytes : 0; }
+  uint64_t confirmed_heartbeats() const { return IsLeader() ? lead().reads.confirmed() : 0; }
   const RaftLog& log() const { return log_; }
   bool HasActiveLeader() const {
     return leader() != kNone && election_elapsed_ < config_.election_timeout_ticks;
@@ -159,6 +162,8 @@ class RaftCore {
   bool AdmitConfChanges(std::vector<Entry>* entries);
   std::string WhyNotNow(const ConfChangeV2& change) const;
   bool AppendEntries(std::vector<Entry> entries);
+
+  // ---- reads.cc ----
   void HandleReadIndex(Message m);
   void StartRead(Message m);
   void RespondToRead(const Message& request, Index index);

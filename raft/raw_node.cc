@@ -96,6 +96,8 @@ void RawNode::ReadIndex(SharedBytes context) {
   core_->Step(std::move(m));
 }
 
+uint64_t RawNode::NumberHeartbeats() { return core_->NumberHeartbeats(); }
+
 void RawNode::TransferLeader(MemberId target) {
   core_->Step({.type = MessageType::kTransferLeader, .from = target});
 }
@@ -199,6 +201,7 @@ Index RawNode::last_index() const { return core_->log().LastIndex(); }
 Index RawNode::stable_index() const { return core_->log().stable(); }
 Index RawNode::appliable_index() const { return core_->log().MaxAppliable(); }
 uint64_t RawNode::uncommitted_bytes() const { return core_->uncommitted_bytes(); }
+uint64_t RawNode::confirmed_heartbeats() const { return core_->confirmed_heartbeats(); }
 MemberId RawNode::transferee() const { return core_->transferee(); }
 bool RawNode::TermBeganByTransfer() const { return core_->TermBeganByTransfer(); }
 MemberId RawNode::BestTransferee(std::span<const MemberId> but) const {

@@ -95,6 +95,10 @@ class RawNode {
   // same context. The request is silently lost if there is no leader, the leader changes or the
   // network drops it, so the caller must retry after a timeout.
   void ReadIndex(SharedBytes context);
+  // Gives the following heartbeats a new number, and returns it. Sends nothing itself. Once
+  // confirmed_heartbeats() reaches that number in the same term, no later leader had been elected
+  // at the time of this call. Returns 0 unless this member leads other voters.
+  uint64_t NumberHeartbeats();
   // Starts a leadership transfer to `target`. A follower forwards the request to the leader. The
   // transfer is aborted if it does not complete within an election timeout.
   void TransferLeader(MemberId target);
@@ -157,6 +161,8 @@ class RawNode {
   // On a leader, returns the payload bytes that are proposed but not yet applied. See
   // Config::max_uncommitted_bytes.
   uint64_t uncommitted_bytes() const;
+  // On a leader, returns the highest number of a heartbeat that a quorum has echoed, otherwise 0.
+  uint64_t confirmed_heartbeats() const;
   MemberId transferee() const;
   // Returns true for one election timeout after a leadership transfer has begun the current term.
   // This is a hint, on which safety must not depend.

@@ -6,12 +6,12 @@ namespace kvorum::raft {
 
 bool ReadOnly::Add(Index committed, Message message) {
   if (waiting_.size() >= kMaxWaiting) return false;
-  waiting_.push_back({.message = std::move(message), .index = committed});
+  waiting_.push_back({.message = std::move(message), .index = committed, .number = TakeNumber()});
   return true;
 }
 
 SharedBytes ReadOnly::HeartbeatContext() const {
-  if (waiting_.empty()) return {};
+  if (position() == 0) return {};
   std::string bytes;
   AppendLittleEndian64(&bytes, position());
   return SharedBytes(std::move(bytes));
@@ -24,7 +24,7 @@ void ReadOnly::ReceiveAck(MemberId from, const SharedBytes& context) {
 
 void ReadOnly::ReceiveAck(MemberId from, uint64_t position) {
   // An echo of a number that was never sent confirms nothing.
-  if (position > confirmed_ + waiting_.size()) return;
+  if (position > last_) return;
   uint64_t& acked = acks_[from];
   acked = std::max(acked, position);
 }
@@ -35,12 +35,11 @@ std::vector<ReadOnly::Request> ReadOnly::Advance(const quorum::JointConfig& vote
     if (it == acks_.end()) return std::nullopt;
     return it->second;
   });
+  confirmed_ = std::clamp(confirmed, confirmed_, last_);  // An empty voter set confirms any number.
   std::vector<Request> released;
-  // An empty voter set confirms every number, so the loop also checks for an empty queue.
-  while (confirmed_ < confirmed && !waiting_.empty()) {
+  while (!waiting_.empty() && waiting_.front().number <= confirmed_) {
     released.push_back(std::move(waiting_.front()));
     waiting_.pop_front();
-    ++confirmed_;
   }
   return released;
 }

@@ -7,6 +7,8 @@
 // Reads that a quorum has confirmed are released in order. Any later echo makes up for a lost
 // heartbeat.
 //
+// The leader can also take a number without a read, to learn when a quorum last acknowledged it.
+//
 // For example, with reads 1 to 4 of which 2 are confirmed, the queue is {3, 4} and position() is 4.
 // Echoes of 4 and 3 from two of three voters release read 3.
 //
@@ -33,12 +35,17 @@ class ReadOnly {
   struct Request {
     Message message;  // The original kReadIndex.
     Index index;      // The commit index when it arrived.
+    uint64_t number;
   };
 
   // Queues a read. Returns false if the queue is full.
   bool Add(Index committed, Message message);
-  // Returns the number of the newest read, which heartbeats carry, or 0 if the queue is empty.
-  uint64_t position() const { return waiting_.empty() ? 0 : confirmed_ + waiting_.size(); }
+  // Takes the next number without queuing a read.
+  uint64_t TakeNumber() { return ++last_; }
+  // Returns the newest number, which heartbeats carry, or 0 if nothing waits for an echo.
+  uint64_t position() const { return waiting_.empty() && confirmed_ == last_ ? 0 : last_; }
+  // Returns the highest number that a quorum had echoed at the last call of Advance.
+  uint64_t confirmed() const { return confirmed_; }
   // Returns position() encoded as a heartbeat context, which is empty for 0.
   SharedBytes HeartbeatContext() const;
   // Records that `from` echoed `context`. Ignores a context that is not eight bytes long.
@@ -50,7 +57,8 @@ class ReadOnly {
 
  private:
   std::deque<Request> waiting_;
-  uint64_t confirmed_ = 0;  // Number of reads released so far.
+  uint64_t last_ = 0;
+  uint64_t confirmed_ = 0;
   std::map<MemberId, uint64_t> acks_;
 };
 

@@ -1,4 +1,4 @@
-// The leader's handling of proposals and read requests.
+// The leader's handling of proposals, and its dispatch of other messages.
 
 #include <absl/strings/str_cat.h>
 
@@ -164,65 +164,6 @@ bool RaftCore::AppendEntries(std::vector<Entry> entries) {
     Send({.type = MessageType::kAppResp, .to = config_.id, .index = index});
   }
   return true;
-}
-
-// ---- Reads ----
-
-bool RaftCore::IsSoleVoter() const {
-  return membership_.IsSingleton() && membership_.voters.incoming.Contains(config_.id);
-}
-
-bool RaftCore::HasCommittedInTerm() const {
-  const std::optional<Term> term = log_.TermAt(log_.committed());
-  return term.has_value() && *term == term_;
-}
-
-void RaftCore::HandleReadIndex(Message m) {
-  if (m.entries.size() != 1) return;
-  if (m.entries[0].data.size() > ReadOnly::kMaxContextBytes) return;
-  if (!HasCommittedInTerm()) {
-    // Until the leader commits in its own term, its commit index may be stale, so the read waits.
-    if (lead().pending_read_index.size() < ReadOnly::kMaxWaiting) {
-      lead().pending_read_index.push_back(std::move(m));
-    }
-    return;
-  }
-  StartRead(std::move(m));
-}
-
-void RaftCore::StartRead(Message m) {
-  if (IsSoleVoter()) {
-    RespondToRead(m, log_.committed());
-    return;
-  }
-  ReadOnly& reads = lead().reads;
-  if (!reads.Add(log_.committed(), std::move(m))) return;
-  reads.ReceiveAck(config_.id, reads.position());
-  BroadcastHeartbeat();
-}
-
-void RaftCore::RespondToRead(const Message& request, Index index) {
-  if (request.from == kNone || request.from == config_.id) {
-    read_states_.push_back({.index = index, .context = request.entries[0].data});
-    return;
-  }
-  Send({.type = MessageType::kReadIndexResp,
-        .to = request.from,
-        .index = index,
-        .entries = request.entries});
-}
-
-void RaftCore::RespondToConfirmedReads() {
-  for (const ReadOnly::Request& read : lead().reads.Advance(membership_.voters)) {
-    RespondToRead(read.message, read.index);
-  }
-}
-
-void RaftCore::ReleasePendingReadIndex() {
-  if (lead().pending_read_index.empty() || !HasCommittedInTerm()) return;
-  std::vector<Message> reads;
-  reads.swap(lead().pending_read_index);
-  for (Message& m : reads) StartRead(std::move(m));
 }
 
 }  // namespace kvorum::raft

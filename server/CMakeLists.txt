@@ -155,6 +155,7 @@ kvorum_library(kvorum_server
     stages/delayed_calls.cc
     stages/disk_health.cc
     stages/early_election.cc
+    stages/heartbeat_echoes.cc
     stages/held_proposals.cc
     stages/job_stage.cc
     stages/leader_pause.cc

@@ -1,5 +1,6 @@
 #include "server/calls/lease_calls.h"
 
+#include <atomic>
 #include <memory>
 #include <utility>
 
@@ -129,25 +130,11 @@ void LeaseCalls::RenewHere(LeaseId id, TimePoint deadline, LeaseRenewWaiter* wai
   StartRenewal({.id = id, .waiter = waiter, .deadline = deadline});
 }
 
-bool LeaseCalls::MayRenewUnconfirmed(TimePoint now) {
+bool LeaseCalls::MayRenewUnconfirmed(TimePoint now) const {
   if (!deps_.raft->active(now)) return false;
-  if (deps_.raft->sole_voter_read_point()) return true;
-  const TimePoint confirmed_at = confirmed_at_.load();
   // The last quarter of the successor's extension is a margin for clock drift.
-  if (confirmed_at < now - deps_.election_timeout * 3 / 4) return false;
-  if (confirmed_at < now - deps_.election_timeout / 4 && !confirming_ahead_.load() &&
-      !confirming_ahead_.exchange(true)) {
-    ConfirmLeadership(now + deps_.election_timeout, [this](Error) { confirming_ahead_ = false; });
-  }
-  return true;
-}
-
-void LeaseCalls::ConfirmLeadership(TimePoint deadline, std::function<void(Error)> done) {
-  const auto record = [this, began = deps_.clock->Now(), done = std::move(done)](Error error) {
-    if (error == Error::kOk) confirmed_at_.store(began);
-    done(error);
-  };
-  deps_.join_read_round(deadline, NewInternalWait(record), ReadIndexQueue::Until::kConfirmed);
+  return deps_.raft->sole_voter_read_point() ||
+         deps_.raft->confirmed_at() >= now - deps_.election_timeout * 3 / 4;
 }
 
 void LeaseCalls::StartRenewal(const Renewal& renewal) {
@@ -155,7 +142,7 @@ void LeaseCalls::StartRenewal(const Renewal& renewal) {
   if (MayRenewUnconfirmed(deps_.clock->Now())) {
     return FAILPOINT_ASIDE(beforeCheckpointInLeaseRenew, [this, renewal] { Continue(renewal); });
   }
-  ConfirmLeadership(renewal.deadline, [this, renewal](Error error) {
+  Waiter* const waiter = NewInternalWait([this, renewal](Error error) {
     // Without a response, the client would not try another member and would lose its lease.
     if (error == Error::kDeadlineExceeded || error == Error::kTimeout) {
       return ResumeOne(renewal.waiter, NotLeader());
@@ -165,6 +152,7 @@ void LeaseCalls::StartRenewal(const Renewal& renewal) {
     }
     FAILPOINT_ASIDE(beforeCheckpointInLeaseRenew, [this, renewal] { Continue(renewal); });
   });
+  deps_.join_read_round(renewal.deadline, waiter, ReadIndexQueue::Until::kConfirmed);
 }
 
 void LeaseCalls::Finish(const Renewal& renewal, Error error, int64_t ttl_seconds) {

@@ -5,7 +5,8 @@
 // a new leader has not yet promoted its lessor.
 //
 // A renewal takes these steps:
-//   1. Check that this member leads, and that a ReadIndex round has recently confirmed this.
+//   1. Check that this member leads, and that a quorum has recently echoed a heartbeat.
+//      Otherwise, wait for a ReadIndex round.
 //   2. Wait until the committed entries are applied. With the FastLeaseKeepAlive gate, only an
 //      unknown lease needs this.
 //   3. If the lease has expired, wait for its revocation.
@@ -13,8 +14,8 @@
 //   5. Renew the lease in the lessor.
 //
 // A leader can be deposed without knowing it. Its successor extends every lease by one election
-// timeout, which covers the renewals that are acknowledged up to that long after the start of the
-// last confirmed round. The successor may also have granted new leases, so a lease is reported as
+// timeout, which covers the renewals that are acknowledged up to that long after the last echoed
+// heartbeat was sent. The successor may also have granted new leases, so a lease is reported as
 // missing, and TimeToLive is answered, only after a round that began after the request arrived.
 //
 // Follows etcd server/etcdserver/v3_server.go LeaseRenew, LeaseTimeToLive.
@@ -22,7 +23,6 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -127,11 +127,8 @@ class LeaseCalls {
   // Restarts the requests that wait for a former leader, which may never respond.
   void CheckForwarded();
 
-  // Returns true if a renewal that arrives at `now` needs no confirmation of the leadership. Starts
-  // a round ahead of time, so that renewals do not wait while they keep arriving.
-  bool MayRenewUnconfirmed(TimePoint now);
-  // Runs a ReadIndex round, records its start if it succeeds, and calls `done`.
-  void ConfirmLeadership(TimePoint deadline, std::function<void(Error)> done);
+  // Returns true if a renewal that arrives at `now` needs no ReadIndex round.
+  bool MayRenewUnconfirmed(TimePoint now) const;
 
   void StartRenewal(const Renewal& renewal);
   void Continue(Renewal renewal);
@@ -149,10 +146,6 @@ class LeaseCalls {
   void WhenApplied(std::function<void(Error)> done);
 
   const Deps deps_;
-
-  // The start of a ReadIndex round that succeeded. No successor had been elected by then.
-  std::atomic<TimePoint> confirmed_at_ = TimePoint::min();
-  std::atomic<bool> confirming_ahead_ = false;
 
   absl::Mutex mutex_;
   std::map<uint64_t, Forwarded> forwarded_ ABSL_GUARDED_BY(mutex_);

@@ -247,6 +247,7 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   LimitGap();
   CheckForPause(now);  // Before the events, which include forwarded proposals.
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
+  echoes_.Collect(node_, now);
   if (ticked) {
     CheckDisks();       // After the events, which report completed writes.
     held_.Expire(now);  // Again, for proposals that have waited out a stall in the inbox.
@@ -298,6 +299,7 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   if (now < keep_log_until_ && HasLaggingFollower(node_, options_.catchup_entries)) {
     keep_log_until_ = now + kSnapshotCatchup;
   }
+  echoes_.BeforeTick(node_, now);
   node_.Tick();
   FlushDeferred();
   held_.Expire(now);  // Before the wait list, whose error would leave the outcome open.

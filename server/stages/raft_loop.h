@@ -36,6 +36,7 @@
 #include "server/stages/apply_stall.h"
 #include "server/stages/disk_health.h"
 #include "server/stages/early_election.h"
+#include "server/stages/heartbeat_echoes.h"
 #include "server/stages/held_proposals.h"
 #include "server/stages/leader_pause.h"
 #include "server/stages/log_retention.h"
@@ -185,6 +186,8 @@ class RaftLoop : public Stage {
   // If this member is the leader and the only voter, returns an index such that a linearizable read
   // needs no ReadIndex round once that index is applied.
   std::optional<Index> sole_voter_read_point() const;
+  // See HeartbeatEchoes.
+  TimePoint confirmed_at() const { return echoes_.confirmed_at(); }
   // Returns the time of the last tick. An old value means that the loop is not running.
   TimePoint last_tick() const { return TimePoint(Duration(last_tick_.load())); }
   // Returns true if the loop ticked within three intervals, so its view of the leader is recent.
@@ -271,6 +274,7 @@ class RaftLoop : public Stage {
   bool held_waits_ = false;  // The last attempt to propose them was postponed.
   ProposalFilter filter_;
   LeaderPause pause_;
+  HeartbeatEchoes echoes_{options_.election_timeout_ticks * options_.tick_interval};
   EarlyElection election_{
       {.pre_vote = options_.pre_vote,
        .heartbeat_interval = options_.tick_interval,

@@ -197,10 +197,9 @@ TEST_F(ClusterLeasesTest, DeposedLeaderDoesNotDenyALeaseThatItsSuccessorHasGrant
   ExpectAllSucceeded();
 }
 
-TEST_F(ClusterLeasesTest, RenewalsThatKeepArrivingDoNotWaitForAConfirmation) {
-  Renew(old_);
-  for (int i = 0; i < 30; ++i) {
-    cluster_.StepFor(std::chrono::milliseconds(100));
+TEST_F(ClusterLeasesTest, RenewalsEveryFewSecondsDoNotWaitForAConfirmation) {
+  for (int i = 0; i < 3; ++i) {
+    cluster_.StepFor(std::chrono::seconds(2));
     Renew(old_);
     ASSERT_TRUE(renewals_.back().done());
   }

@@ -1,0 +1,71 @@
+// The leader's side of linearizable reads, which begins with the confirmation of its leadership.
+
+#include "raft/raft_core.h"
+
+namespace kvorum::raft {
+
+bool RaftCore::IsSoleVoter() const {
+  return membership_.IsSingleton() && membership_.voters.incoming.Contains(config_.id);
+}
+
+bool RaftCore::HasCommittedInTerm() const {
+  const std::optional<Term> term = log_.TermAt(log_.committed());
+  return term.has_value() && *term == term_;
+}
+
+uint64_t RaftCore::NumberHeartbeats() {
+  if (!IsLeader() || IsSoleVoter()) return 0;
+  const uint64_t number = lead().reads.TakeNumber();
+  lead().reads.ReceiveAck(config_.id, number);
+  return number;
+}
+
+void RaftCore::HandleReadIndex(Message m) {
+  if (m.entries.size() != 1) return;
+  if (m.entries[0].data.size() > ReadOnly::kMaxContextBytes) return;
+  if (!HasCommittedInTerm()) {
+    // Until the leader commits in its own term, its commit index may be stale, so the read waits.
+    if (lead().pending_read_index.size() < ReadOnly::kMaxWaiting) {
+      lead().pending_read_index.push_back(std::move(m));
+    }
+    return;
+  }
+  StartRead(std::move(m));
+}
+
+void RaftCore::StartRead(Message m) {
+  if (IsSoleVoter()) {
+    RespondToRead(m, log_.committed());
+    return;
+  }
+  ReadOnly& reads = lead().reads;
+  if (!reads.Add(log_.committed(), std::move(m))) return;
+  reads.ReceiveAck(config_.id, reads.position());
+  BroadcastHeartbeat();
+}
+
+void RaftCore::RespondToRead(const Message& request, Index index) {
+  if (request.from == kNone || request.from == config_.id) {
+    read_states_.push_back({.index = index, .context = request.entries[0].data});
+    return;
+  }
+  Send({.type = MessageType::kReadIndexResp,
+        .to = request.from,
+        .index = index,
+        .entries = request.entries});
+}
+
+void RaftCore::RespondToConfirmedReads() {
+  for (const ReadOnly::Request& read : lead().reads.Advance(membership_.voters)) {
+    RespondToRead(read.message, read.index);
+  }
+}
+
+void RaftCore::ReleasePendingReadIndex() {
+  if (lead().pending_read_index.empty() || !HasCommittedInTerm()) return;
+  std::vector<Message> reads;
+  reads.swap(lead().pending_read_index);
+  for (Message& m : reads) StartRead(std::move(m));
+}
+
+}  // namespace kvorum::raft
