@@ -75,6 +75,7 @@ class RaftCore {
   uint64_t NumberHeartbeats();
   void StepDown();
   void SetMayCampaign(bool may);
+  void set_counts(bool counts) { counts_ = counts; }
   void OnAppended(AppendAck ack);
   void OnLogRead(uint64_t number, std::optional<std::vector<Entry>> entries);
   void OnApplied(Index index);
@@ -91,6 +92,7 @@ class RaftCore {
   // ---- Accessors ----
   const Config& config() const { return config_; }
   Term term() const { return term_; }
+  bool counts() const { return counts_; }
   HardState hard_state() const {
     return {.term = term_, .vote = vote_, .commit = log_.committed()};
   }
@@ -164,6 +166,8 @@ class RaftCore {
   bool AppendEntries(std::vector<Entry> entries);
 
   // ---- reads.cc ----
+  // Returns true if `id` is another voter, and a quorum together with this member.
+  bool IsQuorumWith(MemberId id) const;
   void HandleReadIndex(Message m);
   void StartRead(Message m);
   void RespondToRead(const Message& request, Index index);
@@ -239,6 +243,7 @@ class RaftCore {
   int randomized_election_timeout_ = 0;
   int transfer_ticks_ = 0;  // Counts down from the start of a term that a transfer began.
   bool may_campaign_ = true;
+  bool counts_ = false;
   std::optional<LostLog> lost_log_;
 
   // Outputs since the last Ready.

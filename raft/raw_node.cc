@@ -90,8 +90,9 @@ void RawNode::Step(Message m) {
   core_->Step(std::move(m));
 }
 
-void RawNode::ReadIndex(SharedBytes context) {
-  Message m{.type = MessageType::kReadIndex};
+void RawNode::ReadIndex(SharedBytes context, ReadProof proof) {
+  Message m{.type = MessageType::kReadIndex,
+            .reject = proof == ReadProof::kWithSelf && core_->counts()};
   m.entries.push_back({.data = std::move(context)});
   core_->Step(std::move(m));
 }
@@ -115,6 +116,8 @@ void RawNode::ForgetLeader() { core_->Step({.type = MessageType::kForgetLeader, 
 void RawNode::StepDown() { core_->StepDown(); }
 
 void RawNode::SetMayCampaign(bool may_campaign) { core_->SetMayCampaign(may_campaign); }
+
+void RawNode::SetCounts(bool counts) { core_->set_counts(counts); }
 
 void RawNode::SetMaxUnstableBytes(uint64_t bytes) { core_->log().set_max_unstable_bytes(bytes); }
 

@@ -28,6 +28,12 @@ enum class [[nodiscard]] ProposeResult : uint8_t {
   kInvalid,          // There are no entries, or a configuration change cannot be applied.
 };
 
+// Who establishes that a quorum still follows the leader, for a read at a follower.
+enum class ReadProof : bool {
+  kByLeader,  // The leader, with a round of heartbeats. A response proves that it has a quorum.
+  kWithSelf,  // Or this member and the leader, if they are a quorum. That saves a round trip.
+};
+
 // Evidence of data loss: according to `leader`, this member has acknowledged entries up to
 // `commit`, but its log ends at `last_index`.
 struct LostLog {
@@ -94,7 +100,7 @@ class RawNode {
   // Requests an index for a linearizable read. The result appears in Ready::read_states with the
   // same context. The request is silently lost if there is no leader, the leader changes or the
   // network drops it, so the caller must retry after a timeout.
-  void ReadIndex(SharedBytes context);
+  void ReadIndex(SharedBytes context, ReadProof proof = ReadProof::kByLeader);
   // Gives the following heartbeats a new number, and returns it. Sends nothing itself. Once
   // confirmed_heartbeats() reaches that number in the same term, no later leader had been elected
   // at the time of this call. Returns 0 unless this member leads other voters.
@@ -115,6 +121,9 @@ class RawNode {
   // for a member that could not work as leader, for example because its disk is stalled. A current
   // leader remains leader.
   void SetMayCampaign(bool may_campaign);
+  // Sets whether this member may count itself towards a quorum, as ReadProof::kWithSelf does. Pass
+  // false, which is the initial value, while the caller withholds its votes or acknowledgements.
+  void SetCounts(bool counts);
   // Lets committed entries be delivered before they are durable here (raft.h, rule 5), as long as
   // all entries that are not durable use at most `bytes` of memory. The initial limit is 0.
   void SetMaxUnstableBytes(uint64_t bytes);

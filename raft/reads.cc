@@ -1,4 +1,9 @@
 // The leader's side of linearizable reads, which begins with the confirmation of its leadership.
+//
+// A follower sets `reject` in its kReadIndex to request the shortcut, which etcd and earlier releases
+// ignore. If the two are a quorum, the leader responds at once. It was in its term when the request
+// arrived, and the follower accepts the response only in that term, so no later leader had been
+// elected when the read began.
 
 #include "raft/raft_core.h"
 
@@ -6,6 +11,11 @@ namespace kvorum::raft {
 
 bool RaftCore::IsSoleVoter() const {
   return membership_.IsSingleton() && membership_.voters.incoming.Contains(config_.id);
+}
+
+bool RaftCore::IsQuorumWith(MemberId id) const {
+  return id != config_.id && membership_.voters.Contains(id) &&
+         membership_.voters.Result({{config_.id, true}, {id, true}}) == quorum::VoteResult::kWon;
 }
 
 bool RaftCore::HasCommittedInTerm() const {
@@ -34,7 +44,7 @@ void RaftCore::HandleReadIndex(Message m) {
 }
 
 void RaftCore::StartRead(Message m) {
-  if (IsSoleVoter()) {
+  if (IsSoleVoter() || (m.reject && IsQuorumWith(m.from))) {
     RespondToRead(m, log_.committed());
     return;
   }

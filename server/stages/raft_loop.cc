@@ -348,6 +348,12 @@ void RaftLoop::LimitGap() {
   if (output_.max_gap_bytes) node_.SetMaxUnstableBytes(fenced() ? 0 : output_.max_gap_bytes());
 }
 
+// Returns true unless this member withholds its votes or acknowledgements, or may have to.
+bool RaftLoop::Counts() const {
+  return !fenced() && !fence_.outvoted() && !abstains() && !rejected_.load() && !removed_.load() &&
+         !disk_stall_.BlocksRaft();
+}
+
 // A single voter campaigns immediately instead of waiting for an election timeout.
 void RaftLoop::CampaignIfSoleVoter() {
   if (node_.leader() != raft::kNone || node_.role() != raft::Role::kFollower) return;
@@ -520,7 +526,8 @@ void RaftLoop::RequestReadIndex(TimePoint now) {
   }
   const uint64_t id = deps_.request_ids->Next();
   if (deps_.read_index->StartRound(now, id, std::exchange(retry_reads_, false))) {
-    node_.ReadIndex(ReadContext(id));
+    node_.SetCounts(Counts());  // The read may have arrived after a fence, and during this step.
+    node_.ReadIndex(ReadContext(id), raft::ReadProof::kWithSelf);
   }
 }
 

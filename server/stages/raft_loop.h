@@ -232,6 +232,7 @@ class RaftLoop : public Stage {
   void CheckDisks();
   void UpdateFacts();
   void LimitGap();
+  bool Counts() const;
   void CampaignIfSoleVoter();
   EarlyElection::Turn OwnTurn() const;
   void CheckForPause(TimePoint now);

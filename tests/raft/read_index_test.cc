@@ -53,6 +53,50 @@ TEST(ReadIndexTest, LearnersDoNotConfirm) {
   EXPECT_TRUE(Read(&net, 1, "x").empty());
 }
 
+// Returns true if a read at `id` completes although the leader gets no echo.
+bool TakesShortcut(const testing::NetworkOptions& options, uint64_t id, bool counts = true,
+                   ReadProof proof = ReadProof::kWithSelf) {
+  Network net(options);
+  net.Elect(1);
+  net.Ignore(MessageType::kHeartbeatResp);
+  net.node(id).SetCounts(counts);
+  net.node(id).ReadIndex(SharedBytes(std::string("x")), proof);
+  net.Stabilize();
+  return !net.at(id).TakeReads().empty();
+}
+
+TEST(ReadIndexTest, OnlyAFollowerThatIsAQuorumWithTheLeaderTakesTheShortcut) {
+  EXPECT_TRUE(TakesShortcut({.voters = 3}, 2));
+  EXPECT_TRUE(TakesShortcut({.voters = 2}, 2));
+  EXPECT_FALSE(TakesShortcut({.voters = 3}, 1));
+  EXPECT_FALSE(TakesShortcut({.voters = 4}, 2));
+  EXPECT_FALSE(TakesShortcut({.voters = 5}, 2));
+  EXPECT_FALSE(TakesShortcut({.voters = 3, .learners = 1}, 4));
+  EXPECT_FALSE(TakesShortcut({.voters = 3}, 2, /*counts=*/false));
+  EXPECT_FALSE(TakesShortcut({.voters = 3}, 2, /*counts=*/true, ReadProof::kByLeader));
+}
+
+TEST(ReadIndexTest, AFollowerInALaterTermIgnoresTheShortcutOfAnOldLeader) {
+  Network net;
+  net.Elect(1);
+  net.Isolate(1);
+  net.Elect(2);
+  net.Propose(2, "b");
+  net.Heal();
+  net.Deliver({.type = MessageType::kReadIndex,
+               .to = MemberId(1),
+               .from = MemberId(3),
+               .entries = {{.data = SharedBytes(std::string("stale"))}},
+               .reject = true});
+  net.at(1).Settle();
+  const std::vector<Message> responses = net.at(1).TakeOutbox();
+  ASSERT_EQ(responses.size(), 1u);
+  ASSERT_EQ(responses[0].type, MessageType::kReadIndexResp);
+  net.Deliver(responses[0]);
+  net.Stabilize();
+  EXPECT_TRUE(net.at(3).TakeReads().empty());
+}
+
 TEST(ReadIndexTest, AnOldLeaderCannotServe) {
   Network net;
   net.Elect(1);
