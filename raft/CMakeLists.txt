@@ -3,6 +3,7 @@ kvorum_library(kvorum_raft
     config.cc
     confchange/changer.cc
     confchange/restore.cc
+    early_commit.cc
     log.cc
     log_unstable.cc
     membership.cc

@@ -70,6 +70,9 @@ struct Config {
   // to lead, without counting towards the quorum, until another member takes over.
   bool step_down_on_removal = false;
 
+  // Returns true for an entry that no follower may commit before the leader has. May be empty.
+  std::function<bool(const Entry&)> needs_leader_commit;
+
   // Logs role changes, elections, transfers and rejections, on the thread that drives the node. It
   // is never called per message or entry in normal operation. May be empty.
   std::function<void(TraceLevel, std::string_view)> trace;

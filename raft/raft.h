@@ -60,6 +60,8 @@
 //     heartbeats. Each follower has at most one read outstanding. A newer read for the same
 //     follower supersedes the older one, whose result may be omitted. Report failed reads too: the
 //     follower then receives a snapshot.
+// 11. After SetAnnounces, a follower can commit an entry before the leader does (early_commit.cc).
+//     Only a read index then covers every committed entry, and the leader's commit index does not.
 //
 // Durability order. A term and a vote are durable before any message that depends on them is sent.
 // An entry is durable before it is acknowledged or counted. A snapshot is durable before
@@ -101,6 +103,9 @@
 //     confirmed.
 //   - Part of the log may be only on disk (rule 10). A follower that may need those entries is
 //     probed with empty appends.
+//
+// Two extensions save a round trip if the leader and one follower are a quorum: the shortcut for
+// reads (reads.cc), and early commit. Each applies only between members that support it.
 //
 // Lease-based reads, which depend on clocks, and quiescence are deliberately omitted. Every message
 // type of the wire protocol is handled. Ready and AppendAck replace the library's local MsgStorage*

@@ -59,7 +59,7 @@ Status RaftCore::Load() {
                        log_.committed().value(), ", ", log_.LastIndex().value(), "]"));
     }
     log_.LoadCommitted(state.commit);
-    term_ = state.term;
+    term_ = durable_term_ = state.term;
     vote_ = state.vote;
   }
   if (config_.applied != Index(0)) {
@@ -256,7 +256,9 @@ void RaftCore::OnAppended(AppendAck ack) {
   // Ignores the entries of an ack from an older term, because they may have been overwritten and
   // restored since (raft.h, rule 4).
   if (ack.term_ == term_ && ack.last_.index != Index(0)) log_.StableTo(ack.last_);
+  durable_term_ = std::max(durable_term_, ack.term_);
   for (Message& m : ack.self_responses_) Step(std::move(m));
+  MaybeCommitEarly();
 }
 
 void RaftCore::OnApplied(Index index) {

@@ -13,6 +13,7 @@
 //   reads.cc          The leader's side of linearizable reads.
 //   step_down.cc      Leadership transfer and the quorum check.
 //   replication.cc    Log replication and commit.
+//   early_commit.cc   Commits by a follower, before the leader knows of them.
 //   membership.cc     Configuration changes.
 //
 // Invariants:
@@ -23,6 +24,7 @@
 //   5. messages_ never holds a response that promises durability.
 
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -47,7 +49,19 @@ enum class Campaign : uint8_t { kTimer, kElection, kTransfer };
 inline constexpr std::string_view kCampaignTransfer = "CampaignTransfer";
 
 struct Follower {
-  MemberId leader;  // 0 if unknown.
+  // Further provisional reads are dropped, and wait for the leader's second response.
+  static constexpr size_t kMaxProvisional = 256;
+
+  MemberId leader;                     // 0 if unknown.
+  Index announced;                     // The highest index that the leader has announced.
+  std::vector<ReadState> provisional;  // Each waits until its index is committed.
+};
+
+// What a leader knows about a follower's early commits.
+struct EarlyCommitter {
+  bool reports = false;   // Its latest heartbeat response was a report.
+  Index announced;        // It may have committed this far.
+  uint64_t reported = 0;  // The highest number that it has echoed in a report.
 };
 
 struct Candidate {
@@ -61,6 +75,8 @@ struct Leader {
   uint64_t uncommitted_bytes = 0;  // Payload proposed but not yet applied.
   ReadOnly reads;
   std::vector<Message> pending_read_index;  // Postponed until the term's first commit.
+  std::map<MemberId, EarlyCommitter> early;
+  std::deque<Index> barriers;  // The uncommitted entries that must not be announced.
 };
 
 class RaftCore {
@@ -76,6 +92,7 @@ class RaftCore {
   void StepDown();
   void SetMayCampaign(bool may);
   void set_counts(bool counts) { counts_ = counts; }
+  void set_announces(bool announces) { announces_ = announces; }
   void OnAppended(AppendAck ack);
   void OnLogRead(uint64_t number, std::optional<std::vector<Entry>> entries);
   void OnApplied(Index index);
@@ -121,6 +138,7 @@ class RaftCore {
 
   // ---- raft_core.cc ----
   bool IsLeader() const { return std::holds_alternative<Leader>(role_); }
+  Follower& follow() { return std::get<Follower>(role_); }
   Leader& lead() { return std::get<Leader>(role_); }
   const Leader& lead() const { return std::get<Leader>(role_); }
   tracker::Progress* FindProgress(MemberId id);
@@ -170,6 +188,7 @@ class RaftCore {
   bool IsQuorumWith(MemberId id) const;
   void HandleReadIndex(Message m);
   void StartRead(Message m);
+  // The response is provisional if `index` is not committed.
   void RespondToRead(const Message& request, Index index);
   void RespondToConfirmedReads();
   void ReleasePendingReadIndex();
@@ -200,6 +219,22 @@ class RaftCore {
   // Returns true if the commit index advanced.
   bool MaybeCommit();
 
+  // ---- early_commit.cc ----
+  void MaybeAnnounce();
+  // Handles the report in a heartbeat response, or its absence.
+  void HandleReport(const Message& m, tracker::Progress* pr);
+  // On a leader, returns the highest index that any member can have committed in this term.
+  Index MaybeCommittedAnywhere() const;
+  // Returns true if the leader has committed all that any member had committed when `read` arrived.
+  bool KnowsCommitsBefore(const ReadOnly::Request& read) const;
+  // Returns true if the follower needs no message to reach the leader's commit index.
+  bool HasCommittedEarly(MemberId id, const tracker::Progress& pr) const;
+  // Returns the last entry of the current term that is durable together with that term, or 0.
+  Index SyncedInTerm() const;
+  // Also releases the provisional reads that have been committed by any means.
+  void MaybeCommitEarly();
+  void HandleReadResponse(const Message& m);
+
   // ---- membership.cc ----
   confchange::ProgressLimits limits() const;
   // Returns true if `change` can be applied to the current configuration.
@@ -224,6 +259,7 @@ class RaftCore {
   // These two are persisted in the HardState, together with the commit index of log_.
   Term term_;
   MemberId vote_;
+  Term durable_term_;
 
   std::variant<Follower, Candidate, Leader> role_;
   tracker::Config membership_;
@@ -244,6 +280,7 @@ class RaftCore {
   int transfer_ticks_ = 0;  // Counts down from the start of a term that a transfer began.
   bool may_campaign_ = true;
   bool counts_ = false;
+  bool announces_ = false;
   std::optional<LostLog> lost_log_;
 
   // Outputs since the last Ready.

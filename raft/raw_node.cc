@@ -119,6 +119,8 @@ void RawNode::SetMayCampaign(bool may_campaign) { core_->SetMayCampaign(may_camp
 
 void RawNode::SetCounts(bool counts) { core_->set_counts(counts); }
 
+void RawNode::SetAnnounces(bool announces) { core_->set_announces(announces); }
+
 void RawNode::SetMaxUnstableBytes(uint64_t bytes) { core_->log().set_max_unstable_bytes(bytes); }
 
 // ---- Outputs ----

@@ -99,7 +99,7 @@ class RawNode {
   void Step(Message message);
   // Requests an index for a linearizable read. The result appears in Ready::read_states with the
   // same context. The request is silently lost if there is no leader, the leader changes or the
-  // network drops it, so the caller must retry after a timeout.
+  // network drops it, so the caller must retry after a timeout. It may also get two results.
   void ReadIndex(SharedBytes context, ReadProof proof = ReadProof::kByLeader);
   // Gives the following heartbeats a new number, and returns it. Sends nothing itself. Once
   // confirmed_heartbeats() reaches that number in the same term, no later leader had been elected
@@ -121,9 +121,13 @@ class RawNode {
   // for a member that could not work as leader, for example because its disk is stalled. A current
   // leader remains leader.
   void SetMayCampaign(bool may_campaign);
-  // Sets whether this member may count itself towards a quorum, as ReadProof::kWithSelf does. Pass
-  // false, which is the initial value, while the caller withholds its votes or acknowledgements.
+  // Sets whether this member may count itself towards a quorum, for ReadProof::kWithSelf and for
+  // early commits. Pass false, the initial value, while the caller withholds its votes or
+  // acknowledgements.
   void SetCounts(bool counts);
+  // Sets whether this member, as the leader, lets followers commit early (raft.h, rule 11). That
+  // saves their clients a round trip, and costs a message for each sync. It is initially false.
+  void SetAnnounces(bool announces);
   // Lets committed entries be delivered before they are durable here (raft.h, rule 5), as long as
   // all entries that are not durable use at most `bytes` of memory. The initial limit is 0.
   void SetMaxUnstableBytes(uint64_t bytes);

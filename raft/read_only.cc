@@ -4,9 +4,9 @@
 
 namespace kvorum::raft {
 
-bool ReadOnly::Add(Index committed, Message message) {
+bool ReadOnly::Add(Index index, Message message) {
   if (waiting_.size() >= kMaxWaiting) return false;
-  waiting_.push_back({.message = std::move(message), .index = committed, .number = TakeNumber()});
+  waiting_.push_back({.message = std::move(message), .index = index, .number = TakeNumber()});
   return true;
 }
 
@@ -17,9 +17,9 @@ SharedBytes ReadOnly::HeartbeatContext() const {
   return SharedBytes(std::move(bytes));
 }
 
-void ReadOnly::ReceiveAck(MemberId from, const SharedBytes& context) {
-  if (context.size() != 8) return;
-  ReceiveAck(from, ReadLittleEndian64(context.view()));
+uint64_t ReadOnly::NumberIn(const SharedBytes& context) const {
+  const uint64_t number = context.size() == 8 ? ReadLittleEndian64(context.view()) : 0;
+  return number <= last_ ? number : 0;
 }
 
 void ReadOnly::ReceiveAck(MemberId from, uint64_t position) {
@@ -29,7 +29,8 @@ void ReadOnly::ReceiveAck(MemberId from, uint64_t position) {
   acked = std::max(acked, position);
 }
 
-std::vector<ReadOnly::Request> ReadOnly::Advance(const quorum::JointConfig& voters) {
+std::vector<ReadOnly::Request> ReadOnly::Advance(const quorum::JointConfig& voters,
+                                                 absl::FunctionRef<bool(const Request&)> ready) {
   const uint64_t confirmed = voters.CommittedIndex([&](MemberId id) -> std::optional<uint64_t> {
     const auto it = acks_.find(id);
     if (it == acks_.end()) return std::nullopt;
@@ -37,7 +38,7 @@ std::vector<ReadOnly::Request> ReadOnly::Advance(const quorum::JointConfig& vote
   });
   confirmed_ = std::clamp(confirmed, confirmed_, last_);  // An empty voter set confirms any number.
   std::vector<Request> released;
-  while (!waiting_.empty() && waiting_.front().number <= confirmed_) {
+  while (!waiting_.empty() && waiting_.front().number <= confirmed_ && ready(waiting_.front())) {
     released.push_back(std::move(waiting_.front()));
     waiting_.pop_front();
   }

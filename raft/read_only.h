@@ -14,6 +14,8 @@
 //
 // Follows go.etcd.io/raft read_only.go (the counter scheme of 3.7) and section 6.4 of the thesis.
 
+#include <absl/functional/function_ref.h>
+
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -34,12 +36,12 @@ class ReadOnly {
 
   struct Request {
     Message message;  // The original kReadIndex.
-    Index index;      // The commit index when it arrived.
+    Index index;      // The highest index that can have been committed when it arrived.
     uint64_t number;
   };
 
   // Queues a read. Returns false if the queue is full.
-  bool Add(Index committed, Message message);
+  bool Add(Index index, Message message);
   // Takes the next number without queuing a read.
   uint64_t TakeNumber() { return ++last_; }
   // Returns the newest number, which heartbeats carry, or 0 if nothing waits for an echo.
@@ -48,11 +50,17 @@ class ReadOnly {
   uint64_t confirmed() const { return confirmed_; }
   // Returns position() encoded as a heartbeat context, which is empty for 0.
   SharedBytes HeartbeatContext() const;
-  // Records that `from` echoed `context`. Ignores a context that is not eight bytes long.
-  void ReceiveAck(MemberId from, const SharedBytes& context);
+  // Returns the number in an echoed context, or 0 unless that is a number that has been taken.
+  uint64_t NumberIn(const SharedBytes& context) const;
+  // Records that `from` echoed `context`.
+  void ReceiveAck(MemberId from, const SharedBytes& context) {
+    ReceiveAck(from, NumberIn(context));
+  }
   void ReceiveAck(MemberId from, uint64_t position);
-  // Removes and returns, in order, the requests that a quorum of `voters` has confirmed.
-  std::vector<Request> Advance(const quorum::JointConfig& voters);
+  // Removes and returns, in order, the requests that a quorum of `voters` has confirmed, up to the
+  // first that is not `ready`.
+  std::vector<Request> Advance(const quorum::JointConfig& voters,
+                               absl::FunctionRef<bool(const Request&)> ready);
   size_t waiting() const { return waiting_.size(); }
 
  private:

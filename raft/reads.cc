@@ -5,6 +5,8 @@
 // arrived, and the follower accepts the response only in that term, so no later leader had been
 // elected when the read began.
 
+#include <algorithm>
+
 #include "raft/raft_core.h"
 
 namespace kvorum::raft {
@@ -44,12 +46,14 @@ void RaftCore::HandleReadIndex(Message m) {
 }
 
 void RaftCore::StartRead(Message m) {
+  const Index index = MaybeCommittedAnywhere();
   if (IsSoleVoter() || (m.reject && IsQuorumWith(m.from))) {
-    RespondToRead(m, log_.committed());
-    return;
+    RespondToRead(m, index);
+    // Otherwise a round follows, so that the read does not depend on the followers' disks.
+    if (index == log_.committed()) return;
   }
   ReadOnly& reads = lead().reads;
-  if (!reads.Add(log_.committed(), std::move(m))) return;
+  if (!reads.Add(index, std::move(m))) return;
   reads.ReceiveAck(config_.id, reads.position());
   BroadcastHeartbeat();
 }
@@ -61,13 +65,15 @@ void RaftCore::RespondToRead(const Message& request, Index index) {
   }
   Send({.type = MessageType::kReadIndexResp,
         .to = request.from,
+        .log_term = index > log_.committed() ? term_ : Term(0),
         .index = index,
         .entries = request.entries});
 }
 
 void RaftCore::RespondToConfirmedReads() {
-  for (const ReadOnly::Request& read : lead().reads.Advance(membership_.voters)) {
-    RespondToRead(read.message, read.index);
+  const auto known = [this](const ReadOnly::Request& read) { return KnowsCommitsBefore(read); };
+  for (const ReadOnly::Request& read : lead().reads.Advance(membership_.voters, known)) {
+    RespondToRead(read.message, std::min(read.index, log_.committed()));
   }
 }
 

@@ -16,7 +16,7 @@ constexpr uint64_t kRepeatedProbeBytes = 1 << 10;
 
 void RaftCore::BroadcastAppend() {
   for (auto& [id, pr] : progress_) {
-    if (id != config_.id) SendAppend(id);
+    if (id != config_.id) MaybeSendAppend(id, /*send_if_empty=*/!HasCommittedEarly(id, pr));
   }
 }
 
@@ -170,7 +170,7 @@ void RaftCore::HandleAppendResponse(const Message& m, Progress* pr) {
   const bool self = m.from == config_.id;
   if (MaybeCommit()) {
     BroadcastAppend();
-  } else if (!self && pr->CanBumpCommit(log_.committed())) {
+  } else if (!self && pr->CanBumpCommit(log_.committed()) && !HasCommittedEarly(m.from, *pr)) {
     SendAppend(m.from);
   }
   if (self) return;
@@ -222,6 +222,7 @@ bool RaftCore::MaybeCommit() {
   // Entries of earlier terms commit only with an entry of this term (Raft paper, figure 8).
   if (!log_.MaybeCommit({.term = term_, .index = index})) return false;
   ReleasePendingReadIndex();
+  if (lead().reads.waiting() > 0) RespondToConfirmedReads();
   return true;
 }
 

@@ -31,7 +31,7 @@ void RaftCore::StepFollower(Message m) {
     case MessageType::kHeartbeat:
     case MessageType::kSnap:
       election_elapsed_ = 0;
-      role_ = Follower{.leader = m.from};
+      follow().leader = m.from;
       HandleLeaderMessage(std::move(m));
       break;
     case MessageType::kTransferLeader:
@@ -42,9 +42,7 @@ void RaftCore::StepFollower(Message m) {
       (void)Propose(std::move(m));
       break;
     case MessageType::kReadIndexResp:
-      if (m.entries.size() == 1) {
-        read_states_.push_back({.index = m.index, .context = m.entries[0].data});
-      }
+      HandleReadResponse(m);
       break;
     case MessageType::kTimeoutNow:
       Trace(TraceLevel::kInfo, " [term ", term_.value(), "] received MsgTimeoutNow from ",
@@ -74,6 +72,7 @@ void RaftCore::HandleLeaderMessage(Message m) {
   } else {
     HandleSnapshot(m);
   }
+  MaybeCommitEarly();
 }
 
 void RaftCore::HandleAppend(Message m) {
@@ -107,8 +106,16 @@ void RaftCore::HandleHeartbeat(const Message& m) {
     return;
   }
   log_.CommitTo(m.commit);
-  // A heartbeat response promises no durability, so read confirmations do not wait for the disk.
-  Send({.type = MessageType::kHeartbeatResp, .to = m.from, .context = m.context});
+  if (m.index != Index(0)) {
+    follow().announced = std::max(follow().announced, m.index);
+    return;
+  }
+  // The response refers only to what is already durable, so reads do not wait for the disk.
+  Send({.type = MessageType::kHeartbeatResp,
+        .to = m.from,
+        .log_term = counts_ ? term_ : Term(0),
+        .index = counts_ ? SyncedInTerm() : Index(0),
+        .context = m.context});
 }
 
 void RaftCore::HandleSnapshot(const Message& m) {

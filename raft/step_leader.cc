@@ -47,8 +47,10 @@ void RaftCore::StepLeader(Message m) {
   switch (m.type) {
     case MessageType::kAppResp:
       HandleAppendResponse(m, pr);
+      MaybeAnnounce();
       break;
     case MessageType::kHeartbeatResp:
+      HandleReport(m, pr);
       HandleHeartbeatResponse(m, pr);
       break;
     case MessageType::kSnapStatus:
@@ -154,6 +156,9 @@ bool RaftCore::AppendEntries(std::vector<Entry> entries) {
   for (Entry& e : entries) {
     e.term = term_;
     e.index = ++index;
+    if (config_.needs_leader_commit && config_.needs_leader_commit(e)) {
+      lead().barriers.push_back(index);
+    }
   }
   log_.Append(std::move(entries));
   // The leader's own acknowledgement counts once the entries are durable. One per Ready suffices.

@@ -138,4 +138,12 @@ bool ParseLeniently(std::string_view data, google::protobuf::Message* message) {
   return MergeWithAnyText(known, message);
 }
 
+bool HasField(std::string_view data, int number) {
+  CodedInputStream in = StreamOf(data);
+  for (WireField field; ReadWireField(data, in, &field);) {
+    if (field.number == number) return true;
+  }
+  return false;
+}
+
 }  // namespace kvorum::server

@@ -14,6 +14,7 @@
 #include "server/fatal.h"
 #include "server/health/disk_probe.h"
 #include "server/jobs/abstention.h"
+#include "server/lenient_protobuf.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::server {
@@ -30,6 +31,11 @@ void TraceRaft(raft::TraceLevel trace_level, std::string_view text) {
   if (log::Enabled(level)) log::WriteNamed("raft", level, text, {});
 }
 
+// The leader renews a lease without a read index, so it must be the first to commit a revocation.
+bool RevokesLease(const raft::Entry& entry) {
+  return HasField(entry.data.view(), etcdserverpb::InternalRaftRequest::kLeaseRevokeFieldNumber);
+}
+
 StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
                                      const Dependencies& deps) {
   RaftLoop::Options options;
@@ -43,6 +49,7 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
   raft.applied = recovered.applied;
   raft.random = options.random.get();
   raft.trace = TraceRaft;
+  raft.needs_leader_commit = RevokesLease;
   raft.max_uncommitted_bytes = config.log_bounds.uncommitted_bytes;
   raft.max_message_bytes = config.log_bounds.message_bytes;
   raft.max_inflight_messages = kInflightMessages;

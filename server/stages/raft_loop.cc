@@ -245,6 +245,8 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   if (events.empty() && !due && !applied && !node_.HasReady()) return false;
   if (was_leader_) led_at_.store(now, std::memory_order_relaxed);
   LimitGap();
+  node_.SetCounts(Counts());
+  node_.SetAnnounces(echoes_.round_trip().distant());
   CheckForPause(now);  // Before the events, which include forwarded proposals.
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
   echoes_.Collect(node_, now);

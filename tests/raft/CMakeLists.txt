@@ -29,6 +29,7 @@ kvorum_test(raft_unit_test PROGRAM raft_tests
   DEPS kvorum_raft)
 kvorum_test(raft_scenario_test PROGRAM raft_tests
   SOURCES
+    early_commit_test.cc
     election_test.cc
     hostile_test.cc
     log_read_test.cc

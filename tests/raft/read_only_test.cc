@@ -20,13 +20,15 @@ std::vector<std::string> Contexts(const std::vector<ReadOnly::Request>& requests
   return out;
 }
 
+bool IsReady(const ReadOnly::Request&) { return true; }
+
 using List = std::vector<std::string>;
 
 TEST(ReadOnlyTest, NoContextWithoutPendingReads) {
   ReadOnly reads;
   EXPECT_TRUE(reads.HeartbeatContext().empty());
   EXPECT_EQ(reads.position(), 0u);
-  EXPECT_TRUE(reads.Advance(kThree).empty());
+  EXPECT_TRUE(reads.Advance(kThree, IsReady).empty());
 }
 
 TEST(ReadOnlyTest, TheContextIsTheNumberOfTheNewestReadLittleEndian) {
@@ -41,16 +43,16 @@ TEST(ReadOnlyTest, QuorumReleasesAcknowledgedReadsInOrder) {
   reads.Add(Index(6), Read("b"));
   reads.ReceiveAck(MemberId(1), reads.position());
   reads.ReceiveAck(MemberId(2), 1);
-  auto released = reads.Advance(kThree);
+  auto released = reads.Advance(kThree, IsReady);
   EXPECT_EQ(Contexts(released), (List{"a"}));
   EXPECT_EQ(released[0].index, Index(5));
   reads.Add(Index(7), Read("c"));
   EXPECT_EQ(reads.position(), 3u);
   // A later echo makes up for the one that was lost; the leader's own ack is older here.
   reads.ReceiveAck(MemberId(3), 3);
-  EXPECT_EQ(Contexts(reads.Advance(kThree)), (List{"b"}));
+  EXPECT_EQ(Contexts(reads.Advance(kThree, IsReady)), (List{"b"}));
   reads.ReceiveAck(MemberId(1), 3);
-  EXPECT_EQ(Contexts(reads.Advance(kThree)), (List{"c"}));
+  EXPECT_EQ(Contexts(reads.Advance(kThree, IsReady)), (List{"c"}));
   EXPECT_EQ(reads.waiting(), 0u);
 }
 
@@ -61,9 +63,9 @@ TEST(ReadOnlyTest, StaleAcksAndNonMembersConfirmNothing) {
   reads.ReceiveAck(MemberId(9), 1);   // a learner
   reads.ReceiveAck(MemberId(2), 77);  // never sent
   reads.ReceiveAck(MemberId(2), SharedBytes("short"));
-  EXPECT_TRUE(reads.Advance(kThree).empty());
+  EXPECT_TRUE(reads.Advance(kThree, IsReady).empty());
   reads.ReceiveAck(MemberId(2), reads.HeartbeatContext());
-  EXPECT_EQ(reads.Advance(kThree).size(), 1u);
+  EXPECT_EQ(reads.Advance(kThree, IsReady).size(), 1u);
 }
 
 TEST(ReadOnlyTest, BothHalvesOfAJointConfigurationMustConfirm) {
@@ -71,9 +73,9 @@ TEST(ReadOnlyTest, BothHalvesOfAJointConfigurationMustConfirm) {
   ReadOnly reads;
   reads.Add(Index(5), Read("a"));
   reads.ReceiveAck(MemberId(1), 1);
-  EXPECT_TRUE(reads.Advance(joint).empty());
+  EXPECT_TRUE(reads.Advance(joint, IsReady).empty());
   reads.ReceiveAck(MemberId(2), 1);
-  EXPECT_EQ(reads.Advance(joint).size(), 1u);
+  EXPECT_EQ(reads.Advance(joint, IsReady).size(), 1u);
 }
 
 TEST(ReadOnlyTest, TheQueueIsBounded) {

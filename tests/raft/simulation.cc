@@ -80,6 +80,8 @@ void Simulation::Step() {
   if (Chance(2)) return HandOver(m);
   if (Chance(2)) return m.node().SetMayCampaign(random_->Uniform(3) != 0);
   if (Chance(1)) return m.node().ForgetLeader();
+  if (Chance(20)) return m.node().SetCounts(random_->Uniform(10) != 0);
+  if (Chance(20)) return m.node().SetAnnounces(random_->Uniform(10) != 0);
   if (options_.conf_changes && Chance(4)) return ProposeChange();
   if (Chance(10)) return m.Flush();
   switch (random_->Uniform(10)) {
@@ -195,7 +197,8 @@ void Simulation::HandOver(Member& m) {
 void Simulation::StartRead() {
   const std::string context = "r" + std::to_string(++next_payload_);
   reads_[context] = committed_.empty() ? Index(0) : committed_.rbegin()->first;
-  RandomMember().node().ReadIndex(SharedBytes(context));
+  const ReadProof proof = Chance(700) ? ReadProof::kWithSelf : ReadProof::kByLeader;
+  RandomMember().node().ReadIndex(SharedBytes(context), proof);
 }
 
 void Simulation::CutSomething() {

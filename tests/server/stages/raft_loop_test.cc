@@ -165,6 +165,21 @@ TEST_F(RaftLoopTest, ResponseDoesNotOvertakeAWrite) {
   EXPECT_EQ(Responses(), (std::vector<Index>{Index(2), Index(2)}));
 }
 
+TEST_F(RaftLoopTest, AFencedMemberDoesNotCountItsOwnSync) {
+  Append(0, {{}}, 0);
+  ASSERT_TRUE(loop_.Receive({.type = MessageType::kHeartbeat,
+                             .to = kSelf,
+                             .from = kLeader,
+                             .term = kTerm,
+                             .index = Index(1)}));
+  loop_.SetFenced(true);
+  FinishWrites();
+  EXPECT_EQ(loop_.committed(), Index(0));
+  loop_.SetFenced(false);
+  Append(1, {}, 0);
+  EXPECT_EQ(loop_.committed(), Index(1));
+}
+
 TEST_F(RaftLoopTest, NextStepSeesAppliedEntries) {
   Append(0, {{}, {}}, 2);
   FinishWrites();
@@ -360,6 +375,39 @@ TEST_F(LeaderLoopTest, RetainsTheLogWhileTheRecipientOfASnapshotCatchesUp) {
   pass_twice_the_retention(/*recipient_responds=*/false);
   commit_many();
   EXPECT_EQ(loop_.first_index(), last + 1);
+}
+
+TEST_F(LeaderLoopTest, AnEchoConfirmsTheTimeAtWhichItsHeartbeatWasSent) {
+  clock_.Advance(kTick);
+  StepAll();
+  const TimePoint first = clock_.Now();
+  const raft::Message echo = ResponseToLastHeartbeat();
+  clock_.Advance(kTick);
+  StepAll();
+  EXPECT_EQ(loop_.confirmed_at(), TimePoint::min());
+  Deliver(echo);
+  EXPECT_EQ(loop_.confirmed_at(), first);
+}
+
+TEST_F(LeaderLoopTest, AnnouncesOnlyToDistantFollowers) {
+  uint64_t last = 1;
+  const auto announces_at = [&](Duration round_trip) {
+    clock_.Advance(kTick);
+    StepAll();
+    raft::Message report = ResponseToLastHeartbeat();
+    report.log_term = kTerm;
+    clock_.Advance(round_trip);
+    Deliver(report);
+    sent_.clear();
+    Write();
+    FinishWrites();
+    ++last;
+    return std::ranges::any_of(sent_, [&](const raft::Message& message) {
+      return message.type == MessageType::kHeartbeat && message.index == Index(last);
+    });
+  };
+  EXPECT_TRUE(announces_at(RoundTrip::kDistant));
+  EXPECT_FALSE(announces_at(RoundTrip::kDistant / 2));
 }
 
 using PausedLeaderTest = LeaderLoopTest;
