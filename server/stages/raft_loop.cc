@@ -541,7 +541,7 @@ void RaftLoop::HandleReady(raft::Ready ready) {
   if (ready.snapshot) pending_.OnSnapshot();
   if (ready.soft_state) OnSoftState(*ready.soft_state);
   for (const raft::ReadState& state : ready.read_states) {
-    CHECK_EQ(state.context.size(), sizeof(uint64_t));
+    if (state.context.size() != sizeof(uint64_t)) continue;  // A peer has made it up.
     const uint64_t id = ReadBigEndian64(state.context.view());
     if (pause_.Confirm(id)) {
       ProposeHeld();

@@ -180,6 +180,17 @@ TEST_F(RaftLoopTest, AFencedMemberDoesNotCountItsOwnSync) {
   EXPECT_EQ(loop_.committed(), Index(1));
 }
 
+TEST_F(RaftLoopTest, IgnoresAReadResponseWithAMalformedContext) {
+  ASSERT_TRUE(loop_.Receive({.type = MessageType::kReadIndexResp,
+                             .to = kSelf,
+                             .from = kLeader,
+                             .term = kTerm,
+                             .entries = {{.data = SharedBytes(std::string("odd"))}}}));
+  Append(0, {{}}, 1);
+  FinishWrites();
+  EXPECT_EQ(handed_out_, 1u);
+}
+
 TEST_F(RaftLoopTest, NextStepSeesAppliedEntries) {
   Append(0, {{}, {}}, 2);
   FinishWrites();
