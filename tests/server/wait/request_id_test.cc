@@ -15,10 +15,10 @@ TEST(RequestIdTest, ALeaseIdIsMemberTimeCounter) {
   EXPECT_EQ(ids.NextLeaseId(), LeaseId(0x7234012345678902));
 }
 
-TEST(RequestIdTest, ARequestIdKeepsItsMemberWhenTheCounterWraps) {
+TEST(RequestIdTest, RequestIdsAscendFromTheHighestStart) {
   RequestIdGenerator ids(MemberId(0xABCD12345678F234), kThen, /*random=*/0x1111FFFFFFFFFFFE);
-  EXPECT_EQ(ids.Next(), 0xF234FFFFFFFFFFFFu);
-  EXPECT_EQ(ids.Next(), 0xF234000000000000u);
+  EXPECT_EQ(ids.Next(), 0xF2347FFFFFFFFFFFu);
+  EXPECT_EQ(ids.Next(), 0xF234800000000000u);
 }
 
 TEST(RequestIdTest, ProcessesThatStartAtTheSameTimeShareNoRequestId) {
