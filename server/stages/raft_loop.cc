@@ -250,10 +250,7 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   CheckForPause(now);  // Before the events, which include forwarded proposals.
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
   echoes_.Collect(node_, now);
-  if (ticked) {
-    CheckDisks();       // After the events, which report completed writes.
-    held_.Expire(now);  // Again, for proposals that have waited out a stall in the inbox.
-  }
+  if (ticked) CheckDisks();  // After the events, which report completed writes.
   if (abstains()) node_.SetMayCampaign(false);
   CampaignIfSoleVoter();
   fence_.Enforce(node_, output_.successor);  // After the disk policies, which may allow campaigns.
@@ -516,6 +513,7 @@ void RaftLoop::ProposeHeld() {
   const bool waited = std::exchange(held_waits_, !MayPropose());
   if (held_waits_) return;
   if (waited) held_.GiveUpCancelled();
+  held_.Expire(options_.clock->Now());  // The loop may have stalled since the last tick.
   held_.ProposeTo(node_);
 }
 

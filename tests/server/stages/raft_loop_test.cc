@@ -438,6 +438,15 @@ TEST_F(PausedLeaderTest, DropsAWriteThatHasExpiredInTheInbox) {
   EXPECT_EQ(SentEntries(MessageType::kApp), 0u);
 }
 
+TEST_F(PausedLeaderTest, DropsAWriteThatHasExpiredWithinAStep) {
+  ASSERT_TRUE(loop_.Propose({.request_id = request_ids_.Next(),
+                             .deadline = clock_.Now() + kTick,
+                             .data = SharedBytes(std::string("late"))}));
+  loop_.Run([this](raft::RawNode&) { clock_.Advance(3 * kTick); });
+  StepAll();
+  EXPECT_EQ(SentEntries(MessageType::kApp), 0u);
+}
+
 TEST_F(PausedLeaderTest, ForwardsQueuedWritesToItsSuccessor) {
   clock_.Advance(std::chrono::seconds(5));
   Write();
