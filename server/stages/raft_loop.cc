@@ -80,13 +80,15 @@ RaftLoop::RaftLoop(Options options, const Deps& deps, Output output)
       output_(std::move(output)),
       storage_(*options_.storage),
       node_(*options_.node),
-      inbox_(options_.log_bounds.proposal_bytes, {.max_items = kMaxInlineEvents,
-                                                  .handle =
-                                                      [this](std::vector<Event> events) {
-                                                        Advance(std::move(events),
-                                                                options_.clock->Now(),
-                                                                /*ticked=*/false);
-                                                      }}),
+      inbox_(options_.log_bounds.proposal_bytes,
+             {.max_items = kMaxInlineEvents,
+              .handle =
+                  [this](std::vector<Event> events) {
+                    const TimePoint due = deps_.read_index->due();
+                    Advance(std::move(events), options_.clock->Now(), /*ticked=*/false);
+                    // The loop's thread sleeps until the former time.
+                    if (deps_.read_index->due() < due) Wake();
+                  }}),
       next_tick_(options_.clock->Now() + options_.tick_interval),
       pending_(options_.log_bounds.proposal_bytes, deps.wait_list,
                [this](raft::Message message) { SendOne(std::move(message)); }),
@@ -231,7 +233,8 @@ bool RaftLoop::Step(Wait wait) {
   // The first step does not block, because the node has output from startup.
   const bool block = wait == Wait::kYes && std::exchange(stepped_, true);
   std::vector<Event> events =
-      block ? inbox_.PopAll(std::min(next_tick_, election_.due())) : inbox_.TryPopAll();
+      block ? inbox_.PopAll(std::min({next_tick_, election_.due(), deps_.read_index->due()}))
+            : inbox_.TryPopAll();
   const TimePoint now = options_.clock->Now();
   // This thread writes small messages to the peers itself, unless a failpoint may stop it first.
   std::optional<WakeupBatch> sends;
@@ -241,7 +244,7 @@ bool RaftLoop::Step(Wait wait) {
 
 bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   const bool applied = CheckApplied();
-  const bool due = ticked || now >= election_.due();
+  const bool due = ticked || now >= election_.due() || now >= deps_.read_index->due();
   if (events.empty() && !due && !applied && !node_.HasReady()) return false;
   if (was_leader_) led_at_.store(now, std::memory_order_relaxed);
   LimitGap();
@@ -544,7 +547,7 @@ void RaftLoop::HandleReady(raft::Ready ready) {
     if (pause_.Confirm(id)) {
       ProposeHeld();
     } else if (!apply_stall_.OnResponse(id, state.index)) {
-      deps_.read_index->OnResponse(id, state.index);
+      deps_.read_index->OnResponse(options_.clock->Now(), id, state.index);
     }
   }
   // A completed round lets the next one start, for the reads that arrived meanwhile.

@@ -19,7 +19,7 @@ void ReadIndexQueue::Finish(const Batch& batch, Error error) {
 template <typename F>
 void ReadIndexQueue::ForEachBatch(F f) {
   f(next_);
-  f(requesting_);
+  for (Round& round : running_) f(round.reads);
   for (auto& [round, batch] : confirmed_) f(batch);
 }
 
@@ -31,8 +31,8 @@ ReadIndexQueue::Added ReadIndexQueue::Add(TimePoint deadline, Waiter* waiter, Un
     arrivals.reads.push_back({.waiter = waiter, .deadline = deadline, .until = until});
   }
   if (arrived_.load() || arrived_.exchange(true)) return Added::kQueued;
-  // While a round is running, the loop checks the queue again when that round ends.
-  return running_.load() ? Added::kQueued : Added::kWakeRaft;
+  // The loop checks the queue again whenever a round ends.
+  return next_start_.load() == kAfterARound ? Added::kQueued : Added::kWakeRaft;
 }
 
 void ReadIndexQueue::CollectArrivals() {
@@ -48,9 +48,20 @@ void ReadIndexQueue::CollectArrivals() {
   }
 }
 
-void ReadIndexQueue::EndRound() {
-  requested_ids_.clear();
-  running_.store(false);
+void ReadIndexQueue::UpdateNextStart() {
+  if (running_.empty()) {
+    next_start_.store(kAtOnce);
+  } else if (!round_trip_.distant() || running_.size() >= kMaxRounds) {
+    next_start_.store(kAfterARound);
+  } else {
+    next_start_.store(last_start_ +
+                      std::max(kMinStartInterval, round_trip_.shortest() / kRoundsPerRoundTrip));
+  }
+}
+
+TimePoint ReadIndexQueue::due() const {
+  const TimePoint start = next_start_.load();
+  return start != kAtOnce && arrived_.load() ? start : TimePoint::max();
 }
 
 bool ReadIndexQueue::Abandon(Waiter* waiter) {
@@ -65,38 +76,45 @@ bool ReadIndexQueue::Abandon(Waiter* waiter) {
 
 bool ReadIndexQueue::StartRound(TimePoint now, uint64_t next_id, bool retry_now) {
   absl::MutexLock lock(&mutex_);
-  if (!running_.load()) {
-    if (arrived_.load() && arrived_.exchange(false)) CollectArrivals();
-    if (next_.empty()) return false;
-    running_.store(true);
-    requesting_.swap(next_);
-    round_deadline_ = now + round_timeout_;
-  } else if (now < retry_at_ && !retry_now) {
+  const bool may_start = now >= next_start_.load();
+  if (may_start && arrived_.load() && arrived_.exchange(false)) CollectArrivals();
+  if (may_start && !next_.empty()) {
+    running_.push_back(
+        {.reads = std::exchange(next_, {}), .deadline = now + round_timeout_, .requests = {}});
+    last_start_ = now;
+    UpdateNextStart();
+  } else if (running_.empty() || (now < retry_at_ && !retry_now)) {
     return false;
   }
-  requested_ids_.push_back(next_id);
+  running_.back().requests.push_back({.id = next_id, .sent_at = now});
   retry_at_ = now + kRetryInterval;
   return true;
 }
 
-void ReadIndexQueue::OnResponse(uint64_t id, Index index) {
+void ReadIndexQueue::OnResponse(TimePoint now, uint64_t id, Index index) {
   Batch done;
   {
     absl::MutexLock lock(&mutex_);
-    if (std::find(requested_ids_.begin(), requested_ids_.end(), id) == requested_ids_.end()) return;
-    EndRound();
-    Batch& waiting = confirmed_[{index, round_deadline_}];
-    for (const Read& read : requesting_)
-      (read.until == Until::kApplied ? waiting : done).push_back(read);
-    requesting_.clear();
-    TakeApplied(applied_, &done);
+    const auto answered = std::ranges::find_if(running_, [id](const Round& round) {
+      return std::ranges::contains(round.requests, id, &Request::id);
+    });
+    if (answered == running_.end()) return;
+    round_trip_.Add(std::ranges::find(answered->requests, id, &Request::id)->sent_at, now);
+    for (auto round = running_.begin(); round <= answered; ++round) {
+      Batch& waiting = index <= applied_ ? done : confirmed_[{index, round->deadline}];
+      for (const Read& read : round->reads) {
+        (read.until == Until::kApplied ? waiting : done).push_back(read);
+      }
+    }
+    running_.erase(running_.begin(), answered + 1);
+    UpdateNextStart();
   }
   Finish(done, Error::kOk);
 }
 
 void ReadIndexQueue::OnLeaderChange() {
   absl::MutexLock lock(&mutex_);
-  requested_ids_.clear();
+  for (Round& round : running_) round.requests.clear();
   retry_at_ = TimePoint::min();
 }
 
@@ -111,7 +129,8 @@ void ReadIndexQueue::OnApplyStalled(Error error) {
         return read.until == Until::kApplied;
       });
     });
-    if (requesting_.empty()) EndRound();  // The next read must wake the raft loop.
+    std::erase_if(running_, [](const Round& round) { return round.reads.empty(); });
+    UpdateNextStart();  // The next read must wake the raft loop.
   }
   if (!failed.empty()) read_indexes_failed_total.Add();
   Finish(failed, error);
@@ -122,9 +141,10 @@ void ReadIndexQueue::Expire(TimePoint now) {
   Batch timed_out;
   {
     absl::MutexLock lock(&mutex_);
-    if (running_.load() && now >= round_deadline_) {
-      EndRound();
-      timed_out.swap(requesting_);
+    while (!running_.empty() && now >= running_.front().deadline) {
+      timed_out.append_range(running_.front().reads);
+      running_.erase(running_.begin());
+      UpdateNextStart();
     }
     CollectArrivals();
     if (now >= earliest_deadline_) {
@@ -139,10 +159,11 @@ void ReadIndexQueue::Expire(TimePoint now) {
         }
       });
     }
-    while (!confirmed_.empty() && now >= confirmed_.begin()->first.second) {
-      const auto round = confirmed_.extract(confirmed_.begin());
-      timed_out.insert(timed_out.end(), round.mapped().begin(), round.mapped().end());
-    }
+    std::erase_if(confirmed_, [&](const auto& round) {
+      const TimePoint deadline = round.first.second;
+      if (now >= deadline) timed_out.append_range(round.second);
+      return now >= deadline;
+    });
   }
   if (!timed_out.empty()) {
     slow_read_indexes_total.Add();
@@ -178,8 +199,8 @@ void ReadIndexQueue::Close(Error error) {
     CollectArrivals();
     ForEachBatch([&](Batch& batch) { all.insert(all.end(), batch.begin(), batch.end()); });
     next_.clear();
-    requesting_.clear();
-    EndRound();
+    running_.clear();
+    UpdateNextStart();
     confirmed_.clear();
   }
   Finish(all, error);

@@ -48,6 +48,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     wait/log_timeline_test.cc
     wait/read_index_test.cc
     wait/request_id_test.cc
+    wait/round_trip_test.cc
     wait/wait_list_test.cc
   DEPS kvorum_server kvorum_testing)
 kvorum_test(server_test PROGRAM server_tests

@@ -61,7 +61,7 @@ class ConcurrentReadIndexTest : public ::testing::Test {
     while (queue_.StartRound(TimePoint(), ++id_)) {
       answer_ = committed_;
       queue_.Expire(TimePoint());
-      queue_.OnResponse(id_, Index(answer_));
+      queue_.OnResponse(TimePoint(), id_, Index(answer_));
     }
   }
 

@@ -488,5 +488,36 @@ TEST_F(PausedLeaderTest, WaitsForAtMostAnElectionTimeout) {
   EXPECT_EQ(SentEntries(MessageType::kApp), 1u);
 }
 
+TEST_F(RaftLoopTest, StartsAnOverlappingReadRoundWithoutAnotherEvent) {
+  struct Read : Waiter, private Resumer {
+    Read() : Waiter(static_cast<Resumer&>(*this)) {}
+    void Resume(std::span<Waiter* const>) override {}
+  };
+  Read first;
+  Read second;
+  Read early;
+  const auto add = [this](Read* read) {
+    sent_.clear();
+    EXPECT_EQ(reads_.Add(TimePoint::max(), read), ReadIndexQueue::Added::kWakeRaft);
+    loop_.WakeForReads();
+    StepAll();
+  };
+  Append(0, {}, 0);
+  FinishWrites();
+  (void)reads_.Add(TimePoint::max(), &first);
+  reads_.StartRound(clock_.Now(), 1);
+  clock_.Advance(RoundTrip::kDistant);
+  reads_.OnResponse(clock_.Now(), 1, Index(0));
+
+  add(&second);
+  EXPECT_EQ(sent_.size(), 1);
+  add(&early);
+  EXPECT_TRUE(sent_.empty());
+  clock_.Advance(ReadIndexQueue::kMinStartInterval);
+  StepAll();
+  ASSERT_EQ(sent_.size(), 1);
+  EXPECT_EQ(sent_[0].type, MessageType::kReadIndex);
+}
+
 }  // namespace
 }  // namespace kvorum::server
