@@ -228,7 +228,7 @@ void DigestChecker::ComparePositions(const Round& round, const Voters& voters,
     if (index <= reached) {
       differences_.Resolve(id, kIndexAhead);
     } else if (round.caught_up) {
-      // A majority has confirmed the commit index for the read.
+      // The read covers every member's commits, even those that preceded the leader's.
       differences_.Add(id, kIndexAhead,
                        {index.value(),
                         StrCat("applied Raft index ", index.value(),

@@ -5,7 +5,8 @@
 // A follower cannot tell that from its own log. The leader stops sending entries when too many are
 // unacknowledged, or while a snapshot is due, and heartbeats carry no later commit index. A member
 // that has a fault, or has applied nothing for a while, therefore probes with ReadIndex requests. A
-// response has the leader's commit index, and shows that the leader has a quorum.
+// response has a committed index, and shows that the leader has a quorum. That index covers what
+// any member had committed before the probe, even ahead of the leader (raft/early_commit.cc).
 //
 // A fenced member, or one with a stalled WAL, is not part of that quorum, because it does not
 // respond to heartbeats. With any other fault it is, and all members may have that fault, so a

@@ -48,6 +48,7 @@ class DigestCheckerTest : public ::testing::Test {
   std::vector<Revision> hash_requests_;
   Error read_error_ = Error::kOk;
   int reads_ = 0;
+  std::function<void()> during_read_ = [] {};
   Conditions conditions_;
   FaultEnv env_;
   Membership membership_{kSelf};
@@ -78,6 +79,7 @@ class DigestCheckerTest : public ::testing::Test {
                           .catch_up =
                               [this](const OnDone& done) {
                                 ++reads_;
+                                during_read_();
                                 done(read_error_);
                               }}};
 };
@@ -200,6 +202,20 @@ TEST_F(DigestCheckerTest, FindsAMemberWithEntriesThatTheClusterHasLost) {
   read_error_ = Error::kOk;
   RunRounds();
   EXPECT_EQ(Named(), Ids{kThird});
+}
+
+// This member leads, and learns of each commit only through the read, after a follower applied it.
+TEST_F(DigestCheckerTest, AFollowerThatAlwaysCommitsFirstIsNotReported) {
+  std::vector<std::pair<uint64_t, uint64_t>> history = {{32, 1}};
+  SetAll(history);
+  during_read_ = [&] { Set(kSelf, {history.begin(), history.end() - 1}); };
+  for (uint64_t index = 33; index <= 36; ++index) {
+    history.emplace_back(index, index);
+    Set(kThird, history);
+    RunRounds();
+    EXPECT_EQ(Named(), std::nullopt) << index;
+  }
+  EXPECT_EQ(reads_, 3);
 }
 
 TEST_F(DigestCheckerTest, ComparesTheCompactionHashOfEtcdOncePerHashInterval) {
