@@ -14,6 +14,10 @@ constexpr Duration kLongestFault = std::chrono::seconds(6);
 // A stall of the Raft loop lasts for several round trips, but less than any election timeout.
 constexpr Duration kShortestRaftStall = std::chrono::milliseconds(100);
 constexpr Duration kLongestRaftStall = std::chrono::milliseconds(200);
+constexpr Duration kShortestCongestion = std::chrono::milliseconds(20);
+constexpr Duration kLongestCongestion = std::chrono::milliseconds(600);
+// Less than the distance of a slow link, so that the victim's last messages are still in transit.
+constexpr Duration kRightAfter = std::chrono::milliseconds(1);
 
 CoveragePoint process_crashed("fault: crash");
 CoveragePoint crashed_at_disk_operation("fault: crash at a disk operation");
@@ -25,6 +29,11 @@ CoveragePoint raft_loop_stalled("fault: raft loop stalled");
 CoveragePoint backend_read_stalled("fault: backend read stalled");
 CoveragePoint partitioned("fault: partition");
 CoveragePoint partitioned_one_way("fault: one-way partition");
+CoveragePoint pair_isolated("fault: leader cut off with one follower of five members");
+CoveragePoint stream_congested("fault: stream congested");
+CoveragePoint acknowledgements_delayed("fault: acknowledgements delayed");
+CoveragePoint two_disks_slow("fault: two disks slow");
+CoveragePoint power_lost_after_sending("fault: power loss on a leader after it had sent");
 
 }  // namespace
 
@@ -41,6 +50,8 @@ FaultInjector::FaultInjector(SeededScheduler* scheduler, const Settings* setting
   };
   using F = FaultInjector;
   static constexpr Kind kKinds[] = {{&F::Crash, 6},
+                                    {&F::CutPowerAfterSending, 4},
+                                    {&F::CrashAfterEarlyCommit, 3},
                                     {&F::CrashAtDiskOperation, 8},
                                     {&F::CrashInRareProcedure, 4},
                                     {&F::CutPowerEverywhere, 1},
@@ -49,9 +60,13 @@ FaultInjector::FaultInjector(SeededScheduler* scheduler, const Settings* setting
                                     {&F::StallRaftLoop, 2},
                                     {&F::Isolate, 6},
                                     {&F::Split, 3},
+                                    {&F::IsolateLeaderWithFollower, 4},
                                     {&F::CutOneWay, 3},
                                     {&F::DegradeNetwork, 2},
+                                    {&F::CongestStream, 2},
+                                    {&F::DelayAcknowledgements, 4},
                                     {&F::SlowDownDisk, 3},
+                                    {&F::SlowDownTwoDisks, 2},
                                     {&F::CutPowerBesideSlowDisks, 3},
                                     {&F::StallBackendReads, 3},
                                     {&F::FillDisk, 3},
@@ -103,7 +118,7 @@ void FaultInjector::InjectOne() {
   const Fault fault = draw_.OneOf(enabled_);
   if (draw_.OneIn(2)) return (this->*fault)(PickVictim());
   ambushes_.push_back(
-      {.milestone = static_cast<Milestone>(draw_.Below(kMilestones)), .fault = fault});
+      {.milestone = static_cast<Milestone>(draw_.Below(kCommonMilestones)), .fault = fault});
 }
 
 void FaultInjector::OnMilestone(Node& node, Milestone milestone) {
@@ -115,18 +130,28 @@ void FaultInjector::OnMilestone(Node& node, Milestone milestone) {
   const auto ambush = std::find_if(ambushes_.begin(), ambushes_.end(),
                                    [&](const Ambush& one) { return one.milestone == milestone; });
   if (ambush == ambushes_.end() || draw_.OneIn(3)) return;
-  const Duration delay =
-      draw_.LogUniform(std::chrono::microseconds(10), std::chrono::milliseconds(50));
+  const Duration delay = draw_.LogUniform(std::chrono::microseconds(10), ambush->max_delay);
   scheduler_.world().After(delay, "fault", [this, &node, fault = ambush->fault] {
     if (running_) (this->*fault)(node);
   });
   ambushes_.erase(ambush);
 }
 
-Node& FaultInjector::PickVictim() {
+Node* FaultInjector::Leader() {
   const std::vector<Node*> nodes = cluster_.ActiveNodes();
   const auto leader = std::find_if(nodes.begin(), nodes.end(), std::mem_fn(&Node::leads));
-  return leader != nodes.end() && draw_.OneIn(3) ? **leader : *draw_.OneOf(nodes);
+  return leader != nodes.end() ? *leader : nullptr;
+}
+
+Node& FaultInjector::PickVictim() {
+  Node* const leader = Leader();
+  return leader != nullptr && draw_.OneIn(3) ? *leader : *draw_.OneOf(cluster_.ActiveNodes());
+}
+
+Node& FaultInjector::PickOther(Node& node) {
+  std::vector<Node*> others = cluster_.ActiveNodes();
+  std::erase(others, &node);
+  return others.empty() ? node : *draw_.OneOf(others);
 }
 
 Duration FaultInjector::Begin(const Node& victim, std::string_view what) {
@@ -145,6 +170,25 @@ Node::Ending FaultInjector::DrawEnding() {
 void FaultInjector::Crash(Node& victim) {
   process_crashed.Hit();
   victim.Crash(DrawEnding());
+}
+
+void FaultInjector::CutPowerAfterSending(Node&) {
+  ambushes_.push_back(
+      {.milestone = draw_.OneOf({Milestone::kUnsyncedAppend, Milestone::kAnnouncement}),
+       .fault = &FaultInjector::CutLeadersPower,
+       .max_delay = kRightAfter});
+}
+
+void FaultInjector::CutLeadersPower(Node& victim) {
+  power_lost_after_sending.Hit();
+  victim.Crash(Node::Ending::kPowerLoss);
+}
+
+// The follower restarts with a commit index below an entry that its clients may have seen.
+void FaultInjector::CrashAfterEarlyCommit(Node&) {
+  ambushes_.push_back({.milestone = Milestone::kEarlyCommit,
+                       .fault = &FaultInjector::Crash,
+                       .max_delay = kRightAfter});
 }
 
 void FaultInjector::CrashAtDiskOperation(Node& victim) {
@@ -238,6 +282,21 @@ void FaultInjector::Split(Node& victim) {
   }
 }
 
+// Of five members, the other three elect a successor and write, while the two still agree on the
+// former term.
+void FaultInjector::IsolateLeaderWithFollower(Node&) {
+  Node* const leader = Leader();
+  if (leader == nullptr) return;
+  if (cluster_.members().size() >= 5) pair_isolated.Hit();
+  const Node& follower = PickOther(*leader);
+  const Duration time = Begin(*leader, StrCat("isolated with ", follower.name()));
+  for (size_t other = 0; other < cluster_.node_count(); ++other) {
+    if (other == leader->number() || other == follower.number()) continue;
+    CutBothWays(leader->number(), other, time);
+    CutBothWays(follower.number(), other, time);
+  }
+}
+
 void FaultInjector::CutOneWay(Node& victim) {
   partitioned_one_way.Hit();
   const bool outgoing = draw_.OneIn(2);
@@ -262,11 +321,52 @@ void FaultInjector::DegradeNetwork(Node& victim) {
   cluster_.network().Degrade(victim.number(), loss, Begin(victim, "lossy network"));
 }
 
+// The other stream of the same link overtakes it.
+void FaultInjector::CongestStream(Node& victim) {
+  stream_congested.Hit();
+  const bool appends = draw_.OneIn(2);
+  const Duration delay = draw_.LogUniform(kShortestCongestion, kLongestCongestion);
+  const Duration time =
+      Begin(victim, StrCat(appends ? "appends" : "messages", " late by ", FormatSeconds(delay)));
+  const auto stream = appends ? Network::Stream::kAppends : Network::Stream::kMessages;
+  for (size_t other = 0; other < cluster_.node_count(); ++other) {
+    if (!draw_.OneIn(4)) cluster_.network().Congest(victim.number(), other, stream, delay, time);
+  }
+}
+
+// One follower commits long before the leader learns of it. The other followers confirm the
+// leader's reads meanwhile, but are late with their own entries.
+void FaultInjector::DelayAcknowledgements(Node&) {
+  Node* const leader = Leader();
+  if (leader == nullptr) return;
+  acknowledgements_delayed.Hit();
+  const Node& ahead = PickOther(*leader);
+  const Duration delay = draw_.LogUniform(kShortestCongestion, kLongestCongestion);
+  const Duration time = Begin(ahead, StrCat("acknowledgements late by ", FormatSeconds(delay)));
+  Network& network = cluster_.network();
+  network.Congest(ahead.number(), leader->number(), Network::Stream::kMessages, delay, time);
+  for (Node* const node : cluster_.ActiveNodes()) {
+    if (node == leader || node == &ahead) continue;
+    if (draw_.OneIn(2)) {
+      node->disk().SlowDown(time, delay);
+    } else {
+      network.Congest(leader->number(), node->number(), Network::Stream::kAppends, delay, time);
+    }
+  }
+}
+
 // ---- Disks ----
 
 void FaultInjector::SlowDownDisk(Node& victim) {
   const Duration delay = draw_.LogUniform(std::chrono::milliseconds(20), std::chrono::seconds(4));
   victim.disk().SlowDown(Begin(victim, StrCat("disk slower by ", FormatSeconds(delay))), delay);
+}
+
+// If they are the followers of three, the leader has announced entries that cannot commit.
+void FaultInjector::SlowDownTwoDisks(Node& victim) {
+  two_disks_slow.Hit();
+  SlowDownDisk(victim);
+  SlowDownDisk(PickOther(victim));
 }
 
 // Any set of members loses power at once, while some have applied entries before their sync.

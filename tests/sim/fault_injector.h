@@ -31,18 +31,26 @@ class FaultInjector {
   struct Ambush {
     Milestone milestone;
     Fault fault;
+    Duration max_delay = std::chrono::milliseconds(50);  // From the milestone to the fault.
   };
 
   void SetWalTears(const WalTears& tears);
   void InjectOne();
   void OnMilestone(Node& node, Milestone milestone);
+  // Returns null if no node leads.
+  Node* Leader();
   Node& PickVictim();
+  // Returns a random active node other than `node`, or `node` if there is none.
+  Node& PickOther(Node& node);
   // Returns the duration of a new fault, and traces the fault.
   Duration Begin(const Node& victim, std::string_view what);
   Node::Ending DrawEnding();
   void CutBothWays(size_t one, size_t other, Duration time);
 
   void Crash(Node& victim);
+  void CutPowerAfterSending(Node& victim);
+  void CutLeadersPower(Node& victim);
+  void CrashAfterEarlyCommit(Node& victim);
   void CrashAtDiskOperation(Node& victim);
   void CrashInRareProcedure(Node& victim);
   void CutPowerEverywhere(Node& victim);
@@ -51,9 +59,13 @@ class FaultInjector {
   void StallRaftLoop(Node& victim);
   void Isolate(Node& victim);
   void Split(Node& victim);
+  void IsolateLeaderWithFollower(Node& victim);
   void CutOneWay(Node& victim);
   void DegradeNetwork(Node& victim);
+  void CongestStream(Node& victim);
+  void DelayAcknowledgements(Node& victim);
   void SlowDownDisk(Node& victim);
+  void SlowDownTwoDisks(Node& victim);
   void CutPowerBesideSlowDisks(Node& victim);
   void StallBackendReads(Node& victim);
   void FillDisk(Node& victim);

@@ -1,5 +1,6 @@
 #include "tests/sim/member_probe.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "mvcc/watch/watchable_store.h"
@@ -69,6 +70,9 @@ CoveragePoint log_truncated("Raft log truncated");
 CoveragePoint crash_before_apply("crash between append and apply");
 CoveragePoint crash_in_gap("crash between apply and sync");
 CoveragePoint read_across_leaders("read index across a leader change");
+CoveragePoint read_by_shortcut("read index by the shortcut");
+CoveragePoint read_provisional("read index by the shortcut, before its commit");
+CoveragePoint announcement_overtook("announcement arrived before its entries");
 CoveragePoint batches_forgotten("leader forgot a generation of proposal batches");
 CoveragePoint slow_watcher_synced("slow watcher caught up");
 CoveragePoint watch_batch_dropped("watch event batch dropped");
@@ -89,17 +93,38 @@ void MemberProbe::OnLogLine(std::string_view msg) {
   }
 }
 
-void MemberProbe::OnSent(const raft::Message& message) {
+void MemberProbe::OnSent(const raft::Message& message, Index synced) {
   using Type = raft::MessageType;
   if (message.type == Type::kApp && scheduler_.task_name() == "wal") raft_ran_inline.Hit();
   if (message.type == Type::kReadIndex && !message.entries.empty())
     read_sent_at_ = scheduler_.Now();
   if (server::ProposalFilter::Announced(message) > 2) batches_forgotten.Hit();
   if (message.type == Type::kVoteResp && !message.reject) on_milestone_(Milestone::kVote);
+  if (message.type == Type::kApp && !message.entries.empty() &&
+      message.entries.back().index > synced) {
+    on_milestone_(Milestone::kUnsyncedAppend);
+  }
+  if (message.type == Type::kHeartbeat && message.index > Index(0)) {
+    on_milestone_(Milestone::kAnnouncement);
+  }
+  if (message.type == Type::kReadIndexResp && !message.reject && !message.entries.empty()) {
+    if (shortcut_ == message.entries[0].data) read_by_shortcut.Hit();
+    if (message.log_term != Term(0)) read_provisional.Hit();
+  }
 }
 
 void MemberProbe::OnReceived(const raft::Message& message) {
-  if (message.type == raft::MessageType::kReadIndexResp && !message.reject) read_sent_at_.reset();
+  using Type = raft::MessageType;
+  if (message.type == Type::kReadIndexResp && !message.reject) read_sent_at_.reset();
+  if (message.type == Type::kReadIndex && message.reject && !message.entries.empty()) {
+    shortcut_ = message.entries[0].data;
+  }
+  if (message.type == Type::kHeartbeatResp) shortcut_.reset();
+  if (message.type == Type::kHeartbeat) {
+    if (message.index > last_index_) announcement_overtook.Hit();
+    announced_ = std::max(announced_, message.index);
+  }
+  told_commit_ = std::max(told_commit_, message.commit);
 }
 
 void MemberProbe::OnStoreCommit(const StoreCommit& commit) {
@@ -125,7 +150,12 @@ void MemberProbe::OnRaftStatus(const raft::BasicStatus& status) {
     on_milestone_(Milestone::kElection);
   }
   const Index commit = status.hard_state.commit;
-  if (commit > std::exchange(commit_, commit) && leads_) on_milestone_(Milestone::kCommit);
+  if (commit <= std::exchange(commit_, commit)) return;
+  if (leads_) {
+    on_milestone_(Milestone::kCommit);
+  } else if (told_commit_ < commit && commit <= announced_) {
+    on_milestone_(Milestone::kEarlyCommit);
+  }
 }
 
 void MemberProbe::OnWatchStats(const mvcc::WatchStats& stats) {

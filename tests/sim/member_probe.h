@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "base/clock.h"
 #include "base/types.h"
 
@@ -25,15 +26,28 @@ class SeededScheduler;
 struct StoreCommit;
 
 // A step of a protocol after which a fault is most likely to expose a bug.
-enum class Milestone { kRecovery, kVote, kElection, kCommit, kSnapshot, kCompaction, kMembership };
-inline constexpr int kMilestones = 7;
+enum class Milestone {
+  kRecovery,
+  kVote,
+  kElection,
+  kCommit,
+  kSnapshot,
+  kCompaction,
+  kMembership,
+  kUnsyncedAppend,  // A leader has sent entries that it has not synced.
+  kAnnouncement,    // A leader has told a follower how far it has synced.
+  kEarlyCommit,     // A follower has committed by itself.
+};
+// Any fault may wait for one of the first so many. The others have faults of their own.
+inline constexpr int kCommonMilestones = 7;
 
 class MemberProbe {
  public:
   MemberProbe(const SeededScheduler* scheduler, std::function<void(Milestone)> on_milestone);
 
   void OnLogLine(std::string_view msg);
-  void OnSent(const raft::Message& message);
+  // `synced` is the last entry that is durable here.
+  void OnSent(const raft::Message& message, Index synced);
   void OnReceived(const raft::Message& message);
   void OnStoreCommit(const StoreCommit& commit);
   void OnRaftStatus(const raft::BasicStatus& status);
@@ -47,7 +61,11 @@ class MemberProbe {
   MemberId leader_;  // The last leader that was known.
   Index last_index_;
   Index commit_;
+  Index announced_;    // The highest index in a received announcement.
+  Index told_commit_;  // The highest commit index in a received message.
   bool leads_ = false;
+  // The last read that has requested the shortcut, until an echo could have confirmed it.
+  std::optional<SharedBytes> shortcut_;
   std::optional<Duration> read_sent_at_;  // Set while a forwarded read index is unanswered.
   int64_t watchers_ = 0;
   int64_t slow_watchers_ = 0;

@@ -8,11 +8,20 @@
 
 namespace kvorum::sim {
 
-Network::Network(SeededScheduler* scheduler, size_t nodes, Duration latency)
+Network::Network(SeededScheduler* scheduler, size_t nodes, Duration latency,
+                 const Distances& distances)
     : scheduler_(*scheduler),
       latency_(latency),
       draw_(scheduler->NewRandom()),
-      hosts_(nodes, Host{.cut_until = std::vector<Duration>(nodes, Duration(0))}) {}
+      hosts_(nodes, Host{.links = std::vector<Link>(nodes)}) {
+  const Duration longest = distances.longest;
+  for (size_t one = 0; one < nodes; ++one) {
+    for (size_t other = 0; other < one; ++other) {
+      hosts_[one].links[other].distance = hosts_[other].links[one].distance =
+          distances.unequal ? draw_.LogUniform(longest / 16, longest) : longest;
+    }
+  }
+}
 
 Network::~Network() = default;
 
@@ -53,8 +62,13 @@ void Network::Detach(size_t node, bool host_is_up) {
 }
 
 void Network::Cut(size_t from, size_t to, Duration time) {
-  Duration& until = hosts_[from].cut_until[to];
+  Duration& until = hosts_[from].links[to].cut_until;
   until = std::max(until, scheduler_.Now() + time);
+}
+
+void Network::Congest(size_t from, size_t to, Stream stream, Duration delay, Duration time) {
+  hosts_[from].links[to].congestion[std::to_underlying(stream)] = {
+      .delay = delay, .until = scheduler_.Now() + time};
 }
 
 void Network::Degrade(size_t node, const PacketLoss& loss, Duration time) {
@@ -67,7 +81,13 @@ void Network::RepeatLastMessages(size_t node, Duration time) {
 }
 
 bool Network::IsCut(size_t from, size_t to) const {
-  return scheduler_.Now() < hosts_[from].cut_until[to];
+  return scheduler_.Now() < hosts_[from].links[to].cut_until;
+}
+
+Duration Network::DrawStreamDelay(size_t from, size_t to, Stream stream) {
+  const Congestion& congestion = hosts_[from].links[to].congestion[std::to_underlying(stream)];
+  const Duration delay = Distance(from, to) + DrawLatency();
+  return scheduler_.Now() < congestion.until ? delay + congestion.delay : delay;
 }
 
 const PacketLoss& Network::LossOf(size_t from, size_t to) const {

@@ -2,11 +2,13 @@
 // Network connects the members of a simulated cluster, in place of
 // server/peer/transport/transport.h. Raft messages pass through the production codec.
 //
-// A healthy link delivers messages in order after a random latency. A faulty link also drops,
-// duplicates and delays them, which reorders them. Proposals are never duplicated: the real
-// transport does not resend, and Raft would append them twice. Each direction of a link can be cut
-// separately.
+// A link has one stream for appends and one for all other messages, which overtake each other. A
+// healthy stream delivers its messages in order, after the link's distance and a random latency. A
+// faulty link also drops, duplicates and delays them, which reorders them. Proposals are never
+// duplicated: the real transport does not resend, and Raft would append them twice. Each direction
+// of a link can be cut separately.
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -37,8 +39,16 @@ struct PacketLoss {
   uint64_t delay_one_in = 0;
 };
 
+// The fixed time that a message takes between two nodes, before its random latency.
+struct Distances {
+  Duration longest{0};
+  bool unequal = false;  // If true, each pair draws its own, down to a sixteenth of `longest`.
+};
+
 class Network {
  public:
+  enum class Stream { kAppends, kMessages };
+
   static constexpr Duration kMaxMessageDelay = std::chrono::seconds(3);
 
   // Receives the Raft messages of one member, in that member's tasks.
@@ -47,7 +57,7 @@ class Network {
     std::function<void(const raft::Message&)> on_received;
   };
 
-  Network(SeededScheduler* scheduler, size_t nodes, Duration latency);
+  Network(SeededScheduler* scheduler, size_t nodes, Duration latency, const Distances& distances);
   ~Network();
 
   static std::string PeerUrl(size_t node);
@@ -68,6 +78,8 @@ class Network {
 
   // Drops everything that `from` sends to `to`, for `time`.
   void Cut(size_t from, size_t to, Duration time);
+  // Adds `delay` to one stream from `from` to `to`, for `time`. Its messages stay in order.
+  void Congest(size_t from, size_t to, Stream stream, Duration delay, Duration time);
   void SetBackgroundLoss(const PacketLoss& loss) { background_loss_ = loss; }
   // Replaces the background loss on the links from and to `node`, for `time`.
   void Degrade(size_t node, const PacketLoss& loss, Duration time);
@@ -78,9 +90,18 @@ class Network {
 
  private:
   class PeerEndpoint;
+  struct Congestion {
+    Duration delay{0};
+    Duration until{0};
+  };
+  struct Link {
+    Duration distance{0};
+    Duration cut_until{0};
+    std::array<Congestion, 2> congestion = {};  // By stream.
+  };
   struct Host {
     PeerEndpoint* endpoint = nullptr;  // Null while no process runs.
-    std::vector<Duration> cut_until;   // By destination.
+    std::vector<Link> links;           // By destination.
     PacketLoss loss;
     Duration degraded_until{0};
     server::peer::DirectoryId directory = {};  // That of the last process that listened.
@@ -91,6 +112,8 @@ class Network {
   // Returns the endpoint on `node` if it accepts connections, or null.
   PeerEndpoint* Listening(size_t node) const;
   Duration DrawLatency() { return draw_.Between(latency_ / 4, latency_); }
+  Duration Distance(size_t from, size_t to) const { return hosts_[from].links[to].distance; }
+  Duration DrawStreamDelay(size_t from, size_t to, Stream stream);
   Duration DrawLongDelay() { return draw_.LogUniform(latency_, kMaxMessageDelay); }
 
   SeededScheduler& scheduler_;

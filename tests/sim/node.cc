@@ -16,6 +16,8 @@
 #include "features/join/service/service.h"
 #include "features/leadership/attach.h"
 #include "features/maintenance/attach.h"
+#include "raft/log.h"
+#include "tests/sim/check/commit_checker.h"
 #include "tests/sim/check/state_checker.h"
 #include "tests/sim/coverage.h"
 #include "tests/sim/removal_checker.h"
@@ -48,6 +50,7 @@ class NullObserver final : public Observer {
   void OnStopped(MemberId) override {}
   void OnWalSurvived(MemberId, Index, std::span<const LogEntry>) override {}
   void OnRaftStatus(const raft::BasicStatus&) override {}
+  void OnLogState(const LogState&) override {}
   void OnMessageSent(const raft::Message&) override {}
   void OnRowChange(const RowChange&) override {}
   void OnStoreCommit(const StoreCommit&) override {}
@@ -421,15 +424,29 @@ void Node::OnLogLine(std::string_view msg) {
 
 void Node::OnSent(const raft::Message& message) {
   if (removal_checker_ != nullptr) removal_checker_->OnSent(message);
-  deps_.observer->OnRaftStatus(server_->raft_node().GetBasicStatus());
+  ReportRaftState(server_->raft_node().GetBasicStatus());
   deps_.observer->OnMessageSent(message);
-  probe_->OnSent(message);
+  probe_->OnSent(message, server_->raft_node().stable_index());
+}
+
+void Node::ReportRaftState(const raft::BasicStatus& status) {
+  const raft::RawNode& node = server_->raft_node();
+  const auto id_at = [&node](Index index) {
+    return raft::EntryId{.term = node.log().TermAt(index).value_or(Term(0)), .index = index};
+  };
+  deps_.observer->OnRaftStatus(status);
+  deps_.observer->OnLogState({.member = status.id,
+                              .term = status.hard_state.term,
+                              .leads = status.soft_state.role == raft::Role::kLeader,
+                              .synced = id_at(node.stable_index()),
+                              .committed = id_at(status.hard_state.commit),
+                              .voters = node.config().voters.incoming.ids()});
 }
 
 void Node::Inspect() {
   if (server_ == nullptr) return;
   const raft::BasicStatus status = server_->raft_node().GetBasicStatus();
-  deps_.observer->OnRaftStatus(status);
+  ReportRaftState(status);
   probe_->OnRaftStatus(status);
   if (scheduler_.task_name() == "watch") probe_->OnWatchStats(server_->watchable_store().stats());
 }

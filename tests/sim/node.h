@@ -185,6 +185,7 @@ class Node {
   void ReportSurvivingWal();
   void AfterEnd(bool was_serving);
   void OnSent(const raft::Message& message);
+  void ReportRaftState(const raft::BasicStatus& status);
 
   const size_t number_;
   Deps deps_;

@@ -69,9 +69,9 @@ std::optional<TimePoint> Network::PeerEndpoint::ActiveSince(MemberId id) const {
   const auto it = peers_.find(id);
   const PeerEndpoint* const other = it == peers_.end() ? nullptr : MemberAt(it->second);
   if (other == nullptr || other->self_ != id) return std::nullopt;
-  const Duration since =
-      std::max({started_at_, other->started_at_, network_.hosts_[node_].cut_until[other->node_],
-                network_.hosts_[other->node_].cut_until[node_]});
+  const Duration since = std::max({started_at_, other->started_at_,
+                                   network_.hosts_[node_].links[other->node_].cut_until,
+                                   network_.hosts_[other->node_].links[node_].cut_until});
   const Duration now = network_.scheduler_.Now();
   if (since > now) return std::nullopt;
   // The clock drifts, but the result must stay the same for as long as the connection lasts.
@@ -79,7 +79,9 @@ std::optional<TimePoint> Network::PeerEndpoint::ActiveSince(MemberId id) const {
 }
 
 void Network::PeerEndpoint::OnConnectionClosed(const PeerEndpoint& other) {
-  const Duration delay = network_.draw_.Between(network_.latency_, kRedialInterval);
+  // The close, the next dial and its refusal each cross the link.
+  const Duration delay = 3 * network_.Distance(node_, other.node_) +
+                         network_.draw_.Between(network_.latency_, kRedialInterval);
   process_.After(delay, "peer-dial", [this, id = other.self_, node = other.node_] {
     const bool refused = network_.Listening(node) == nullptr && !network_.IsCut(node, node_) &&
                          !network_.IsCut(node_, node);
@@ -151,10 +153,13 @@ void Network::PeerEndpoint::SendOne(const raft::Message& message, size_t to) {
     message_reordered.Hit();
     return SendLate(bytes, to, network_.DrawLongDelay());
   }
+  const Stream kind =
+      message.type == raft::MessageType::kApp ? Stream::kAppends : Stream::kMessages;
+  const Duration delay = network_.DrawStreamDelay(node_, to, kind);
   // Tasks run in any order, so each delivers the oldest message instead of its own.
-  std::deque<std::string>& stream = receiver->streams_[node_];
+  std::deque<std::string>& stream = receiver->streams_[{node_, kind}];
   stream.push_back(std::move(bytes));
-  receiver->process_.After(network_.DrawLatency(), "peer", [receiver, &stream, from = node_] {
+  receiver->process_.After(delay, "peer", [receiver, &stream, from = node_] {
     const std::string oldest = std::move(stream.front());
     stream.pop_front();
     receiver->Deliver(oldest, from);
@@ -169,6 +174,7 @@ void Network::PeerEndpoint::RepeatLastMessages(Duration time) {
 }
 
 void Network::PeerEndpoint::SendLate(const std::string& bytes, size_t to, Duration delay) {
+  delay += network_.Distance(node_, to);
   network_.scheduler_.world().After(delay, "late message", [this, bytes, to] {
     PeerEndpoint* const receiver = MemberAt(to);
     if (receiver == nullptr) return;
@@ -192,7 +198,10 @@ bool Network::PeerEndpoint::Deliver(const std::string& bytes, size_t from) {
 void Network::PeerEndpoint::TraceMessage(std::string_view verb, const raft::Message& message,
                                          size_t other) {
   using Type = raft::MessageType;
-  if (message.type == Type::kHeartbeat || message.type == Type::kHeartbeatResp) return;
+  const bool announces = message.type == Type::kHeartbeat && message.index > Index(0);
+  if (!announces && (message.type == Type::kHeartbeat || message.type == Type::kHeartbeatResp)) {
+    return;
+  }
   network_.scheduler_.Trace(StrCat(
       raft::Name(message.type), " ", verb, " n", other, " term=", message.term.value(), " log=",
       message.log_term.value(), "/", message.index.value(), " entries=", message.entries.size(),

@@ -128,7 +128,8 @@ class Network::PeerEndpoint final : public server::Peers, public join::JoinPort 
   bool stopped_ = false;
   std::map<MemberId, size_t> peers_;
   std::map<MemberId, size_t> remotes_;  // Senders, which can be answered before they are peers.
-  std::map<size_t, std::deque<std::string>> streams_;   // Messages in transit, by sending node.
+  // Messages in transit, by sending node and stream.
+  std::map<std::pair<size_t, Stream>, std::deque<std::string>> streams_;
   std::map<raft::MessageType, SentMessage> last_sent_;  // Never holds a proposal.
   uint64_t requests_sent_ = 0;
   std::map<uint64_t, std::function<void(server::Error)>> pending_;  // Each fails its request.

@@ -22,8 +22,8 @@ CoveragePoint renewal_forwarded("lease renewal forwarded to the leader");
 std::optional<Duration> Network::PeerEndpoint::DrawTransit(size_t from, size_t to) {
   const PacketLoss& loss = network_.LossOf(from, to);
   if (network_.IsCut(from, to) || network_.draw_.OneIn(loss.drop_one_in)) return std::nullopt;
-  return network_.draw_.OneIn(loss.delay_one_in) ? network_.DrawLongDelay()
-                                                 : network_.DrawLatency();
+  const bool late = network_.draw_.OneIn(loss.delay_one_in);
+  return network_.Distance(from, to) + (late ? network_.DrawLongDelay() : network_.DrawLatency());
 }
 
 template <typename T>

@@ -66,6 +66,27 @@ server::Config DrawConfig(Draw& draw) {
   return config;
 }
 
+// For runs in which one round trip per entry would exceed the liveness timeout.
+void LiftReplicationLimits(server::LogBounds* bounds) {
+  const server::LogBounds defaults;
+  bounds->inflight_bytes = defaults.inflight_bytes;
+  bounds->message_bytes = defaults.message_bytes;
+  bounds->catchup_bytes = defaults.catchup_bytes;
+}
+
+// The links are much slower than the disks and the clients, so a client at one member can overtake
+// the messages of another.
+void DrawDistances(Draw& draw, Settings* settings) {
+  // An election takes two round trips, which must fit into its timeout with room to spare.
+  const Duration limit = std::chrono::milliseconds(settings->config.election_timeout_ms) / 12;
+  const Duration longest = std::min(limit, draw.OneOf<Duration>({5ms, 20ms, 80ms}));
+  settings->distances = {.longest = longest, .unequal = draw.OneIn(2)};
+  settings->network_latency = std::min(settings->network_latency, longest / 4);
+  settings->disk.sync_time = std::min(settings->disk.sync_time, longest / 4);
+  settings->delays.max_delay = std::min(settings->delays.max_delay, longest / 20);
+  if (longest > 5ms) LiftReplicationLimits(&settings->config.log_bounds);
+}
+
 void DrawReplacement(Draw& draw, Settings* settings) {
   const Duration timeout = std::chrono::milliseconds(settings->config.election_timeout_ms);
   settings->join.size = settings->founders;
@@ -112,12 +133,8 @@ Settings Settings::From(Draw& draw) {
   settings.fault_interval = draw.OneOf<Duration>({400ms, 1s, 2s});
   if (draw.OneIn(4)) {
     settings.config.external_bootstrap = true;
-    // Learners join one after another, and each may need the whole Raft log. With tiny limits that
-    // takes one round trip per entry, which exceeds the liveness timeout even without clients.
-    const server::LogBounds defaults;
-    settings.config.log_bounds.inflight_bytes = defaults.inflight_bytes;
-    settings.config.log_bounds.message_bytes = defaults.message_bytes;
-    settings.config.log_bounds.catchup_bytes = defaults.catchup_bytes;
+    // Learners join one after another, and each may need the whole Raft log.
+    LiftReplicationLimits(&settings.config.log_bounds);
     settings.config.max_learners = draw.OneOf<int64_t>({1, 1, 2});
     settings.faults_during_bootstrap = !draw.OneIn(3);
     settings.fault_time = 35s;  // A replacement takes about 20 election timeouts.
@@ -144,6 +161,7 @@ Settings Settings::From(Draw& draw) {
   }
   settings.priorities = DrawPriorities(draw, settings.founders + settings.spares);
   settings.config.apply_after_local_sync = draw.OneIn(8);
+  if (draw.Below(5) < 2) DrawDistances(draw, &settings);
   return settings;
 }
 
@@ -167,8 +185,9 @@ std::string Settings::ToString() const {
                 " priorities=", priority_digits, " auto-maintenance=", config.reclaims_space,
                 " drift-ppm=", max_drift_ppm, " delay=", FormatSeconds(delays.max_delay),
                 " stall=1/", delays.stall_one_in, " latency=", FormatSeconds(network_latency),
-                " sync=", FormatSeconds(disk.sync_time), " faults=", FormatSeconds(fault_time),
-                backup ? " backup=1" : "",
+                " distance=", FormatSeconds(distances.longest),
+                distances.unequal ? " unequal=1" : "", " sync=", FormatSeconds(disk.sync_time),
+                " faults=", FormatSeconds(fault_time), backup ? " backup=1" : "",
                 config.apply_after_local_sync ? " apply-after-local-sync=1" : "");
 }
 

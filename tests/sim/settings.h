@@ -39,8 +39,9 @@ struct Settings {
   // By node. A node without one lacks the feature, like etcd.
   std::vector<std::optional<uint32_t>> priorities;
   SchedulingDelays delays;
-  Duration network_latency{0};  // The maximum one-way latency of a healthy link.
-  PacketLoss background_loss;   // Applies to all links while faults are injected.
+  Duration network_latency{0};  // The maximum that a healthy link adds to its distance.
+  Distances distances;
+  PacketLoss background_loss;  // Applies to all links while faults are injected.
   DiskSettings disk;
   bool backup = false;  // Whether the members run the continuous backup.
 

@@ -26,7 +26,8 @@ SimulatedCluster::SimulatedCluster(SeededScheduler* scheduler, const Settings* s
                                    Observer* observer)
     : scheduler_(*scheduler),
       settings_(*settings),
-      network_(scheduler, settings->founders + settings->spares, settings->network_latency),
+      network_(scheduler, settings->founders + settings->spares, settings->network_latency,
+               settings->distances),
       // Until the founders' own entries are applied, the membership is incomplete.
       members_index_(settings->founders - 1) {
   const Node::Deps deps{.scheduler = scheduler,

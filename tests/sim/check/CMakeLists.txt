@@ -1,6 +1,7 @@
 kvorum_library(kvorum_sim_check
   SOURCES
     checkers.cc
+    commit_checker.cc
     history.cc
     identity_checker.cc
     kv_model.cc
@@ -19,6 +20,7 @@ kvorum_allow_own_types(kvorum_sim_check)
 
 kvorum_test(sim_check_test SLOW
   SOURCES
+    commit_checker_test.cc
     identity_checker_test.cc
     leases_test.cc
     linearizability_test.cc

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "tests/sim/check/commit_checker.h"
 #include "tests/sim/check/history_checks.h"
 #include "tests/sim/check/identity_checker.h"
 #include "tests/sim/check/ledger.h"
@@ -23,6 +24,7 @@ struct Checkers::State {
   Ledger ledger;
   IdentityChecker identities{&found};
   RaftChecker raft{&found};
+  CommitChecker commits{&found};
   StateChecker states{&ledger, &found};
   std::optional<Moment> healed;
 };
@@ -50,7 +52,12 @@ void Checkers::OnWalSurvived(MemberId member, Index commit, std::span<const LogE
 
 void Checkers::OnRaftStatus(const raft::BasicStatus& status) { state_->raft.OnStatus(status); }
 
-void Checkers::OnMessageSent(const raft::Message& message) { state_->raft.OnMessageSent(message); }
+void Checkers::OnLogState(const LogState& log) { state_->commits.OnLogState(log); }
+
+void Checkers::OnMessageSent(const raft::Message& message) {
+  state_->raft.OnMessageSent(message);
+  state_->commits.OnMessageSent(message);
+}
 
 void Checkers::OnRowChange(const RowChange& change) {
   state_->states.OnRowChange(change, state_->history.Now());

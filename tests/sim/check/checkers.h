@@ -46,6 +46,7 @@ class Checkers final : public Observer {
   void OnStopped(MemberId member) override;
   void OnWalSurvived(MemberId member, Index commit, std::span<const LogEntry> entries) override;
   void OnRaftStatus(const raft::BasicStatus& status) override;
+  void OnLogState(const LogState& log) override;
   void OnMessageSent(const raft::Message& message) override;
   void OnRowChange(const RowChange& change) override;
   void OnStoreCommit(const StoreCommit& commit) override;

@@ -16,6 +16,7 @@ struct Message;
 
 namespace kvorum::sim {
 
+struct LogState;
 struct RowChange;
 struct StoreCommit;
 
@@ -37,6 +38,8 @@ class Observer {
   // The state of a member's RawNode. Report it before each batch of messages that the member
   // sends, and after each task that may have run its Raft loop. Repeats are cheap.
   virtual void OnRaftStatus(const raft::BasicStatus& status) = 0;
+  // Follows each OnRaftStatus.
+  virtual void OnLogState(const LogState& log) = 0;
   // A member has passed `message` to its transport, which may still lose it. Includes snapshots.
   virtual void OnMessageSent(const raft::Message& message) = 0;
   // See MemoryBackendHooks. These may precede OnStarted.

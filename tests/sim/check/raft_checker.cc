@@ -12,6 +12,12 @@ bool ChangesMembership(EntryType type, Term term) {
   return type != EntryType::kNormal && term > Term(1);
 }
 
+// The index of a heartbeat or its response is the last entry that the sender has synced.
+bool PromisesEntries(raft::MessageType type) {
+  using Type = raft::MessageType;
+  return type == Type::kAppResp || type == Type::kHeartbeat || type == Type::kHeartbeatResp;
+}
+
 std::string DescribeTwoChanges(Index first, Index second, Index commit) {
   return StrCat("membership changes at the indexes ", first.value(), " and ", second.value(),
                 ", but the commit index ", commit.value());
@@ -131,7 +137,7 @@ void RaftChecker::OnMessageSent(const raft::Message& message) {
                     message.term.value()));
     }
   }
-  if (message.type == raft::MessageType::kAppResp && message.index > Index(0)) {
+  if (PromisesEntries(message.type) && message.index > Index(0)) {
     member.promised_term = std::max(member.promised_term, message.term);
     // A response can leave after the member has moved on to a later term.
     if (member.status && member.status->hard_state.term == message.term) {

@@ -9,7 +9,8 @@
 //   state machine safety  All members apply the same entry at an index.
 //   commit rule           A leader commits only up to an entry of its own term.
 //   monotonicity          The term and the commit index of a running member never decrease.
-//   persistence           A restart keeps the votes and the acknowledged entries.
+//   persistence           A restart keeps the votes, and the entries that were acknowledged,
+//                         announced or reported as synced.
 //   one change at a time  A log holds at most one membership change above its commit index, on a
 //                         leader and after a crash. Otherwise two quorums need not overlap.
 //   at most once          No request is applied at two indexes, whichever members applied them.

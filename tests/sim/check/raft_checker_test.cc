@@ -185,5 +185,14 @@ TEST_F(RaftCheckerTest, RejectsARestartThatBreaksAPromise) {
   EXPECT_THAT(found_, Violates("persistence", "restarted in term 1"));
 }
 
+TEST_F(RaftCheckerTest, RejectsARestartWithoutAnnouncedOrReportedEntries) {
+  Send(raft::MessageType::kHeartbeat, 1, 2, 2, 7);
+  Restart(1, {2, 5, 6, 1});
+  EXPECT_THAT(found_, Violates("persistence", "acknowledged index 7"));
+  Send(raft::MessageType::kHeartbeatResp, 2, 1, 2, 6);
+  Restart(2, {2, 3, 5, 1});
+  EXPECT_THAT(found_, Violates("persistence", "acknowledged index 6"));
+}
+
 }  // namespace
 }  // namespace kvorum::sim

@@ -10,6 +10,9 @@ void RunKvClient(Client& client);
 // Sends only linearizable reads, to one member. It keeps reading while that member is cut off, when
 // other clients are stuck in writes or have moved on.
 void RunPinnedReader(Client& client, size_t node);
+// Writes at one member, and reads the result at another as soon as it has the response. It can
+// thus overtake the messages between the members.
+void RunHopper(Client& client);
 // Keeps several watches on one stream, and resumes them on another member when the stream ends.
 void RunWatchClient(Client& client);
 // Grants leases, attaches keys, and then revokes the leases or lets them expire.

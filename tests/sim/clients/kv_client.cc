@@ -2,6 +2,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@ namespace {
 CoveragePoint compare_succeeded("transaction with a true comparison");
 CoveragePoint compare_failed("transaction with a false comparison");
 CoveragePoint read_out_of_range("read of a compacted or future revision");
+CoveragePoint read_after_hop("read at another member right after a write");
 
 class KvClient {
  public:
@@ -170,6 +172,45 @@ class KvClient {
   std::map<std::string, mvccpb::KeyValue> seen_;
 };
 
+// Pins the client to a serving node other than `former`. Returns nullopt if there is none.
+std::optional<size_t> Hop(Client& client, std::optional<size_t> former) {
+  std::vector<size_t> others;
+  for (size_t node = 0; node < client.group().endpoints.size(); ++node) {
+    if (client.group().endpoints[node] != nullptr && node != former) others.push_back(node);
+  }
+  if (others.empty()) return std::nullopt;
+  const size_t node = client.draw().OneOf(others);
+  client.Pin(node);
+  return node;
+}
+
+void PutAndHop(Client& client, size_t node) {
+  etcdserverpb::PutRequest put;
+  put.set_key(client.DrawKey());
+  put.set_value(client.NewValue());
+  if (!client.Call<etcdserverpb::PutResponse>(put).ok() || !Hop(client, node)) return;
+  etcdserverpb::RangeRequest range;
+  range.set_key(put.key());
+  if (client.Call<etcdserverpb::RangeResponse>(range).ok()) read_after_hop.Hit();
+}
+
+// The leader responds to the lookup, and may not have committed the grant or the revocation yet.
+void GrantAndHop(Client& client, size_t node) {
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_id(++client.group().last_serial);
+  grant.set_ttl(5);
+  if (!client.Call<etcdserverpb::LeaseGrantResponse>(grant).ok()) return;
+  if (client.draw().OneIn(2)) {
+    etcdserverpb::LeaseRevokeRequest revoke;
+    revoke.set_id(grant.id());
+    client.Call<etcdserverpb::LeaseRevokeResponse>(revoke).IgnoreError();
+  }
+  if (!Hop(client, node)) return;
+  etcdserverpb::LeaseTimeToLiveRequest lookup;
+  lookup.set_id(grant.id());
+  client.Call<etcdserverpb::LeaseTimeToLiveResponse>(lookup).IgnoreError();
+}
+
 }  // namespace
 
 void RunKvClient(Client& client) { KvClient(&client).Run(); }
@@ -181,6 +222,13 @@ void RunPinnedReader(Client& client, size_t node) {
     request.set_key(client.DrawKey());
     client.Call<etcdserverpb::RangeResponse>(request).IgnoreError();
     client.Think();
+  }
+}
+
+void RunHopper(Client& client) {
+  for (; !client.stopping(); client.Think()) {
+    const std::optional<size_t> node = Hop(client, std::nullopt);
+    if (node) client.draw().OneIn(6) ? GrantAndHop(client, *node) : PutAndHop(client, *node);
   }
 }
 

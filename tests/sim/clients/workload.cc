@@ -88,6 +88,7 @@ void Workload::Start() {
                          [node](Client& client) { RunPinnedReader(client, node); });
     }
   }
+  state_->SpawnUsers("hopper", draw.Between(0, 2), RunHopper);
   state_->SpawnUsers("watch client", draw.Between(0, 3), RunWatchClient);
   state_->SpawnUsers("lease client", draw.Between(0, 3), RunLeaseClient);
   if (draw.OneIn(2)) state_->SpawnUsers("lock client", draw.Between(2, 4), RunLockClient);
