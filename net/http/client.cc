@@ -21,9 +21,10 @@ struct Client::State : std::enable_shared_from_this<State> {
   State(std::shared_ptr<IoLoop> the_loop, Options the_options)
       : loop(std::move(the_loop)), options(std::move(the_options)), sweep_timer(loop.get()) {}
 
-  std::shared_ptr<ClientConnection> TakeIdle(const std::string& url) {
+  // Passes over the `skip` most recently used connections to `url`.
+  std::shared_ptr<ClientConnection> TakeIdle(const std::string& url, size_t skip) {
     for (auto it = idle.begin(); it != idle.end(); ++it) {
-      if (it->first != url) continue;
+      if (it->first != url || skip-- > 0) continue;
       auto connection = std::move(it->second.connection);
       idle.erase(it);
       return connection;
@@ -95,11 +96,13 @@ class Client::PendingCall final : public Closable,
   TimePoint enqueued_at() const { return enqueued_at_; }
 
   void Start() {
+    const size_t busy = host_ == nullptr ? 0 : host_->active;
+    const size_t skip = call_.spare_connections - std::min(call_.spare_connections, busy);
     if (position_) {
       LeaveQueue();
       ++host_->active;
     }
-    if (call_.may_repeat) connection_ = state_->TakeIdle(url_.text);
+    if (call_.may_repeat) connection_ = state_->TakeIdle(url_.text, skip);
     kept_ = connection_ != nullptr;
     if (kept_) {
       Write();

@@ -48,6 +48,10 @@ class Client {
     Duration response_timeout;                   // Timeout for the response headers.
     size_t max_body_bytes = 0;                   // A longer response body is an error.
     bool may_repeat = true;  // If false, the request is sent only once, on a new connection.
+    // The request leaves this many connections to its URL to other requests: the busy ones, and
+    // then the most recently used. It opens one if the pool has no more. A series of n requests
+    // with n - 1 therefore opens or refreshes n connections, and occupies only one at a time.
+    size_t spare_connections = 0;
     // See DialOptions::remote_address. Such a request has a connection of its own.
     std::string remote_address;
     // If not null, it is set before the first write. Until then, nothing has left this process.

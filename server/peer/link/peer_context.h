@@ -3,6 +3,7 @@
 //
 // Threads: immutable after Transport::Start, which creates the components. Outlives all of them.
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -31,6 +32,8 @@ struct PeerContext {
   std::shared_ptr<http::IoLoop> accept_loop;
   std::shared_ptr<http::IoLoop> dial_loop;
   std::unique_ptr<http::Client> client;  // Runs on the dial loop.
+  // Called on the dial loop after each successful probe, with the link's best round trip.
+  std::function<void(const std::string& url, Duration round_trip)> on_probed;
 
   MemberId self() const { return identity.self(); }
 };

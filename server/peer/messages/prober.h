@@ -1,6 +1,6 @@
 #pragma once
 // Prober periodically checks a peer's health, round-trip time and clock. The results go to
-// PeerStatus, metrics and the server log.
+// PeerStatus, PeerContext::on_probed, metrics and the server log.
 //
 // Threads: the event loop for outgoing connections. Follows etcd rafthttp/probing_status.go.
 

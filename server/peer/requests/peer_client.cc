@@ -182,6 +182,7 @@ void PeerClient::Query(const std::string& url, const Request& request, Duration 
                    .response_timeout = std::min(timeout, request.response_timeout),
                    .max_body_bytes = request.max_reply_bytes,
                    .may_repeat = request.may_repeat,
+                   .spare_connections = request.spare_connections,
                    .remote_address = request.remote_address,
                    .sent = request.sent},
                   [limit, done = std::move(done)](StatusOr<http::Reply> reply) {
@@ -469,6 +470,28 @@ void PeerClient::RenewLease(const Urls& urls, LeaseId id, Duration timeout,
     renewals_.Renew(urls, id, deadline, std::move(done));
   });
   if (!posted) done({.error = Error::kStopped});
+}
+
+void PeerClient::PrepareRenewals(const std::string& url, Duration round_trip) {
+  io_.loop().Post([this, url, round_trip] {
+    const size_t batches = renewals_.SetRoundTrip(url, round_trip);
+    if (round_trip < kDistantPeer) return;
+    // The series itself occupies one connection.
+    QueryInSeries(url,
+                  {.method = "GET",
+                   .path = "/raft/probing",
+                   .max_reply_bytes = kMaxTopicBytes,
+                   .is_renewal = true,
+                   .spare_connections = batches},
+                  batches + 1);
+  });
+}
+
+void PeerClient::QueryInSeries(const std::string& url, const Request& request, size_t times) {
+  Query(url, request, http::kIdleConnection,
+        [this, url, request, times](const StatusOr<http::Reply>& reply) {
+          if (reply.ok() && times > 1) QueryInSeries(url, request, times - 1);
+        });
 }
 
 // etcd responds with 404, which here does not mean that a lease is missing. A proxy may respond

@@ -63,6 +63,8 @@ class PeerClient {
   static constexpr size_t kMaxOtherConnections = 64;
   // Maximum number of pending renewals, and of other pending requests that complete with an Error.
   static constexpr size_t kMaxQueries = 4096;
+  // Below this round trip, a new connection delays a renewal too little to keep one open.
+  static constexpr Duration kDistantPeer = std::chrono::microseconds(1500);
 
   explicit PeerClient(const Options& options);
   ~PeerClient() { Stop(); }
@@ -99,6 +101,10 @@ class PeerClient {
   // Renews in a batch (renewal_batcher.h), or with POST /leases. kLeaseNotFound is final. kTimeout,
   // kTimeoutWaitAppliedIndex, kNotPrimaryLessor and kNoLeader (no usable response) are retryable.
   void RenewLease(const Urls& urls, LeaseId id, Duration timeout, Completion<int64_t> done);
+  // If the member at `url` is distant, opens or refreshes the connections that renewals would need
+  // if it were the leader, and lets as many batches run at once. A new connection costs up to two
+  // further round trips. Call it more often than http::kIdleConnection.
+  void PrepareRenewals(const std::string& url, Duration round_trip);
   // POST /leases/internal. Fails with the same errors as RenewLease.
   void LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Duration timeout,
                        Completion<LeaseTtl> done);
@@ -125,6 +131,7 @@ class PeerClient {
     size_t max_reply_bytes = 1 << 20;  // Small, because parsed JSON takes many times its size.
     bool may_repeat = true;
     bool is_renewal = false;
+    size_t spare_connections = 0;  // See http::Client::Call.
     std::string remote_address;
     Duration response_timeout = Duration::max();  // It applies once the request has been sent.
     std::shared_ptr<bool> sent;                   // Required unless `may_repeat`.
@@ -135,6 +142,8 @@ class PeerClient {
   void SendRenewalBatch(const Urls& urls, std::vector<LeaseId> ids, Duration timeout,
                         Completion<RenewalBatcher::Results> done);
   void SendRenewal(const Urls& urls, LeaseId id, Duration timeout, Completion<int64_t> done);
+  // Sends `request` `times` times, one after another, unless one fails.
+  void QueryInSeries(const std::string& url, const Request& request, size_t times);
 
   Urls InDialOrder(const Urls& urls) const;
   // Records that `urls[index]` has worked, after the URLs before it have failed.

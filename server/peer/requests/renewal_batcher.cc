@@ -13,7 +13,23 @@ void RenewalBatcher::Renew(const Urls& urls, LeaseId id, TimePoint deadline,
   if (state.renewals == kMaxBatchRenewals) return done({.error = Error::kTooManyRequests});
   ++state.renewals;
   state.queued.push_back({.id = id, .deadline = deadline, .done = std::move(done)});
-  if (state.in_flight.size() < kEagerBatches) SendQueued(leader);
+  if (MaySendAtOnce(leader)) SendQueued(leader);
+}
+
+size_t RenewalBatcher::SetRoundTrip(const std::string& url, Duration round_trip) {
+  const auto further = static_cast<size_t>(round_trip / kRoundTripPerBatch);
+  return eager_batches_[url] = std::min(kEagerBatches + further, kMaxEagerBatches);
+}
+
+bool RenewalBatcher::MaySendAtOnce(Leaders::const_iterator leader) const {
+  const size_t in_flight = leader->second.in_flight.size();
+  return in_flight < kEagerBatches ||
+         std::ranges::any_of(
+             leader->first,
+             [&](const std::string& url) {
+               const auto limit = eager_batches_.find(url);
+               return limit != eager_batches_.end() && in_flight < limit->second;
+             });
 }
 
 // A batch lasts until its latest deadline, so that one client's short timeout does not fail others.
@@ -70,7 +86,7 @@ void RenewalBatcher::OnResponse(Leaders::iterator leader, std::list<Batch>::iter
   }
   // If every completed batch were replaced, each tick would permanently add one, and the batches
   // would become ever smaller under constant load.
-  if (state.in_flight.size() < kEagerBatches) SendQueued(leader);
+  if (MaySendAtOnce(leader)) SendQueued(leader);
 }
 
 void RenewalBatcher::Tick() {

@@ -2,10 +2,10 @@
 // RenewalBatcher combines the lease renewals that a follower forwards into batches
 // (renewal_codec.h), because an HTTP request costs the leader far more than a renewal.
 //
-// A renewal is sent immediately if fewer than kEagerBatches are in flight to its leader. Otherwise
-// it joins the next batch, which is sent when fewer are in flight, or after at most kTick, so that
-// a long round trip or a stalled connection does not block it. A renewal never shares the result of
-// one that was sent before it arrived.
+// A renewal is sent immediately if few batches are in flight to its leader: fewer than
+// kEagerBatches, or more at a distance, where each takes longer. Otherwise it joins the next batch,
+// which is sent when fewer are in flight, or after at most kTick, so that a stalled connection does
+// not block it. A renewal never shares the result of one that was sent before it arrived.
 //
 // A renewal is sent alone, in etcd's protocol, if the leader has reported it as pending or does not
 // support batches. Such a leader may be upgraded, so it gets another batch after kProbeInterval.
@@ -36,6 +36,9 @@ class RenewalBatcher {
   using Results = std::optional<std::vector<int64_t>>;
 
   static constexpr size_t kEagerBatches = 2;
+  // Each such part of the round trip allows one more, up to kMaxEagerBatches.
+  static constexpr Duration kRoundTripPerBatch = std::chrono::milliseconds(10);
+  static constexpr size_t kMaxEagerBatches = 8;
   // This is also the precision of timeouts.
   static constexpr Duration kTick = std::chrono::milliseconds(20);
   static constexpr Duration kProbeInterval = std::chrono::seconds(10);
@@ -54,6 +57,9 @@ class RenewalBatcher {
   // Calls `done` once, with the leader's result or the sender's error. Fails with kTimeout at
   // `deadline`, and with kTooManyRequests if kMaxBatchRenewals are queued or in batches for `urls`.
   void Renew(const Urls& urls, LeaseId id, TimePoint deadline, Completion<int64_t> done);
+  // Records the distance to `url`. Returns how many batches to it may be in flight before a renewal
+  // waits.
+  size_t SetRoundTrip(const std::string& url, Duration round_trip);
 
  private:
   struct Renewal {
@@ -70,6 +76,7 @@ class RenewalBatcher {
   };
   using Leaders = std::map<Urls, Leader>;
 
+  bool MaySendAtOnce(Leaders::const_iterator leader) const;
   void SendQueued(Leaders::iterator leader);
   void SendSingle(const Urls& urls, Renewal renewal);
   void OnResponse(Leaders::iterator leader, std::list<Batch>::iterator batch,
@@ -81,6 +88,7 @@ class RenewalBatcher {
   const Clock* const clock_;
   const Senders senders_;
   Leaders leaders_;
+  std::map<std::string, size_t> eager_batches_;  // By URL. The default is kEagerBatches.
   http::Timer timer_;
   bool tick_scheduled_ = false;
 };

@@ -129,5 +129,55 @@ TEST_F(LeaseForwardingTest, QueuedRenewalsMoveOnFromAnUnreachableUrl) {
   ExpectResponsesToBurst({"http://127.0.0.1:1", leader_.urls()[0]}, 100);
 }
 
+// The tests hang if a request arrives on another connection than they expect.
+class PreparedRenewalsTest : public LeaseForwardingTest {
+ protected:
+  static constexpr size_t kPrepared = RenewalBatcher::kEagerBatches + 1;
+
+  static void AnswerProbe(RawConnection& connection) {
+    EXPECT_TRUE(connection.ReadUntil("\r\n\r\n").starts_with("GET /raft/probing "));
+    connection.Send("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
+  }
+  static bool ReceivesRenewal(RawConnection& connection) {
+    return connection.ReadUntil("\r\n\r\n").starts_with("POST /kvorum/leases ");
+  }
+  std::string url() const { return "http://" + listener_.address(); }
+  // Returns the connections in the order of their opening. The last one still awaits a response.
+  std::vector<std::unique_ptr<RawConnection>> Prepare() {
+    client_.PrepareRenewals(url(), PeerClient::kDistantPeer);
+    std::vector<std::unique_ptr<RawConnection>> connections;
+    while (true) {
+      connections.push_back(listener_.Accept());
+      if (connections.size() == kPrepared) return connections;
+      AnswerProbe(*connections.back());
+    }
+  }
+
+  RawListener listener_;
+};
+
+TEST_F(PreparedRenewalsTest, RenewalsUseOpenConnectionsWhileAnotherIsBusy) {
+  const auto connections = Prepare();
+  Renew({url()}, LeaseId(1));
+  Renew({url()}, LeaseId(2));
+  EXPECT_TRUE(ReceivesRenewal(*connections[1]));
+  EXPECT_TRUE(ReceivesRenewal(*connections[0]));
+  client_.Stop();
+}
+
+TEST_F(PreparedRenewalsTest, RefreshesTheConnectionThatHasBeenIdleForLongest) {
+  const auto connections = Prepare();
+  client_.PrepareRenewals(url(), PeerClient::kDistantPeer);
+  for (const size_t i : {0, 1, 0}) AnswerProbe(*connections[i]);
+  client_.Stop();
+}
+
+TEST_F(PreparedRenewalsTest, OpensNoConnectionToANearbyMember) {
+  client_.PrepareRenewals(url(), PeerClient::kDistantPeer - Duration(1));
+  Renew({url()}, LeaseId(1));
+  EXPECT_TRUE(ReceivesRenewal(*listener_.Accept()));
+  client_.Stop();
+}
+
 }  // namespace
 }  // namespace kvorum::server::peer

@@ -89,6 +89,20 @@ TEST_F(RenewalBatcherTest, CombinesRenewalsThatArriveWhileBatchesAreInFlight) {
   });
 }
 
+TEST_F(RenewalBatcherTest, SendsMoreBatchesAtOnceOnlyToADistantLeader) {
+  OnLoop([&] {
+    EXPECT_EQ(batcher_.SetRoundTrip("near", std::chrono::milliseconds(2)), 2u);
+    EXPECT_EQ(batcher_.SetRoundTrip("far", std::chrono::seconds(1)), 8u);
+    EXPECT_EQ(batcher_.SetRoundTrip("leader", std::chrono::milliseconds(20)), 4u);
+    for (const int64_t id : {1, 2, 3, 4, 5, 6}) Renew(id);
+    ASSERT_EQ(batches_.size(), 4u);
+    Respond(0, {60});
+    EXPECT_EQ(batches_.at(4).ids, (Ids{5, 6}));
+    for (const int64_t id : {7, 8, 9}) Renew(id, kTimeout, "near");
+    EXPECT_EQ(batches_.size(), 7u);
+  });
+}
+
 // The leader may have renewed the lease before the second keepalive arrived.
 TEST_F(RenewalBatcherTest, DoesNotAcknowledgeARenewalWithAnEarlierResult) {
   OnLoop([&] {
