@@ -32,7 +32,7 @@ func apiServerSession() Session {
 func loadForAPIServer(ctx context.Context, b *Bed) (Sample, error) {
 	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
-	server, err := newKubeAPIServer(b)
+	server, err := newKubeAPIServer(b, b.Cluster)
 	if err != nil {
 		return nil, err
 	}

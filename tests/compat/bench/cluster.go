@@ -66,6 +66,13 @@ func (c Cluster) Stop() error {
 	return errors.Join(failures...)
 }
 
+// Kill kills all members, which must run. A clean stop of the last ones can wait seconds for a leadership transfer.
+func (c Cluster) Kill() {
+	for _, member := range c {
+		member.Kill()
+	}
+}
+
 func (c Cluster) endpoints() string {
 	var addrs []string
 	for _, member := range c {

@@ -87,12 +87,7 @@ func delayPeers(roundTrip time.Duration) func(*Bed) error {
 }
 
 func (s floodScenario) run(ctx context.Context, b *Bed) (Sample, error) {
-	defer func() {
-		// A clean stop of the last members can wait seconds for a leadership transfer.
-		for _, member := range b.Cluster {
-			member.Kill()
-		}
-	}()
+	defer b.Cluster.Kill()
 	entry, err := b.Cluster.Leader(ctx)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,6 @@
 package main
 
-// This file runs a real kube-apiserver on the cluster, and lists objects through it.
+// This file runs a real kube-apiserver on the cluster, and sends requests to it.
 
 import (
 	"bytes"
@@ -48,7 +48,8 @@ type kubeAPIServer struct {
 }
 
 // newKubeAPIServer downloads the program on first use, and configures it for the port after the members' ports.
-func newKubeAPIServer(b *Bed) (*kubeAPIServer, error) {
+// Its endpoints are `members`.
+func newKubeAPIServer(b *Bed, members Cluster) (*kubeAPIServer, error) {
 	program, err := peers.KubernetesToolPath("kube-apiserver")
 	if err != nil {
 		return nil, fmt.Errorf("installing kube-apiserver requires micromamba: %w", err)
@@ -58,7 +59,7 @@ func newKubeAPIServer(b *Bed) (*kubeAPIServer, error) {
 		return nil, err
 	}
 	var endpoints []string
-	for _, member := range b.Cluster {
+	for _, member := range members {
 		endpoints = append(endpoints, member.secure.scheme()+member.Addr())
 	}
 	flags, token, err := peers.ConfigureKubeAPIServer(dir, address, strings.Join(endpoints, ","))
@@ -74,7 +75,8 @@ func newKubeAPIServer(b *Bed) (*kubeAPIServer, error) {
 		}
 		flags = append(flags, flag+"="+path)
 	}
-	transport := &http.Transport{TLSClientConfig: peers.Trusting(filepath.Join(dir, "apiserver.crt")), DisableCompression: true}
+	transport := &http.Transport{TLSClientConfig: peers.Trusting(filepath.Join(dir, "apiserver.crt")), DisableCompression: true,
+		MaxIdleConnsPerHost: 100}
 	return &kubeAPIServer{command: append([]string{program}, flags...), dir: dir, url: "https://" + address, token: token,
 		client: http.Client{Transport: transport}}, nil
 }
@@ -126,12 +128,18 @@ func (a *kubeAPIServer) awaitReady(ctx, running context.Context) error {
 
 // get returns the body of a successful response.
 func (a *kubeAPIServer) get(ctx context.Context, path, accept string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, a.url+path, nil)
+	return a.request(ctx, http.MethodGet, path, accept, "")
+}
+
+// request is get with any method, and a JSON object as the content.
+func (a *kubeAPIServer) request(ctx context.Context, method, path, accept, content string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, a.url+path, strings.NewReader(content))
 	if err != nil {
 		return nil, err
 	}
 	request.Header.Set("Authorization", "Bearer "+a.token)
 	request.Header.Set("Accept", accept)
+	request.Header.Set("Content-Type", "application/json")
 	response, err := a.client.Do(request)
 	if err != nil {
 		return nil, err
@@ -139,12 +147,12 @@ func (a *kubeAPIServer) get(ctx context.Context, path, accept string) ([]byte, e
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	switch {
-	case err != nil || response.StatusCode == http.StatusOK:
+	case err != nil || response.StatusCode == http.StatusOK || response.StatusCode == http.StatusCreated:
 		return body, err
 	case response.StatusCode == http.StatusTooManyRequests:
 		return nil, errTooManyRequests
 	}
-	return nil, fmt.Errorf("GET %s: %s: %q", path, response.Status, body)
+	return nil, fmt.Errorf("%s %s: %s: %q", method, path, response.Status, body)
 }
 
 // expectList lists a resource, and returns an error unless it has exactly the stored objects, in order.

@@ -83,7 +83,8 @@ func parseFlags(args []string) (Plan, string, error) {
 	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
 	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
 		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"lists\", \"lists-cached\", \"apiserver-start\",\n"+
-		"\"slow-disk\", \"flood\", \"k8s\" and \"growth\" (a plot, and the sweep \"growth-shape\") run only if it contains that word")
+		"\"slow-disk\", \"flood\", \"distance\", \"k8s\" and \"growth\" (a plot, and the sweep \"growth-shape\")\n"+
+		"run only if it contains that word")
 	phases := flags.String("phases", "", "comma-separated phases of \"deployed\", \"large\", \"lists\", \"apiserver-start\" or \"growth-shape\" to run,\n"+
 		"such as \"update\" (default all); the first phase, which stores the objects, always runs")
 	servers := flags.String("servers", "", "comma-separated servers to measure: \"kvorum\", \"etcd\" or both\n"+
@@ -93,10 +94,11 @@ func parseFlags(args []string) (Plan, string, error) {
 	rate := flags.Int("rate", fullSizes.DeployedRate, "updates per second in \"deployed\" and \"slow-disk\"")
 	window := flags.Duration("window", 0, fmt.Sprintf("duration of the updates in \"deployed\", \"large\", \"slow-disk\" and \"flood\"\n"+
 		"(default %v, %v, %v and %v, or %v, %v, %v and %v with --quick),\n"+
+		"of the requests in \"distance\" (default %v),\n"+
 		"and the minimum duration of each measurement in \"lists\" (default %v, or %v with --quick)",
 		fullSizes.DeployedWindow, fullSizes.LargeWindow, fullSizes.SlowDiskWindow, fullSizes.FloodWindow,
 		quickSizes.DeployedWindow, quickSizes.LargeWindow, quickSizes.SlowDiskWindow, quickSizes.FloodWindow,
-		fullSizes.ListWindow, quickSizes.ListWindow))
+		fullSizes.DistanceWindow, fullSizes.ListWindow, quickSizes.ListWindow))
 	largeGB := flags.Float64("large-gb", float64(fullSizes.LargeBytes)/1e9, "logical size of the \"large\" cluster, in GB")
 	nodes := flags.Int("nodes", fullSizes.LargeNodes, "number of Kubernetes nodes whose traffic the \"large\" cluster receives")
 	memberMiB := flags.Int64("member-mib", fullSizes.MemberBytes>>20, "memory limit of each member in \"large\", in MiB;\n"+
@@ -162,6 +164,7 @@ func parseFlags(args []string) (Plan, string, error) {
 	plan.Sizes.LargeWindow = cmp.Or(*window, plan.Sizes.LargeWindow)
 	plan.Sizes.SlowDiskWindow = cmp.Or(*window, plan.Sizes.SlowDiskWindow)
 	plan.Sizes.ListWindow = cmp.Or(*window, plan.Sizes.ListWindow)
+	plan.Sizes.DistanceWindow = cmp.Or(*window, plan.Sizes.DistanceWindow)
 	plan.Sizes.FloodWindow = cmp.Or(*window, plan.Sizes.FloodWindow)
 	if !(*largeGB >= 0.001 && *largeGB <= 1000) || *nodes < 1 || *nodes > 1_000_000 || *memberMiB < 0 {
 		return Plan{}, "", fmt.Errorf("expected --large-gb from 0.001 to 1000, --nodes from 1 to 1000000 and "+

@@ -62,7 +62,8 @@ func newReport(p Plan) *Report {
 	if len(selected) > 0 && !slices.ContainsFunc(selected, func(s Session) bool { return s[0].phase == "" }) {
 		report.Members, report.TLS = cmp.Or(selected[0][0].members, deployedMembers), p.usesTLS(selected[0])
 	}
-	if len(selected) > 0 && slices.Contains([]string{slowDiskKeyword, floodKeyword}, selected[0].keyword()) { // These sessions come last.
+	last := []string{slowDiskKeyword, floodKeyword, distanceKeyword} // These sessions come last.
+	if len(selected) > 0 && slices.Contains(last, selected[0].keyword()) {
 		report.Members, report.TLS = selected[0][0].members, p.usesTLS(selected[0])
 	}
 	for _, session := range selected {

@@ -65,6 +65,9 @@ const (
 	WatchSlowest Metric = "watch_max_ms"
 
 	FailedRequests Metric = "failed_requests"
+
+	P50RoundTrips Metric = "p50_rtt" // in round trips between the members
+	P99RoundTrips Metric = "p99_rtt"
 )
 
 // toFloor names, in a floor's sample, the goal's value by the floor's. It is no column of the report.
@@ -72,7 +75,7 @@ func (m Metric) toFloor() Metric { return m + "_to_floor" }
 
 // The order of the report's columns.
 var metrics = []Metric{
-	OpsPerSecond, P50, P99, P999, Slowest, CPUPerOp, WakeupsPerOp, SyscallsPerOp, StreamSpread,
+	OpsPerSecond, P50RoundTrips, P99RoundTrips, P50, P99, P999, Slowest, CPUPerOp, WakeupsPerOp, SyscallsPerOp, StreamSpread,
 	Resident, PeakMemory, PeakGrowth, BesideIndex, Ready, Took, Pause,
 	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, Fastest, OthersP50, Failed,
 	ReadP50, ReadP99, ReadsFailed, WatchP50, WatchP99, WatchSlowest, LivezP99, LivezTLSP99, KeepaliveP99,

@@ -75,10 +75,17 @@ type timedRequests struct {
 	failed int
 }
 
-func (r *timedRequests) do(ctx context.Context, client *clientv3.Client, op clientv3.Op, due time.Time) {
+func sending(client *clientv3.Client, op clientv3.Op) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := client.Do(ctx, op)
+		return err
+	}
+}
+
+func (r *timedRequests) do(ctx context.Context, send func(context.Context) error, due time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, due.Add(scheduledTimeout))
 	defer cancel()
-	_, err := client.Do(ctx, op)
+	err := send(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.took = append(r.took, time.Since(due))
@@ -120,7 +127,7 @@ func (l *scheduledLoad) run(ctx context.Context, rate int, window time.Duration)
 	var watchErr error
 	var requests, watcher sync.WaitGroup
 	begin := time.Now()
-	watcher.Go(func() { events, watchErr = l.watch(ctx, begin) })
+	watcher.Go(func() { events, watchErr = watchScheduled(ctx, l.events, l.before.Revision, scheduledPrefix, begin) })
 	random := rand.NewChaCha8([32]byte{})
 	interval := time.Second / time.Duration(rate)
 	for i, offset := 0, time.Duration(0); offset < window && ctx.Err() == nil; i, offset = i+1, offset+interval {
@@ -131,9 +138,9 @@ func (l *scheduledLoad) run(ctx context.Context, rate int, window time.Duration)
 			kind = &writes
 		}
 		sleepPrecisely(due)
-		requests.Go(func() { kind.do(ctx, writer, put, due) })
+		requests.Go(func() { kind.do(ctx, sending(writer, put), due) })
 		if i%writesPerRead == 0 {
-			requests.Go(func() { reads.do(ctx, l.reader, clientv3.OpGet(key), due) })
+			requests.Go(func() { reads.do(ctx, sending(l.reader, clientv3.OpGet(key)), due) })
 		}
 	}
 	requests.Wait()
@@ -160,14 +167,17 @@ func (l *scheduledLoad) run(ctx context.Context, rate int, window time.Duration)
 	return sample, nil
 }
 
-// watch returns the latencies of the events before scheduledEndKey. It fails if one is missing or repeated.
-func (l *scheduledLoad) watch(ctx context.Context, begin time.Time) ([]time.Duration, error) {
+// watchScheduled returns the latencies of the events under `prefix`, from after `revision` until
+// scheduledEndKey. It fails if any event is missing or repeated.
+func watchScheduled(
+	ctx context.Context, events clientv3.WatchChan, revision int64, prefix string, begin time.Time,
+) ([]time.Duration, error) {
 	var took []time.Duration
-	for revision := l.before.Revision; ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("the watch is silent after revision %d: %w", revision, ctx.Err())
-		case response, open := <-l.events:
+		case response, open := <-events:
 			if !open || response.Err() != nil {
 				return nil, fmt.Errorf("the watch ended after revision %d: %v", revision, response.Err())
 			}
@@ -178,7 +188,9 @@ func (l *scheduledLoad) watch(ctx context.Context, begin time.Time) ([]time.Dura
 				if string(event.Kv.Key) == scheduledEndKey {
 					return took, nil
 				}
-				took = append(took, time.Since(begin)-time.Duration(binary.BigEndian.Uint64(event.Kv.Value)))
+				if strings.HasPrefix(string(event.Kv.Key), prefix) {
+					took = append(took, time.Since(begin)-time.Duration(binary.BigEndian.Uint64(event.Kv.Value)))
+				}
 			}
 		}
 	}

@@ -46,6 +46,7 @@ type Bed struct {
 	apiServer *apiServerBed
 	large     *largeState
 	sweep     *sweep
+	distance  distanceRows
 }
 
 // sessions are those for clusters of so many members.

@@ -46,6 +46,7 @@ type Sizes struct {
 	SlowDiskWindow time.Duration // how long a "slow-disk" workload sends requests, at DeployedRate
 	DiskHang       time.Duration // the same for "slow-disk-hang"
 	FloodWindow    time.Duration // how long a "flood" workload starts puts
+	DistanceWindow time.Duration // how long a "distance" workload sends requests
 
 	LargeBytes  int64         // the logical size of the "large" cluster
 	LargeNodes  int           // of the Kubernetes cluster whose traffic it receives
@@ -73,7 +74,8 @@ var fullSizes = Sizes{
 	DeployedPods: 30_000, DeployedRate: 600, DeployedWindow: time.Minute,
 	ListedPods: 20_000, ListedEvents: 300_000, ListWindow: 3 * time.Second,
 	SlowDiskWindow: 10 * time.Second, DiskHang: 30 * time.Second, FloodWindow: 15 * time.Second,
-	LargeBytes: 30e9, LargeNodes: 5000, LargeWindow: 2 * time.Minute, MemberBytes: 4 << 30,
+	DistanceWindow: 6 * time.Second,
+	LargeBytes:     30e9, LargeNodes: 5000, LargeWindow: 2 * time.Minute, MemberBytes: 4 << 30,
 	SweepMemoryBytes: 1 << 30, SweepVolumeBytes: 1 << 30,
 }
 
@@ -89,6 +91,7 @@ var quickSizes = Sizes{
 	DeployedPods: writesForSnapshot, DeployedRate: 600, DeployedWindow: 5 * time.Second,
 	ListedPods: 10_000, ListedEvents: 120_000, ListWindow: time.Second,
 	SlowDiskWindow: 4 * time.Second, DiskHang: 30 * time.Second, FloodWindow: 5 * time.Second,
-	LargeBytes: 30e9, LargeNodes: 5000, LargeWindow: 30 * time.Second, MemberBytes: 4 << 30,
+	DistanceWindow: 6 * time.Second,
+	LargeBytes:     30e9, LargeNodes: 5000, LargeWindow: 30 * time.Second, MemberBytes: 4 << 30,
 	SweepMemoryBytes: 1 << 30, SweepVolumeBytes: 1 << 30,
 }

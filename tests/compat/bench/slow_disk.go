@@ -93,12 +93,7 @@ func stallRepeatedly(ctx context.Context, members Cluster) {
 }
 
 func (s diskScenario) run(ctx context.Context, b *Bed) (Sample, error) {
-	defer func() {
-		// A clean stop of the last members can wait seconds for a leadership transfer.
-		for _, member := range b.Cluster {
-			member.Kill()
-		}
-	}()
+	defer b.Cluster.Kill()
 	leader, err := b.Cluster.Leader(ctx)
 	if err != nil {
 		return nil, err

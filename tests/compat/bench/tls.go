@@ -188,9 +188,9 @@ func (p Plan) sessions() []Session {
 	}
 	phased = slices.Concat(phased, listSessions(p.Sizes), []Session{apiServerSession()})
 	if p.TLS {
-		return slices.Concat(callSessions(p.Members), phased, slowDiskSessions(), floodSessions())
+		return slices.Concat(callSessions(p.Members), phased, slowDiskSessions(), floodSessions(), distanceSessions())
 	}
-	return slices.Concat(sessions(p.Members), phased, slowDiskSessions(), floodSessions())
+	return slices.Concat(sessions(p.Members), phased, slowDiskSessions(), floodSessions(), distanceSessions())
 }
 
 // callSessions are what encryption and authentication add to: calls, by few and by many.
@@ -219,7 +219,7 @@ func (r *Report) goals() []Goal {
 	if r.TLS || r.Auth {
 		all = callGoals
 	}
-	all = slices.Concat(all, deployedGoals, listGoals, apiServerGoals, largeGoals(), slowDiskGoals())
+	all = slices.Concat(all, deployedGoals, listGoals, apiServerGoals, largeGoals(), slowDiskGoals(), distanceGoals())
 	if r.AgainstKvorum {
 		all = withRegressionGoals(all)
 	}
