@@ -111,6 +111,7 @@ core_tests() {
     AWatchOfOneKeyTellsOfNoOther ForgedJSONWebTokens MalformedTokens
     # cluster
     LeaderKilled LeaderCutFromTheRest FollowerCatchesUpBySnapshot RollingMigration Storm
+    AFollowersResponseHoldsAtEveryMember AFollowerNeedsOneRoundTrip
     # damage
     Damage
     # differential

@@ -125,11 +125,11 @@ func compact(t testing.TB, client *clientv3.Client) {
 
 // A member that joins a cluster whose log begins late starts from a database, as a learner, too.
 func TestJoinBySnapshot(t *testing.T) {
-	forPrograms(t, func(t *testing.T, p programs) {
-		c := peers.StartCluster(t, p[:2], "--snapshot-count=50", "--snapshot-catchup-entries=10")
+	forLayouts(t, func(t *testing.T, layout layout) {
+		c := layout.start(t, 2, "--snapshot-count=50", "--snapshot-catchup-entries=10")
 		l := startLoad(t, c)
 		writeMany(t, c.Client(t, c.Members...), "before/", 200, 1000)
-		m := c.NewMember(p[2], c.Members...)
+		m := c.NewMember(layout.programs[2], c.Members...)
 		memberAdd(t, c.Members[0], m, "--learner")
 		m.Start()
 		awaitValue(t, m, "before/199")

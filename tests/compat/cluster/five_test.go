@@ -8,8 +8,8 @@ import (
 
 // onFive is onThree with five members.
 func onFive(t *testing.T, test func(*testing.T, *peers.Cluster, *load), flags ...string) {
-	forPrograms(t, func(t *testing.T, p programs) {
-		c := peers.StartCluster(t, p.of(5), flags...)
+	forLayouts(t, func(t *testing.T, layout layout) {
+		c := layout.start(t, 5, flags...)
 		l := startLoad(t, c)
 		l.awaitMore(t)
 		test(t, c, l)
@@ -18,10 +18,10 @@ func onFive(t *testing.T, test func(*testing.T, *peers.Cluster, *load), flags ..
 }
 
 func TestGrowthFromThreeToFive(t *testing.T) {
-	forPrograms(t, func(t *testing.T, p programs) {
-		c := peers.StartCluster(t, p)
+	forLayouts(t, func(t *testing.T, layout layout) {
+		c := layout.start(t, 3)
 		l := startLoad(t, c)
-		for _, program := range p[:2] {
+		for _, program := range layout.programs[:2] {
 			l.awaitMore(t)
 			l.at(t, join(t, c, program, c.Members...))
 		}

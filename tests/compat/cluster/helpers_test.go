@@ -47,8 +47,8 @@ func forPrograms(t *testing.T, test func(*testing.T, programs)) {
 // onThree runs a test on a started cluster of three under load, and looks afterwards whether all that
 // clients were answered can be so, and is there, at all members alike.
 func onThree(t *testing.T, test func(*testing.T, *peers.Cluster, *load), flags ...string) {
-	forPrograms(t, func(t *testing.T, p programs) {
-		c := peers.StartCluster(t, p, flags...)
+	forLayouts(t, func(t *testing.T, layout layout) {
+		c := layout.start(t, 3, flags...)
 		l := startLoad(t, c)
 		l.awaitMore(t)
 		test(t, c, l)

@@ -64,10 +64,10 @@ func memberRemove(t testing.TB, at *peers.Server, id uint64) {
 }
 
 func TestGrowthFromOneToThree(t *testing.T) {
-	forPrograms(t, func(t *testing.T, p programs) {
-		c := peers.StartCluster(t, p[:1])
+	forLayouts(t, func(t *testing.T, layout layout) {
+		c := layout.start(t, 1)
 		l := startLoad(t, c)
-		for _, program := range p[1:] {
+		for _, program := range layout.programs[1:] {
 			l.awaitMore(t)
 			m := join(t, c, program, c.Members...)
 			l.at(t, m)
@@ -85,10 +85,10 @@ func TestGrowthFromOneToThree(t *testing.T) {
 }
 
 func TestLearnerBecomesVoter(t *testing.T) {
-	forPrograms(t, func(t *testing.T, p programs) {
-		c := peers.StartCluster(t, p[:2])
+	forLayouts(t, func(t *testing.T, layout layout) {
+		c := layout.start(t, 2)
 		l := startLoad(t, c)
-		learner := c.NewMember(p[2], c.Members...)
+		learner := c.NewMember(layout.programs[2], c.Members...)
 		memberAdd(t, c.Members[0], learner, "--learner")
 		learner.Start()
 		if answer := peers.Status(learner.Client(t)); answer == nil || !answer.IsLearner {
@@ -155,15 +155,15 @@ func TestRemovedMemberEnds(t *testing.T) {
 }
 
 func TestDeadMemberReplaced(t *testing.T) {
-	forPrograms(t, func(t *testing.T, p programs) {
-		c := peers.StartCluster(t, p)
+	forLayouts(t, func(t *testing.T, layout layout) {
+		c := layout.start(t, 3)
 		dead := c.Members[2]
 		deadID := id(t, dead)
 		l := startLoad(t, c)
 		dead.Kill()
 		l.awaitMore(t)
 		memberRemove(t, c.Members[0], deadID)
-		l.at(t, join(t, c, p[2], c.Members[:2]...))
+		l.at(t, join(t, c, layout.programs[2], c.Members[:2]...))
 		l.awaitMore(t)
 		l.stopAndCheck(t, running(c)...)
 		list := etcdctl(t, c.Members[3], "member", "list")

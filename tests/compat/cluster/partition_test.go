@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -16,21 +17,36 @@ import (
 type network struct {
 	*peers.Cluster
 	*netns.Network
+	line *netns.DelayLine // It is nil unless the members are distant.
 }
 
 // onNetwork runs a test under load on a cluster of so many members, each in a host of its own.
 func onNetwork(t *testing.T, size int, test func(*testing.T, network, *load), flags ...string) {
-	forPrograms(t, func(t *testing.T, p programs) {
-		n := netns.New(t, size)
+	forLayouts(t, func(t *testing.T, layout layout) {
+		n := network{Network: netns.New(t, size)}
+		if layout.distant {
+			n.line = n.NewDelayLine(regionTrip / 2)
+			n.Heal()
+		}
 		site := func(member int) peers.Site {
 			return peers.Site{IP: n.Hosts[member].IP, Enter: n.Hosts[member].Enter}
 		}
-		c := peers.StartClusterAt(t, site, p.of(size), flags...)
-		l := startLoad(t, c)
+		n.Cluster = peers.StartClusterAt(t, site, layout.of(size), flags...)
+		layout.chooseLeader(t, n.Cluster)
+		l := startLoad(t, n.Cluster)
 		l.awaitMore(t)
-		test(t, network{c, n}, l)
-		l.stopAndCheck(t, running(c)...)
+		test(t, n, l)
+		l.stopAndCheck(t, running(n.Cluster)...)
 	})
+}
+
+// Heal makes every link whole, and keeps its delay.
+func (n network) Heal() {
+	if n.line == nil {
+		n.Network.Heal()
+		return
+	}
+	n.line.Connect(slices.Collect(slices.Chunk(n.Hosts, 1))...)
 }
 
 // hosts returns where these members run.
