@@ -73,9 +73,11 @@ bool RaftCore::HasCommittedEarly(MemberId id, const tracker::Progress& pr) const
 
 // A torn write can keep an entry and lose its term. An earlier leader could then overwrite it.
 Index RaftCore::SyncedInTerm() const {
-  const bool synced =
-      durable_term_ == term_ && log_.Matches({.term = term_, .index = log_.stable()});
-  return synced ? log_.stable() : Index(0);
+  if (durable_term_ != term_) return Index(0);
+  // The stable index includes a snapshot that is not yet durable. It covers all early commits, and
+  // the leader has committed it.
+  if (log_.HasPendingSnapshot()) return Index(0);
+  return log_.Matches({.term = term_, .index = log_.stable()}) ? log_.stable() : Index(0);
 }
 
 void RaftCore::MaybeCommitEarly() {

@@ -1,9 +1,9 @@
 // The leader's side of linearizable reads, which begins with the confirmation of its leadership.
 //
-// A follower sets `reject` in its kReadIndex to request the shortcut, which etcd and earlier releases
-// ignore. If the two are a quorum, the leader responds at once. It was in its term when the request
-// arrived, and the follower accepts the response only in that term, so no later leader had been
-// elected when the read began.
+// A follower sets `reject` in its kReadIndex to request the shortcut, which etcd and earlier
+// releases ignore. If the two are a quorum, the leader responds at once. It was in its term when
+// the request arrived, and the follower accepts the response only in that term, so no later leader
+// had been elected when the read began.
 
 #include <algorithm>
 

@@ -192,6 +192,28 @@ TEST_F(EarlyCommitTest, AnEntryCountsOnlyOnceItsTermIsDurable) {
   EXPECT_EQ(node->committed(), Index(1));
 }
 
+TEST_F(EarlyCommitTest, ASnapshotIsNotReportedBeforeItIsDurable) {
+  net_.Isolate(3);
+  net_.Propose(1, "a");
+  net_.at(1).Compact(0);
+  net_.Heal();
+  const Message from_leader{.to = MemberId(3), .from = MemberId(1), .term = net_.node(1).term()};
+  Message snapshot = from_leader;
+  snapshot.type = MessageType::kSnap;
+  snapshot.snapshot = net_.at(1).MakeSnapshot();
+  net_.Deliver(snapshot);
+  const auto report = [&] {
+    Message heartbeat = from_leader;
+    heartbeat.type = MessageType::kHeartbeat;
+    net_.Deliver(heartbeat);
+    net_.at(3).Collect();
+    return net_.at(3).TakeOutbox().back().index;
+  };
+  EXPECT_EQ(report(), Index(0));
+  net_.at(3).Settle();
+  EXPECT_EQ(report(), Index(2));
+}
+
 TEST_F(EarlyCommitTest, AReadAtTheLeaderCoversAFollowersCommit) {
   CommitOnlyAtMember2();
   EXPECT_EQ(Read(1), 2u);
