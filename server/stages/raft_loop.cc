@@ -249,10 +249,11 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   if (was_leader_) led_at_.store(now, std::memory_order_relaxed);
   LimitGap();
   node_.SetCounts(Counts());
-  node_.SetAnnounces(echoes_.round_trip().distant());
+  node_.SetAnnounces(commit_delay_.NetworkDominates(echoes_.round_trip(), now));
   CheckForPause(now);  // Before the events, which include forwarded proposals.
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
   echoes_.Collect(node_, now);
+  commit_delay_.Observe(node_, now);
   if (ticked) CheckDisks();  // After the events, which report completed writes.
   if (abstains()) node_.SetMayCampaign(false);
   CampaignIfSoleVoter();

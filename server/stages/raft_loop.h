@@ -34,6 +34,7 @@
 #include "server/conditions.h"
 #include "server/own_facts.h"
 #include "server/stages/apply_stall.h"
+#include "server/stages/commit_delay.h"
 #include "server/stages/disk_health.h"
 #include "server/stages/early_election.h"
 #include "server/stages/heartbeat_echoes.h"
@@ -276,6 +277,7 @@ class RaftLoop : public Stage {
   ProposalFilter filter_;
   LeaderPause pause_;
   HeartbeatEchoes echoes_{options_.election_timeout_ticks * options_.tick_interval};
+  CommitDelay commit_delay_;
   EarlyElection election_{
       {.pre_vote = options_.pre_vote,
        .heartbeat_interval = options_.tick_interval,

@@ -400,25 +400,50 @@ TEST_F(LeaderLoopTest, AnEchoConfirmsTheTimeAtWhichItsHeartbeatWasSent) {
   EXPECT_EQ(loop_.confirmed_at(), first);
 }
 
-TEST_F(LeaderLoopTest, AnnouncesOnlyToDistantFollowers) {
-  uint64_t last = 1;
-  const auto announces_at = [&](Duration round_trip) {
+class AnnouncingLeaderTest : public LeaderLoopTest {
+ protected:
+  void EchoAfter(Duration round_trip) {
     clock_.Advance(kTick);
     StepAll();
     raft::Message report = ResponseToLastHeartbeat();
     report.log_term = kTerm;
     clock_.Advance(round_trip);
     Deliver(report);
+  }
+  // Returns true if the leader announces its sync of a new write.
+  bool Announces() {
     sent_.clear();
     Write();
     FinishWrites();
-    ++last;
+    ++last_;
     return std::ranges::any_of(sent_, [&](const raft::Message& message) {
-      return message.type == MessageType::kHeartbeat && message.index == Index(last);
+      return message.type == MessageType::kHeartbeat && message.index == Index(1 + last_);
     });
-  };
-  EXPECT_TRUE(announces_at(RoundTrip::kDistant));
-  EXPECT_FALSE(announces_at(RoundTrip::kDistant / 2));
+  }
+  void CommitAfter(Duration delay) {
+    clock_.Advance(delay);
+    Deliver({.type = MessageType::kAppResp, .term = kTerm, .index = Index(1 + last_)});
+  }
+};
+
+TEST_F(AnnouncingLeaderTest, AnnouncesOnlyToDistantFollowers) {
+  EchoAfter(RoundTrip::kDistant);
+  EXPECT_TRUE(Announces());
+  CommitAfter(Duration::zero());
+  EchoAfter(RoundTrip::kDistant / 2);
+  EXPECT_FALSE(Announces());
+}
+
+TEST_F(AnnouncingLeaderTest, PausesWhileCommitsWaitForAFollowersDisk) {
+  constexpr Duration kRoundTrip = std::chrono::milliseconds(2);
+  EchoAfter(kRoundTrip);
+  EXPECT_TRUE(Announces());
+  clock_.Advance(10 * kRoundTrip);
+  EXPECT_FALSE(Announces()) << "the earlier commit is overdue";
+  CommitAfter(Duration::zero());
+  EXPECT_FALSE(Announces()) << "the latest commit was slow";
+  CommitAfter(kRoundTrip);
+  EXPECT_TRUE(Announces());
 }
 
 using PausedLeaderTest = LeaderLoopTest;
