@@ -138,10 +138,10 @@ bool ParseLeniently(std::string_view data, google::protobuf::Message* message) {
   return MergeWithAnyText(known, message);
 }
 
-bool HasField(std::string_view data, int number) {
+bool HasField(std::string_view data, bool (*matches)(int number)) {
   CodedInputStream in = StreamOf(data);
   for (WireField field; ReadWireField(data, in, &field);) {
-    if (field.number == number) return true;
+    if (matches(field.number)) return true;
   }
   return false;
 }

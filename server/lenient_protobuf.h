@@ -16,7 +16,7 @@ namespace kvorum::server {
 // fields are dropped. Returns false if `data` is not a message of this type.
 bool ParseLeniently(std::string_view data, google::protobuf::Message* message);
 
-// Returns true if the encoded message `data` has the field `number`, without decoding any value.
-bool HasField(std::string_view data, int number);
+// Returns true if the number of a field in the encoded message `data` matches. Decodes no value.
+bool HasField(std::string_view data, bool (*matches)(int number));
 
 }  // namespace kvorum::server

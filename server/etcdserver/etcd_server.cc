@@ -31,9 +31,15 @@ void TraceRaft(raft::TraceLevel trace_level, std::string_view text) {
   if (log::Enabled(level)) log::WriteNamed("raft", level, text, {});
 }
 
-// The leader renews a lease without a read index, so it must be the first to commit a revocation.
-bool RevokesLease(const raft::Entry& entry) {
-  return HasField(entry.data.view(), etcdserverpb::InternalRaftRequest::kLeaseRevokeFieldNumber);
+// The leader renews leases and authorizes watches without a read index. It must therefore be the
+// first to commit a revocation, and an auth change. Those are numbered from AuthEnable, together
+// with other rare requests. A login's token waits for its own index.
+bool NeedsLeaderCommit(const raft::Entry& entry) {
+  using Request = etcdserverpb::InternalRaftRequest;
+  return HasField(entry.data.view(), [](int field) {
+    return field == Request::kLeaseRevokeFieldNumber ||
+           (field >= Request::kAuthEnableFieldNumber && field != Request::kAuthenticateFieldNumber);
+  });
 }
 
 StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
@@ -49,7 +55,7 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
   raft.applied = recovered.applied;
   raft.random = options.random.get();
   raft.trace = TraceRaft;
-  raft.needs_leader_commit = RevokesLease;
+  raft.needs_leader_commit = NeedsLeaderCommit;
   raft.max_uncommitted_bytes = config.log_bounds.uncommitted_bytes;
   raft.max_message_bytes = config.log_bounds.message_bytes;
   raft.max_inflight_messages = kInflightMessages;

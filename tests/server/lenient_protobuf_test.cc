@@ -53,14 +53,15 @@ TEST(ParseLenientlyTest, RejectsMalformedFields) {
 
 TEST(HasFieldTest, FindsOnlyFieldsOfTheOuterMessage) {
   using etcdserverpb::InternalRaftRequest;
+  const auto revokes = [](int n) { return n == InternalRaftRequest::kLeaseRevokeFieldNumber; };
   InternalRaftRequest request;
   request.set_id(1);
   request.mutable_range()->set_count_only(true);  // Its number is that of `lease_revoke`.
-  EXPECT_FALSE(HasField(request.SerializeAsString(), InternalRaftRequest::kLeaseRevokeFieldNumber));
+  EXPECT_FALSE(HasField(request.SerializeAsString(), revokes));
   request.mutable_lease_revoke();
-  EXPECT_TRUE(HasField(request.SerializeAsString(), InternalRaftRequest::kLeaseRevokeFieldNumber));
-  EXPECT_FALSE(HasField("", InternalRaftRequest::kLeaseRevokeFieldNumber));
-  EXPECT_FALSE(HasField("\x4a\x7f", InternalRaftRequest::kLeaseRevokeFieldNumber));
+  EXPECT_TRUE(HasField(request.SerializeAsString(), revokes));
+  EXPECT_FALSE(HasField("", revokes));
+  EXPECT_FALSE(HasField("\x4a\x7f", revokes));
 }
 
 }  // namespace
