@@ -25,7 +25,7 @@ class EarlyCommitTest : public ::testing::Test {
   }
 
   // Runs the cluster until it is idle, while the disks in `stalled_` complete no write.
-  void Run() {
+  void RunUntilIdle() {
     for (bool busy = true; busy;) {
       busy = false;
       for (auto& [id, member] : net_.members()) {
@@ -41,12 +41,12 @@ class EarlyCommitTest : public ::testing::Test {
   }
   void Write(const std::string& data = "a") {
     ASSERT_EQ(net_.node(2).Propose(SharedBytes(data)), ProposeResult::kOk);
-    Run();
+    RunUntilIdle();
   }
   // Returns the first index that a new read receives, or 0.
   uint64_t Read(uint64_t id, ReadProof proof = ReadProof::kByLeader) {
     net_.node(id).ReadIndex(SharedBytes(std::string("read")), proof);
-    Run();
+    RunUntilIdle();
     return Result(id);
   }
   uint64_t Result(uint64_t id) {
@@ -86,7 +86,7 @@ TEST_F(EarlyCommitTest, NeedsBothSyncsInEitherOrder) {
     Write();
     EXPECT_EQ(Committed(2), before);
     stalled_ = {};
-    Run();
+    RunUntilIdle();
     EXPECT_EQ(Committed(2), before + 1);
   }
   EXPECT_EQ(Committed(1), 1u);
@@ -101,7 +101,7 @@ TEST_F(EarlyCommitTest, AnAnnouncementMayOvertakeItsEntries) {
   for (const Message& m : std::exchange(sent_, {})) {
     if (m.type == MessageType::kApp) net_.Deliver(m);
   }
-  Run();
+  RunUntilIdle();
   EXPECT_EQ(Committed(2), 2u);
 }
 
@@ -110,7 +110,7 @@ TEST_F(EarlyCommitTest, OnlyAFollowerThatHasNotCommittedIsSentTheCommitIndex) {
   Write();
   sent_.clear();
   stalled_ = {3};
-  Run();
+  RunUntilIdle();
   EXPECT_EQ(Committed(3), 2u);
   for (const Message& m : sent_) EXPECT_NE(m.to, MemberId(2)) << Name(m.type);
 }
@@ -156,7 +156,7 @@ TEST_F(EarlyCommitTest, TheLeaderCommitsABarrierFirst) {
                      .from = MemberId(3),
                      .term = net_.node(1).term(),
                      .index = Index(3)});
-  Run();
+  RunUntilIdle();
   EXPECT_EQ(Committed(1), 3u);
   EXPECT_EQ(Committed(2), 4u);
 }
@@ -241,7 +241,7 @@ TEST_F(EarlyCommitTest, ReadsWaitForTheCommitIfTheFollowerIsSilent) {
   EXPECT_EQ(Read(1), 0u);
   EXPECT_EQ(Read(3, ReadProof::kWithSelf), 0u);
   stalled_ = {};
-  Run();
+  RunUntilIdle();
   EXPECT_EQ(Result(1), 2u);
   EXPECT_EQ(Result(3), 2u);
 }

@@ -28,7 +28,7 @@ std::optional<Duration> Network::PeerEndpoint::DrawTransit(size_t from, size_t t
 
 template <typename T>
 void Network::PeerEndpoint::Request(std::optional<size_t> to, Duration timeout, Serve<T> serve,
-                                    Completion<T> done) {
+                                    const Completion<T>& done) {
   using server::Error;
   if (stopped_) return done({.error = Error::kStopped});
   const uint64_t number = ++requests_sent_;
@@ -55,7 +55,7 @@ void Network::PeerEndpoint::Request(std::optional<size_t> to, Duration timeout, 
 
 template <typename T>
 server::peer::Response<T> Network::PeerEndpoint::RequestAndWait(const Urls& urls, Duration timeout,
-                                                                Serve<T> serve) {
+                                                                const Serve<T>& serve) {
   Response<T> result{.error = server::Error::kNoLeader};
   for (const std::string& url : urls) {
     Notification ended;
