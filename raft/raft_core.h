@@ -57,7 +57,7 @@ struct Follower {
   std::vector<ReadState> provisional;  // Each waits until its index is committed.
 };
 
-// What a leader knows about a follower's early commits.
+// A leader's view of one follower's early commits.
 struct EarlyCommitter {
   bool reports = false;   // Its latest heartbeat response was a report.
   Index announced;        // It may have committed this far.

@@ -28,10 +28,10 @@ enum class [[nodiscard]] ProposeResult : uint8_t {
   kInvalid,          // There are no entries, or a configuration change cannot be applied.
 };
 
-// Who establishes that a quorum still follows the leader, for a read at a follower.
+// The proof that a quorum still follows the leader, for a read at a follower.
 enum class ReadProof : bool {
-  kByLeader,  // The leader, with a round of heartbeats. A response proves that it has a quorum.
-  kWithSelf,  // Or this member and the leader, if they are a quorum. That saves a round trip.
+  kByLeader,  // The leader's round of heartbeats. A response shows that the leader has a quorum.
+  kWithSelf,  // The terms of this member and the leader, if they are a quorum. That is faster.
 };
 
 // Evidence of data loss: according to `leader`, this member has acknowledged entries up to

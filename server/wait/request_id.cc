@@ -19,7 +19,7 @@ uint64_t NextSuffix(std::atomic<uint64_t>& counter) {
 
 RequestIdGenerator::RequestIdGenerator(MemberId member, WallTime now, uint64_t random)
     : prefix_(member.value() << kSuffixBits),
-      requests_(random & (kSuffixMask >> 1)),  // The audit log relies on IDs that never wrap.
+      requests_(random & (kSuffixMask >> 1)),  // IDs must ascend, so they must not wrap.
       leases_(UnixMillis(now) << kCounterBits) {}
 
 uint64_t RequestIdGenerator::Next() { return prefix_ | NextSuffix(requests_); }

@@ -220,8 +220,9 @@ TEST_F(ClusterLeasesTest, ConfirmingLeadershipDoesNotWaitForTheApplyStage) {
 
 // Clients try another member after kNoLeader, but give up after kNotPrimaryLessor.
 TEST_F(ClusterLeasesTest, LeaderThatLosesItsQuorumDuringARenewalReportsNoLeader) {
-  cluster_.StepFor(std::chrono::seconds(1));  // Any earlier confirmation expires.
   cluster_.network.Cut(cluster_.IdOf(old_));
+  cluster_.StepFor(std::chrono::milliseconds(800));  // The last confirmation expires.
+  ASSERT_EQ(cluster_.at(old_).status().leader, cluster_.IdOf(old_));
   Renew(old_);
   cluster_.StepFor(cluster_.nodes[old_]->config.request_timeout() + std::chrono::seconds(1));
   ASSERT_TRUE(renewals_.back().done());
