@@ -31,14 +31,13 @@ void TraceRaft(raft::TraceLevel trace_level, std::string_view text) {
   if (log::Enabled(level)) log::WriteNamed("raft", level, text, {});
 }
 
-// The leader renews leases and authorizes watches without a read index. It must therefore be the
-// first to commit a revocation, and an auth change. Those are numbered from AuthEnable, together
-// with other rare requests. A login's token waits for its own index.
+// The leader renews leases and authorizes watches without a read index, and an etcd member does not
+// wait for the login that has issued a token. The leader must therefore be the first to commit a
+// revocation and any auth request. Those are numbered from AuthEnable, with other rare requests.
 bool NeedsLeaderCommit(const raft::Entry& entry) {
   using Request = etcdserverpb::InternalRaftRequest;
   return HasField(entry.data.view(), [](int field) {
-    return field == Request::kLeaseRevokeFieldNumber ||
-           (field >= Request::kAuthEnableFieldNumber && field != Request::kAuthenticateFieldNumber);
+    return field == Request::kLeaseRevokeFieldNumber || field >= Request::kAuthEnableFieldNumber;
   });
 }
 
