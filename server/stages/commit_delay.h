@@ -32,7 +32,8 @@ class CommitDelay {
   }
 
   bool NetworkDominates(const RoundTrip& quorum, TimePoint now) const {
-    const Duration slow = kSlowRoundTrips * quorum.shortest();
+    // The quorum moves farther away at once if the nearer follower fails.
+    const Duration slow = kSlowRoundTrips * quorum.latest();
     return quorum.distant() && latest_ <= slow && (timed_ == Index(0) || now - synced_at_ <= slow);
   }
 

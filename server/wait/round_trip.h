@@ -24,15 +24,18 @@ class RoundTrip {
       current_ = Duration::max();
       window_end_ = ended + kWindow;
     }
-    current_ = std::min(current_, ended - began);
+    latest_ = ended - began;
+    current_ = std::min(current_, latest_);
   }
   // Returns 0 before the first round.
   Duration shortest() const {
     return current_ == Duration::max() ? Duration::zero() : std::min(current_, previous_);
   }
+  Duration latest() const { return latest_; }
   bool distant() const { return shortest() >= kDistant; }
 
  private:
+  Duration latest_{0};
   Duration current_ = Duration::max();
   Duration previous_ = Duration::max();
   TimePoint window_end_ = TimePoint::min();

@@ -446,6 +446,15 @@ TEST_F(AnnouncingLeaderTest, PausesWhileCommitsWaitForAFollowersDisk) {
   EXPECT_TRUE(Announces());
 }
 
+TEST_F(AnnouncingLeaderTest, ContinuesWhenOnlyTheFartherFollowerRemains) {
+  constexpr Duration kFar = std::chrono::milliseconds(60);
+  EchoAfter(std::chrono::milliseconds(2));
+  EchoAfter(kFar);
+  EXPECT_TRUE(Announces());
+  CommitAfter(kFar);
+  EXPECT_TRUE(Announces());
+}
+
 using PausedLeaderTest = LeaderLoopTest;
 
 TEST_F(PausedLeaderTest, AShortDelayHoldsNothing) {
