@@ -32,8 +32,8 @@ struct PeerContext {
   std::shared_ptr<http::IoLoop> accept_loop;
   std::shared_ptr<http::IoLoop> dial_loop;
   std::unique_ptr<http::Client> client;  // Runs on the dial loop.
-  // Called on the dial loop after each successful probe, with the link's best round trip.
-  std::function<void(const std::string& url, Duration round_trip)> on_probed;
+  // Called on the dial loop after each successful probe of the leader, with its best round trip.
+  std::function<void(const std::string& url, Duration round_trip)> on_leader_probed;
 
   MemberId self() const { return identity.self(); }
 };

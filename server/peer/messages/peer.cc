@@ -63,6 +63,7 @@ void Peer::Stop() {
 }
 
 void Peer::Send(raft::Message message) {
+  if (message.type == raft::MessageType::kHeartbeatResp) prober_->NoteLeader();
   const std::optional<std::string_view> full = TryChannels(&message);
   if (!full) return;
   LogDropped(*context_, id_, message, *full, status_->active());

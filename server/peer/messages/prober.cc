@@ -85,7 +85,9 @@ void Prober::OnReply(TimePoint begin, const StatusOr<http::Reply>& reply) {
   if (there.ok()) {
     const Duration round_trip = SystemClock().Now() - begin;
     status_->AddRoundTrip(round_trip);
-    if (context_->on_probed) context_->on_probed(url_.text, status_->link().best_round_trip);
+    if (leads_.exchange(false) && context_->on_leader_probed) {
+      context_->on_leader_probed(url_.text, status_->link().best_round_trip);
+    }
     smooth_round_trip_ += (round_trip - smooth_round_trip_) / kSmoothing;
     // Uses absl's types, which can represent any date that the peer sends.
     const absl::Time here =

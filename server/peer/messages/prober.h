@@ -1,9 +1,10 @@
 #pragma once
 // Prober periodically checks a peer's health, round-trip time and clock. The results go to
-// PeerStatus, PeerContext::on_probed, metrics and the server log.
+// PeerStatus, PeerContext::on_leader_probed, metrics and the server log.
 //
 // Threads: the event loop for outgoing connections. Follows etcd rafthttp/probing_status.go.
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -28,6 +29,8 @@ class Prober : public std::enable_shared_from_this<Prober> {
 
   void Start();
   void Stop();
+  // Records that this member follows the peer. Thread-safe.
+  void NoteLeader() { leads_.store(true, std::memory_order_relaxed); }
 
  private:
   void Probe();
@@ -44,6 +47,7 @@ class Prober : public std::enable_shared_from_this<Prober> {
   http::Timer probe_timer_;
   http::Timer report_timer_;
   bool stopped_ = false;
+  std::atomic<bool> leads_ = false;  // Since the last successful probe.
 
   Duration smooth_round_trip_ = Duration::zero();
   Duration clock_difference_ = Duration::zero();

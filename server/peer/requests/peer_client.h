@@ -101,9 +101,9 @@ class PeerClient {
   // Renews in a batch (renewal_batcher.h), or with POST /leases. kLeaseNotFound is final. kTimeout,
   // kTimeoutWaitAppliedIndex, kNotPrimaryLessor and kNoLeader (no usable response) are retryable.
   void RenewLease(const Urls& urls, LeaseId id, Duration timeout, Completion<int64_t> done);
-  // If the member at `url` is distant, opens or refreshes the connections that renewals would need
-  // if it were the leader, and lets as many batches run at once. A new connection costs up to two
-  // further round trips. Call it more often than http::kIdleConnection.
+  // If the leader at `url` is distant, opens or refreshes the connections that renewals need, and
+  // lets as many batches run at once. A new connection costs up to two further round trips. Call it
+  // more often than http::kIdleConnection.
   void PrepareRenewals(const std::string& url, Duration round_trip);
   // POST /leases/internal. Fails with the same errors as RenewLease.
   void LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Duration timeout,

@@ -172,7 +172,7 @@ void Transport::Start(Handler* handler) {
   context_.handler = handler;
   context_.identity.SetDirectory(handler->OwnDirectory());
   context_.duplicates = &duplicates_;
-  context_.on_probed = std::bind_front(&PeerClient::PrepareRenewals, &client_);
+  context_.on_leader_probed = std::bind_front(&PeerClient::PrepareRenewals, &client_);
   CreateAcceptor();
   dial_thread_ = std::make_unique<http::IoThread>("peer-dial");
   context_.dial_loop = dial_thread_->shared_loop();
