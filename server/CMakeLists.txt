@@ -158,6 +158,7 @@ kvorum_library(kvorum_server
     stages/heartbeat_echoes.cc
     stages/held_proposals.cc
     stages/job_stage.cc
+    stages/leader_commit.cc
     stages/leader_pause.cc
     stages/leader_transfers.cc
     stages/local_snapshot.cc

@@ -14,7 +14,7 @@
 #include "server/fatal.h"
 #include "server/health/disk_probe.h"
 #include "server/jobs/abstention.h"
-#include "server/lenient_protobuf.h"
+#include "server/stages/leader_commit.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::server {
@@ -29,16 +29,6 @@ void TraceRaft(raft::TraceLevel trace_level, std::string_view text) {
                            : trace_level == raft::TraceLevel::kInfo ? log::Level::kInfo
                                                                     : log::Level::kWarn;
   if (log::Enabled(level)) log::WriteNamed("raft", level, text, {});
-}
-
-// The leader renews leases and authorizes watches without a read index, and an etcd member does not
-// wait for the login that has issued a token. The leader must therefore be the first to commit a
-// revocation and any auth request. Those are numbered from AuthEnable, with other rare requests.
-bool NeedsLeaderCommit(const raft::Entry& entry) {
-  using Request = etcdserverpb::InternalRaftRequest;
-  return HasField(entry.data.view(), [](int field) {
-    return field == Request::kLeaseRevokeFieldNumber || field >= Request::kAuthEnableFieldNumber;
-  });
 }
 
 StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,

@@ -37,6 +37,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     stages/apply_stage_test.cc
     stages/held_proposals_test.cc
     stages/job_stage_test.cc
+    stages/leader_commit_test.cc
     stages/leader_transfers_test.cc
     stages/log_read_stage_test.cc
     stages/log_retention_test.cc
