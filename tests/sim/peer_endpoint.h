@@ -99,8 +99,7 @@ class Network::PeerEndpoint final : public server::Peers, public join::JoinPort 
 
   // Sends a request. It fails with kNoLeader if nothing listens, and with kTimeout if it is lost.
   template <typename T>
-  void Request(std::optional<size_t> to, Duration timeout, Serve<T> serve,
-               const Completion<T>& done);
+  void Request(std::optional<size_t> to, Duration timeout, Serve<T> serve, Completion<T> done);
   // Tries each of `urls` in turn, and blocks until one responds.
   template <typename T>
   Response<T> RequestAndWait(const Urls& urls, Duration timeout, const Serve<T>& serve);

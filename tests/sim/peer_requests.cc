@@ -28,12 +28,13 @@ std::optional<Duration> Network::PeerEndpoint::DrawTransit(size_t from, size_t t
 
 template <typename T>
 void Network::PeerEndpoint::Request(std::optional<size_t> to, Duration timeout, Serve<T> serve,
-                                    const Completion<T>& done) {
+                                    Completion<T> done) {
   using server::Error;
   if (stopped_) return done({.error = Error::kStopped});
   const uint64_t number = ++requests_sent_;
   pending_[number] = [done](Error error) { done({.error = error}); };
-  const auto finish_after = [this, number, done](Duration delay, Response<T> response) {
+  const auto finish_after = [this, number, done = std::move(done)](Duration delay,
+                                                                   Response<T> response) {
     process_.After(delay, "peer-ask", [this, number, done, response = std::move(response)] {
       if (pending_.erase(number) > 0) done(response);
     });
