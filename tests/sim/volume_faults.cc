@@ -61,9 +61,14 @@ void VolumeFaults::InjectOne() {
   if (!cluster_.CanLose(victim) || (!victim.serving() && !draw_.OneIn(15))) return;
   if (!victim.serving() || draw_.OneIn(4)) {
     volume_wiped.Hit();
-    // A joiner may have been removed already, so that no peer dials it. If its list is outdated,
-    // it then waits for an operator to complete the list.
-    if (!victim.serving() && victim.number() < settings_.founders) {
+    // A joiner may have been removed already, so that no peer dials it, and a spare may list only
+    // a founder that it has replaced. Either then waits for an operator to complete its list.
+    const auto is_listed = [&](const server::MemberInfo& member) {
+      const Node& other = cluster_.NodeOf(member);
+      return &other != &victim && victim.Lists(other);
+    };
+    const bool founder = victim.number() < settings_.founders;
+    if (founder ? !victim.serving() : std::ranges::none_of(cluster_.members(), is_listed)) {
       victim.SetInitialCluster(SimulatedCluster::InitialClusterOf(cluster_.ActiveNodes()), "new");
     }
     return victim.Wipe();
