@@ -163,8 +163,12 @@ func (p *Proxy) carry(from, to net.Conn, direction *Direction) {
 
 // deliver writes each piece when it is due.
 func deliver(way <-chan piece, to net.Conn, direction *Direction) {
+	var clock timer
+	defer clock.close()
 	for next := range way {
-		<-time.After(time.Until(next.due))
+		if err := clock.waitUntil(next.due); err != nil {
+			panic(err) // Delivering early would falsify the test.
+		}
 		direction.waitWhileHeld()
 		// A write fails if the receiver has closed. The opposite direction reports that to the
 		// sender, after the data that is still in flight.
