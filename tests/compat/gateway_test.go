@@ -442,6 +442,9 @@ func watchOver(t *testing.T, s *peers.Server, body string, headers []string, fir
 	if err != nil {
 		t.Fatal(err)
 	}
+	// To reuse a connection, Go's server discards the unread part of the body when it begins the
+	// response. etcd's gateway would then lose the later messages of the body.
+	req.Close = true
 	for _, h := range headers {
 		key, value, _ := strings.Cut(h, ": ")
 		req.Header.Set(key, value)
