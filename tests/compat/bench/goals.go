@@ -20,7 +20,7 @@ type Goal struct {
 // goals are those for clusters of so many members.
 func goals(members int) []Goal {
 	if members == 1 {
-		return slices.Concat(oneMemberGoals, coresGoals())
+		return slices.Concat(oneMemberGoals, deletionGoals, snapDBGoals, coresGoals())
 	}
 	return clusterGoals
 }
@@ -96,12 +96,14 @@ var oneMemberGoals = []Goal{
 
 var listGoals = []Goal{
 	{Workload: "lists-pods-10000", Metric: CPUPerOp, Bound: 0.8},
+	{Workload: "lists-pods-first", Metric: CPUPerOp, Bound: 1},
 	{Workload: "lists-pods-500", Metric: CPUPerOp, Bound: 0.7},
 	{Workload: "lists-pods-catch-up", Metric: CPUPerOp, Bound: 0.7},
 	{Workload: "lists-events-10000", Metric: CPUPerOp, Bound: 0.7},
 	{Workload: "lists-events-stream", Metric: CPUPerOp, Bound: 0.9},
 	{Workload: "lists-events-namespace-10000", Metric: CPUPerOp, Bound: 1.2},
 	{Workload: "lists-events-namespace-500", Metric: CPUPerOp, Bound: 0.7},
+	{Workload: "lists-events-namespace-first", Metric: CPUPerOp, Bound: 1},
 
 	{Workload: "lists-cached-pods-10000", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "lists-cached-pods-500", Metric: CPUPerOp, Bound: 0.5},

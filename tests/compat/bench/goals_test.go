@@ -160,7 +160,7 @@ func TestPhasesAreSelectedByName(t *testing.T) {
 
 func TestEveryGoalNamesAWorkload(t *testing.T) {
 	for _, members := range []int{1, 3} {
-		report := newReport(Plan{Members: members, Only: regexp.MustCompile(".|big|cores|k8s")})
+		report := newReport(Plan{Members: members, Only: regexp.MustCompile(".|big|cores|k8s|deletion|snap-db")})
 		for _, goal := range goals(members) {
 			if report.line(goal.Workload) == nil {
 				t.Errorf("%d members: no workload is called %s", members, goal.Workload)

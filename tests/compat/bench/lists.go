@@ -34,12 +34,14 @@ func listSessions(sizes Sizes) []Session {
 			listSession(keyword, encodedPods, sizes.ListedPods,
 				Workload{Name: "10000", Run: measureLists((*dataSet).whole, inPagesOf(watchCachePageKeys))},
 				Workload{Name: "500", Run: measureLists((*dataSet).whole, inPagesOf(clientPageKeys))},
+				Workload{Name: "first", Run: measureFirstList((*dataSet).whole)},
 				Workload{Name: "catch-up", Run: watchCatchUp}), // It comes last, because it updates the pods.
 			listSession(keyword, encodedEvents, sizes.ListedEvents,
 				Workload{Name: "10000", Run: measureLists((*dataSet).whole, inPagesOf(watchCachePageKeys))},
 				Workload{Name: "stream", Run: measureLists((*dataSet).whole, byRangeStream)},
 				Workload{Name: "namespace-10000", Run: measureLists((*dataSet).namespaces, inPagesOf(watchCachePageKeys))},
-				Workload{Name: "namespace-500", Run: measureLists((*dataSet).namespaces, inPagesOf(clientPageKeys))}))
+				Workload{Name: "namespace-500", Run: measureLists((*dataSet).namespaces, inPagesOf(clientPageKeys))},
+				Workload{Name: "namespace-first", Run: measureFirstList((*dataSet).namespaces)}))
 	}
 	return sessions
 }
@@ -115,6 +117,27 @@ func measureLists(rangesOf func(*dataSet) []keyRange, read rangeReader) func(con
 		}
 		sample[Took] /= float64(len(ranges))
 		return sample, nil
+	}
+}
+
+// measureFirstList returns a phase that restarts the server, waits until it is idle, and lists the first range once.
+func measureFirstList(rangesOf func(*dataSet) []keyRange) func(context.Context, *Bed) (Sample, error) {
+	return func(ctx context.Context, b *Bed) (Sample, error) {
+		if _, err := restart(ctx, b); err != nil {
+			return nil, err
+		}
+		if err := awaitIdle(ctx, b); err != nil {
+			return nil, err
+		}
+		once, first := *b, rangesOf(b.listed)[0]
+		once.Sizes.ListWindow = 0
+		sample, err := once.measurePasses(ctx, func(ctx context.Context, client *clientv3.Client) error {
+			return first.verify(ctx, client, inPagesOf(watchCachePageKeys))
+		})
+		if err == nil {
+			sample[CPUPerOp] *= float64(len(b.listed.keys)) / float64(len(first.keys))
+		}
+		return sample, err
 	}
 }
 

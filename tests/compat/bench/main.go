@@ -83,16 +83,16 @@ func parseFlags(args []string) (Plan, string, error) {
 	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
 	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
 		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"lists\", \"lists-cached\", \"apiserver-start\",\n"+
-		"\"slow-disk\", \"flood\", \"distance\", \"k8s\" and \"growth\" (a plot, and the sweep \"growth-shape\")\n"+
-		"run only if it contains that word")
+		"\"slow-disk\", \"flood\", \"distance\", \"k8s\", \"deletion\", \"snap-db\" (kvorum only) and\n"+
+		"\"growth\" (a plot, and the sweep \"growth-shape\") run only if it contains that word")
 	phases := flags.String("phases", "", "comma-separated phases of \"deployed\", \"large\", \"lists\", \"apiserver-start\" or \"growth-shape\" to run,\n"+
 		"such as \"update\" (default all); the first phase, which stores the objects, always runs")
 	servers := flags.String("servers", "", "comma-separated servers to measure: \"kvorum\", \"etcd\" or both\n"+
 		"(default both, but only kvorum for \"large\")")
 	pods := flags.Int("pods", 0, fmt.Sprintf("number of pods in \"deployed\" (default %d, or %d with --quick)",
 		fullSizes.DeployedPods, quickSizes.DeployedPods))
-	rate := flags.Int("rate", fullSizes.DeployedRate, "updates per second in \"deployed\" and \"slow-disk\"")
-	window := flags.Duration("window", 0, fmt.Sprintf("duration of the updates in \"deployed\", \"large\", \"slow-disk\" and \"flood\"\n"+
+	rate := flags.Int("rate", fullSizes.DeployedRate, "updates per second in \"deployed\", \"snap-db\" and \"slow-disk\"")
+	window := flags.Duration("window", 0, fmt.Sprintf("duration of the updates in \"deployed\" and \"snap-db\", \"large\", \"slow-disk\" and \"flood\"\n"+
 		"(default %v, %v, %v and %v, or %v, %v, %v and %v with --quick),\n"+
 		"of the requests in \"distance\" (default %v),\n"+
 		"and the minimum duration of each measurement in \"lists\" (default %v, or %v with --quick)",

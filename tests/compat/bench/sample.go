@@ -66,6 +66,13 @@ const (
 
 	FailedRequests Metric = "failed_requests"
 
+	CanceledWatches Metric = "canceled_watches"
+
+	Written            Metric = "written_mib"         // to snap/db
+	WriteAmplification Metric = "write_amplification" // the same, divided by the changed keys and values
+	GreatestAge        Metric = "max_age_ms"          // of the oldest acknowledged write that snap/db lacks
+	Rewrites           Metric = "rewrites"            // of the whole file
+
 	P50RoundTrips Metric = "p50_rtt" // in round trips between the members
 	P99RoundTrips Metric = "p99_rtt"
 )
@@ -80,7 +87,7 @@ var metrics = []Metric{
 	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, Fastest, OthersP50, Failed,
 	ReadP50, ReadP99, ReadsFailed, WatchP50, WatchP99, WatchSlowest, LivezP99, LivezTLSP99, KeepaliveP99,
 	Anonymous, Sent, Logical, Disk, Database, DiskShare, Backup, ThroughputLoss, ExtraCPU, LeaderChanges,
-	PeakDisk, CPUTime, OOMKills, FailedRequests,
+	PeakDisk, CPUTime, OOMKills, FailedRequests, CanceledWatches, Written, WriteAmplification, GreatestAge, Rewrites,
 }
 
 // Sample is what one run of one workload measured. A metric that has no meaning for the workload, or

@@ -120,7 +120,8 @@ func oneMemberSessions() []Session {
 		{{Name: "snapshot-1g", Run: snapshot}},
 		reconnectSession(),
 		bigSession(),
-	}, growthSessions(), sweepSessions(), coresSessions(), k8sSessions())
+		snapDBSession(),
+	}, deletionSessions(), growthSessions(), sweepSessions(), coresSessions(), k8sSessions())
 }
 
 // The load generator's connections go to all members in turn, so most calls are made at followers.

@@ -42,6 +42,11 @@ var expected = map[string][]Metric{
 	"reconnect":       {CPUPerOp, Took, LivezP99, LivezTLSP99, KeepaliveP99},
 	"k8s-5000":        {OpsPerSecond, P50, Slowest, CPUPerOp, SteadyCPU, PeakMemory, PeakAnonymous, Took, WatchP99},
 
+	"deletion-40k":   {Took, CPUTime, CanceledWatches, WatchSlowest, Pause},
+	"deletion-400k":  {Took, CPUTime, CanceledWatches, WatchSlowest, Pause},
+	"snap-db-update": {Logical, Written, WriteAmplification, Rewrites},
+	"snap-db-idle":   {Written, Rewrites},
+
 	"deployed-create":    {OpsPerSecond, P99, CPUPerOp},
 	"deployed-update":    {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous},
 	"deployed-plaintext": {CPUPerOp},
@@ -186,6 +191,22 @@ func TestListsRunOnBothServers(t *testing.T) {
 	plan.Only = regexp.MustCompile("lists|lists-cached")
 	if report := runEveryWorkload(t, plan); len(report.Goals) != len(listGoals) || report.Members != 1 || !report.TLS {
 		t.Errorf("got %d members, TLS %v and the goals %v", report.Members, report.TLS, report.Goals)
+	}
+}
+
+func TestDeletionRunsOnBothServers(t *testing.T) {
+	plan := smokePlan(t, 1)
+	plan.Only = regexp.MustCompile(deletionKeyword)
+	if report := runEveryWorkload(t, plan); len(report.Goals) != len(deletionGoals) {
+		t.Errorf("got the goals %v", report.Goals)
+	}
+}
+
+func TestSnapDBRunsOnKvorum(t *testing.T) {
+	plan := smokePlan(t, 1)
+	plan.Only = regexp.MustCompile(snapDBKeyword)
+	if report := runEveryWorkload(t, plan); len(report.Goals) != len(snapDBGoals) {
+		t.Errorf("got the goals %v", report.Goals)
 	}
 }
 

@@ -53,11 +53,13 @@ var tables = []table{
 	}},
 	{"Lists and watch catch-up", []row{
 		{"Pods, pages of 10,000: CPU per key, µs", "lists", "lists-pods-10000", cpu},
+		{"Pods, first list after a restart: CPU per key, µs", "lists", "lists-pods-first", cpu},
 		{"Pods, pages of 500: CPU per key, µs", "lists", "lists-pods-500", cpu},
 		{"Watch catch-up with `prev_kv`: CPU per event, µs", "lists", "lists-pods-catch-up", cpu},
 		{"All events, pages of 10,000: CPU per key, µs", "lists", "lists-events-10000", cpu},
 		{"All events, RangeStream: CPU per key, µs", "lists", "lists-events-stream", cpu},
 		{"One namespace's events, pages of 10,000: CPU per key, µs", "lists", "lists-events-namespace-10000", cpu},
+		{"One namespace's events, first list after a restart: CPU per key, µs", "lists", "lists-events-namespace-first", cpu},
 		{"One namespace's events, pages of 500: CPU per key, µs", "lists", "lists-events-namespace-500", cpu},
 		{"Pods, pages of 10,000: duration, ms", "lists", "lists-pods-10000", "took_ms"},
 		{"All events, RangeStream: duration, ms", "lists", "lists-events-stream", "took_ms"},
