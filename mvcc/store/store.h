@@ -2,6 +2,7 @@
 // Store is the multi-version key space. See mvcc.h for the contract and store_txn.h for writes.
 
 #include <absl/base/thread_annotations.h>
+#include <absl/functional/function_ref.h>
 
 #include <algorithm>
 #include <atomic>
@@ -147,9 +148,13 @@ class Store {
                                         const KeyFilter& wanted = nullptr) const;
   // Like ReadEvents, but may omit the events outside `ranges`, and may stop earlier. It finds the
   // rows in the index, unless a scan is cheaper. If the first revision is large, it returns nothing
-  // and `next` is `first`. ReadEvents, whose filter can bound the memory, then reads it.
+  // and `next` is `first`. ReadRevisionIn then reads it.
   StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
                                           Revision last, int64_t max_bytes) const;
+  // Returns the events of `ranges` in one revision of any size, in a time that follows their number
+  // rather than that size. It may include other events. `wanted` can bound the memory, as above.
+  StatusOr<ReadEventsResult> ReadRevisionIn(std::span<const KeyRange> ranges, Revision revision,
+                                            const KeyFilter& wanted) const;
 
   // Returns the CRC-32C of the history up to `revision` (0 for current). All members agree on it.
   StatusOr<HashKvResult> HashKv(Revision revision) const;
@@ -243,14 +248,24 @@ class Store {
   Status FetchRuns(std::span<const MissingRow> missing, std::vector<Row>* rows) const;
   StatusOr<SharedBytes> FetchFrom(Iterator& it, const RowRevision& revision, bool step) const;
   void FillCache(const Scan& scan, std::vector<MissingRow> fetched) const;
-  StatusOr<SharedBytes> FetchRow(const RowRevision& revision, bool tombstone = false) const;
+  StatusOr<SharedBytes> FetchRow(const RowRevision& revision) const;
 
   // store_events.cc: returns all rows with first <= main <= last, including dead rows. The caller
   // must hold a read epoch.
   std::unique_ptr<RowReader> ReadRows(Revision first, Revision last) const;
-  std::optional<std::vector<Event>> FindEvents(std::span<const KeyRange> ranges, Revision first,
-                                               Revision* last) const;
-  StatusOr<SharedBytes> RowOf(const Event& event) const;
+  bool HasRowFrom(const RowRevision& from) const;
+  StatusOr<ReadEventsResult> ScanEvents(Revision first, Revision last, int64_t max_bytes,
+                                        std::optional<Revision> as_of, const KeyFilter& wanted,
+                                        int64_t max_deleted_bytes) const;
+  struct KeyChange {
+    std::string_view key;
+    KeyIndex::Entry entry;
+  };
+  bool VisitChanges(std::span<const KeyRange> disjoint, Revision first, Revision* last,
+                    int64_t* steps, absl::FunctionRef<void(const KeyChange&)> visit) const;
+  std::optional<std::vector<KeyChange>> FindChanges(std::span<const KeyRange> disjoint,
+                                                    Revision first, Revision* last) const;
+  StatusOr<Event> EventOf(const KeyChange& change) const;
 
   // store_hash.cc
   using NewRows = std::unique_ptr<Iterator> (Backend::*)();

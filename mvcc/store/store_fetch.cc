@@ -141,9 +141,9 @@ StatusOr<SharedBytes> Store::FetchFrom(Iterator& it, const RowRevision& revision
   return SharedBytes(std::string(it.value()));
 }
 
-StatusOr<SharedBytes> Store::FetchRow(const RowRevision& revision, bool tombstone) const {
+StatusOr<SharedBytes> Store::FetchRow(const RowRevision& revision) const {
   ASSIGN_OR_RETURN(std::optional<std::string> value,
-                   backend_->Get(Bucket::kKey, EncodeRowKey(revision, tombstone)));
+                   backend_->Get(Bucket::kKey, EncodeRowKey(revision)));
   if (!value) {
     return absl::DataLossError("revision " + RevisionText(revision) +
                                " is in the key index but not in the RocksDB backend");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <ranges>
 
 #include "base/check.h"
 #include "mvcc/watch/watch_stage.h"
@@ -11,18 +12,11 @@ namespace {
 
 // Size of the rows read by one catch-up scan, which several watchers share.
 constexpr int64_t kScanBytes = 4 << 20;
+// A scan ends at the next revision boundary once its watchers' responses need this much memory.
+constexpr int64_t kScanResponseBytes = 64 << 20;
 // Sorts after every unsynced watcher.
 constexpr std::pair<Revision, uint64_t> kEndOfSweep = {
     Revision(std::numeric_limits<int64_t>::max()), 0};
-
-std::vector<KeyRange> DistinctRanges(const std::vector<Watcher*>& watchers) {
-  std::set<std::pair<std::string_view, std::string_view>> seen;
-  std::vector<KeyRange> ranges;
-  for (const Watcher* watcher : watchers) {
-    if (seen.emplace(watcher->key, watcher->range_end).second) ranges.push_back(watcher->range());
-  }
-  return ranges;
-}
 
 }  // namespace
 
@@ -113,6 +107,7 @@ void WatchStage::RetryVictims(WatchStreamCore& stream) {
     watcher.state = WatcherState::kGone;
     if (!canceled) Place(watcher);
   }
+  serve_at_ = TimePoint();  // Deferred watchers may be waiting for this stream.
 }
 
 // Suspends a watcher whose stream is full, because reading for it would only use memory.
@@ -170,16 +165,26 @@ Status WatchStage::CatchUp() {
   if (const int64_t span = chosen.front()->full_span; span > 0) {
     last = std::min(last, first + 2 * span);
   }
-  ASSIGN_OR_RETURN(ReadEventsResult read,
-                   source_->ReadEventsIn(DistinctRanges(chosen), first, last, kScanBytes));
+  const auto ranges =
+      chosen | std::views::transform(&Watcher::range) | std::ranges::to<std::vector>();
+  ASSIGN_OR_RETURN(ReadEventsResult read, source_->ReadEventsIn(ranges, first, last, kScanBytes));
   WatcherGroup group;
   for (Watcher* watcher : chosen) group.Add(watcher);
   if (read.error == Error::kNone && read.next == first) {  // The first revision is large.
     std::vector<Watcher*> left_out;                        // FinishScan defers them.
-    ASSIGN_OR_RETURN(read, ReadFor(group, first, first, std::nullopt, &left_out));
+    const auto read_events = [&](const KeyFilter& wanted) {
+      return source_->ReadRevisionIn(ranges, first, wanted);
+    };
+    ASSIGN_OR_RETURN(read, ReadFor(group, first, read_events, &left_out));
   }
   delivery_ = DeliveryBudget(&memory_);
-  for (EventBatch& batch : read.batches) RETURN_IF_ERROR(Collect(batch, group));
+  for (EventBatch& batch : read.batches) {
+    if (delivery_.used() > kScanResponseBytes) {
+      read.next = batch.revision;
+      break;
+    }
+    RETURN_IF_ERROR(Collect(batch, group));
+  }
   for (Watcher* watcher : chosen) group.Remove(watcher);
   touched_.clear();
   // After a compaction, nothing was read, and the next call cancels the affected watchers.

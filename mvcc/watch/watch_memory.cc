@@ -17,12 +17,12 @@ int64_t WithMargin(int64_t bytes) { return bytes * 4 / 3; }
 
 }  // namespace
 
-// Reads the events of `group`. If they exceed the memory of one delivery, it leaves out the
-// watchers with a large share and returns them in `left_out`, with `more_from` set.
-StatusOr<ReadEventsResult> WatchStage::ReadFor(WatcherGroup& group, Revision first, Revision last,
-                                               std::optional<Revision> as_of,
+// Reads the events of `group` from revision `first` on. If they exceed the memory of one delivery,
+// it leaves out the watchers with a large share and returns them in `left_out`, with `more_from`
+// set.
+StatusOr<ReadEventsResult> WatchStage::ReadFor(WatcherGroup& group, Revision first,
+                                               FilteredRead read_events,
                                                std::vector<Watcher*>* left_out) {
-  constexpr int64_t kReadBytes = 1 << 20;
   absl::flat_hash_map<const Watcher*, int64_t> shares;
   DeliveryBudget budget(&memory_);
   const KeyFilter watched = [&](std::string_view key) {
@@ -41,8 +41,7 @@ StatusOr<ReadEventsResult> WatchStage::ReadFor(WatcherGroup& group, Revision fir
     if (wanted) budget.Use(bytes);
     return wanted;
   };
-  ASSIGN_OR_RETURN(ReadEventsResult read,
-                   source_->ReadEvents(first, last, kReadBytes, as_of, watched));
+  ASSIGN_OR_RETURN(ReadEventsResult read, read_events(watched));
   // A watcher that starts after these revisions has missed nothing.
   std::erase_if(*left_out, [&read](Watcher* watcher) {
     if (watcher->more_from >= read.next) watcher->more_from = Revision(0);
@@ -69,12 +68,14 @@ Status WatchStage::ServeDeferred(TimePoint now) {
   if (deletion_pending_.load()) return absl::OkStatus();
   // Above the limit, a measurement is only a lower bound.
   const int64_t free = std::min(memory_.free_bytes(), memory_.limit_bytes);
+  // A watcher whose stream is full stays here for a while. As a victim, it would be read again.
   const auto ready = std::ranges::find_if(deferred_, [&](const Watcher* watcher) {
-    return watcher->needed_bytes == 0 || watcher->needed_bytes <= free ||
-           now >= watcher->waits_until;
+    return watcher->needed_bytes == 0 || now >= watcher->waits_until ||
+           (watcher->needed_bytes <= free && watcher->stream->victims.empty());
   });
   if (ready == deferred_.end()) {
-    memory_.on_wait();
+    const auto lacks_memory = [free](const Watcher* w) { return w->needed_bytes > free; };
+    if (std::ranges::any_of(deferred_, lacks_memory)) memory_.on_wait();
     return absl::OkStatus();
   }
   serve_at_ = now;
@@ -109,10 +110,11 @@ Status WatchStage::ServeDeferred(TimePoint now) {
 // revision. It keeps no rows, and stops reading values once it has exceeded the limit.
 StatusOr<int64_t> WatchStage::Measure(const Watcher& watcher) const {
   const Revision revision = watcher.min_revision;
+  const KeyRange range = watcher.range();
   int64_t bytes = 1;
   Status status;
   const auto add = [&](std::string_view key, size_t row_bytes) {
-    if (!watcher.range().Contains(key) || bytes > memory_.limit_bytes || !status.ok()) return;
+    if (!range.Contains(key) || bytes > memory_.limit_bytes || !status.ok()) return;
     bytes += WithMargin(int64_t{sizeof(Event)} + HeldBytes(row_bytes));
     // The filter does not learn an event's type, but a key that no longer exists was deleted.
     if (watcher.no_delete && !source_->ReadKeyAt(key, revision).value_or(std::nullopt)) return;
@@ -130,7 +132,7 @@ StatusOr<int64_t> WatchStage::Measure(const Watcher& watcher) const {
     return false;
   };
   ASSIGN_OR_RETURN(const ReadEventsResult read,
-                   source_->ReadEvents(revision, revision, 1, std::nullopt, count));
+                   source_->ReadRevisionIn({&range, 1}, revision, count));
   for (const EventBatch& batch : read.batches) {
     for (const Event& event : batch.events) {
       add(PreparedEvent(event, *source_).key(), event.row.size());
@@ -143,9 +145,9 @@ StatusOr<int64_t> WatchStage::Measure(const Watcher& watcher) const {
 // Sends the watcher's next revision, whatever its size. REQUIRES: the watcher is in no group.
 Status WatchStage::ServeAlone(Watcher& watcher) {
   const Revision revision = watcher.min_revision;
-  const KeyFilter watched = [&](std::string_view key) { return watcher.range().Contains(key); };
-  ASSIGN_OR_RETURN(ReadEventsResult read,
-                   source_->ReadEvents(revision, revision, 1, std::nullopt, watched));
+  const KeyRange range = watcher.range();
+  const KeyFilter watched = [&range](std::string_view key) { return range.Contains(key); };
+  ASSIGN_OR_RETURN(ReadEventsResult read, source_->ReadRevisionIn({&range, 1}, revision, watched));
   watcher.state = WatcherState::kUnsynced;
   // After a compaction, the next catch-up cancels the watch.
   if (read.error == Error::kNone) {

@@ -20,6 +20,10 @@ class StoreWatchSource final : public WatchSource {
                                           Revision last, int64_t max_bytes) const override {
     return store_->ReadEventsIn(ranges, first, last, max_bytes);
   }
+  StatusOr<ReadEventsResult> ReadRevisionIn(std::span<const KeyRange> ranges, Revision revision,
+                                            const KeyFilter& wanted) const override {
+    return store_->ReadRevisionIn(ranges, revision, wanted);
+  }
   StatusOr<std::optional<Row>> ReadRow(const RowRevision& revision) const override {
     return store_->ReadRow(revision);
   }

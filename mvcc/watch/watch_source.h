@@ -28,6 +28,10 @@ class WatchSource {
   // See Store::ReadEventsIn.
   virtual StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
                                                   Revision last, int64_t max_bytes) const = 0;
+  // See Store::ReadRevisionIn.
+  virtual StatusOr<ReadEventsResult> ReadRevisionIn(std::span<const KeyRange> ranges,
+                                                    Revision revision,
+                                                    const KeyFilter& wanted) const = 0;
   // Returns the row at exactly `revision`, or nullopt if it no longer exists.
   virtual StatusOr<std::optional<Row>> ReadRow(const RowRevision& revision) const = 0;
   // Returns the key's row at `revision`, or nullopt if the key did not exist or the revision is

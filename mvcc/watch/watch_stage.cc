@@ -10,6 +10,8 @@ namespace {
 
 // Limits the events that one Step delivers.
 constexpr int64_t kEventsPerStep = 2000;
+// Limits the dropped rows that one Step reads again.
+constexpr int64_t kSpillBytes = 1 << 20;
 // Limits of delivery on the store's thread: the events and their recipients together, and the
 // number of all watchers, which bounds the cost of counting the recipients.
 constexpr int64_t kInlineCost = 32;
@@ -152,8 +154,10 @@ StatusOr<int64_t> WatchStage::Handle(Spill& spill) {
   spill.first = std::max(spill.first, delivered_revision() + 1);
   std::vector<Watcher*> left_out;
   // Compactions later in the queue do not apply yet, because their purge waits for this stage.
-  ASSIGN_OR_RETURN(ReadEventsResult read,
-                   ReadFor(synced_, spill.first, spill.last, compacted_revision(), &left_out));
+  const auto read_events = [&](const KeyFilter& wanted) {
+    return source_->ReadEvents(spill.first, spill.last, kSpillBytes, compacted_revision(), wanted);
+  };
+  ASSIGN_OR_RETURN(ReadEventsResult read, ReadFor(synced_, spill.first, read_events, &left_out));
   CHECK(read.error == Error::kNone)
       << "undelivered events were compacted, starting at revision " << spill.first;
   for (Watcher* watcher : left_out) {

@@ -6,6 +6,8 @@
 // and sends events, retries victims and runs catch-up scans. watch_memory.cc delivers the
 // revisions that are large for the memory limit.
 
+#include <absl/functional/function_ref.h>
+
 #include <atomic>
 #include <cstdint>
 #include <list>
@@ -98,8 +100,8 @@ class WatchStage final : public WatchableStore {
   void FinishScan(const std::vector<Watcher*>& chosen, Revision scanned);
 
   // Large revisions.
-  StatusOr<ReadEventsResult> ReadFor(WatcherGroup& group, Revision first, Revision last,
-                                     std::optional<Revision> as_of,
+  using FilteredRead = absl::FunctionRef<StatusOr<ReadEventsResult>(const KeyFilter&)>;
+  StatusOr<ReadEventsResult> ReadFor(WatcherGroup& group, Revision first, FilteredRead read_events,
                                      std::vector<Watcher*>* left_out);
   void Defer(Watcher& watcher);
   Status ServeDeferred(TimePoint now);

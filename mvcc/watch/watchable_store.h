@@ -63,8 +63,9 @@ namespace kvorum::mvcc {
 inline constexpr int kMaxRevisionsPerWatchResponse = 1000;
 // A response ends at the next revision boundary once its events reach this size.
 inline constexpr int64_t kMaxWatchResponseBytes = 8 << 20;
-// Maximum number of watches that share one catch-up scan (etcd's maxWatchersPerSync).
-inline constexpr int kMaxWatchersPerScan = 512;
+// Maximum number of watches that share one catch-up scan. Each further group of them reads the
+// history again.
+inline constexpr int kMaxWatchersPerScan = 8192;
 // The watch_id in responses to failed creates and to manual progress requests.
 inline constexpr int64_t kInvalidWatchId = -1;
 

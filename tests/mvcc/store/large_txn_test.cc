@@ -198,14 +198,17 @@ TEST_F(LargeDeletionTest, CompactionKeepsTheKeysOfPendingTombstones) {
   EXPECT_LT(store_->index_bytes(), index_bytes / 100);
 }
 
-TEST_F(LargeDeletionTest, ScanOmitsMostEventsOutsideItsRanges) {
+TEST_F(LargeDeletionTest, ReadOfSomeRangesOmitsTheOtherEvents) {
   Delete("key/", "key0");
-  const std::string first = Key(kKeys - 500);
-  const KeyRange range{.key = first, .end = "key0"};
-  const auto changes = Changes(store_->ReadEventsIn({&range, 1}, Revision(3), Revision(3), 1));
-  ASSERT_GE(changes.size(), 500u);
-  EXPECT_LT(changes.size(), 1000u);
-  EXPECT_EQ(changes[changes.size() - 500], "-" + first);
+  const std::string first = Key(kKeys - 100);
+  const std::string overlap = Key(kKeys - 50);
+  const std::string end = Key(kKeys - 10);
+  const std::vector<KeyRange> ranges = {{overlap, "key0"}, {first, end}, {first}};
+  const auto changes = Changes(store_->ReadEventsIn(ranges, Revision(3), Revision(3), 1));
+  ASSERT_EQ(changes.size(), 100u);
+  EXPECT_EQ(changes.front(), "-" + first);
+  const KeyFilter all = [](std::string_view) { return true; };
+  EXPECT_EQ(Changes(store_->ReadRevisionIn(ranges, Revision(3), all)), changes);
 }
 
 }  // namespace

@@ -94,6 +94,10 @@ class ModelSource : public WatchSource {
     KeepEventsIn(ranges, &result.batches);
     return result;
   }
+  StatusOr<ReadEventsResult> ReadRevisionIn(std::span<const KeyRange>, Revision revision,
+                                            const KeyFilter& wanted) const override {
+    return ReadEvents(revision, revision, 1, std::nullopt, wanted);
+  }
   StatusOr<std::optional<Row>> ReadRow(const RowRevision& revision) const override {
     for (const Event& event : history_[revision.main.value() - 2].events) {
       if (event.revision == revision) return Row{revision, event.row};

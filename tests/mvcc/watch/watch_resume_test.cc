@@ -3,13 +3,15 @@
 #include "base/strings.h"
 #include "mvcc/store/compaction.h"
 #include "mvcc/watch/watch_event.h"
+#include "mvcc/watch/watch_stage.h"
 #include "tests/mvcc/store_fixture.h"
 #include "tests/mvcc/watch/watch_fixture.h"
 
 namespace kvorum::mvcc {
 namespace {
 
-// Counts the events that the stage reads. `max_bytes` replaces the stage's limit for a catch-up.
+// Counts the events that the stage reads or rejects. `max_bytes` replaces the stage's limit for a
+// catch-up.
 class CountingSource final : public WatchSource {
  public:
   CountingSource(const Store* store, int64_t max_bytes)
@@ -22,11 +24,15 @@ class CountingSource final : public WatchSource {
   StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
                                         std::optional<Revision> as_of,
                                         const KeyFilter& wanted) const override {
-    return Count(real_->ReadEvents(first, last, max_bytes, as_of, wanted));
+    return Count(real_->ReadEvents(first, last, max_bytes, as_of, Count(wanted)));
   }
   StatusOr<ReadEventsResult> ReadEventsIn(std::span<const KeyRange> ranges, Revision first,
                                           Revision last, int64_t) const override {
     return Count(real_->ReadEventsIn(ranges, first, last, max_bytes_));
+  }
+  StatusOr<ReadEventsResult> ReadRevisionIn(std::span<const KeyRange> ranges, Revision revision,
+                                            const KeyFilter& wanted) const override {
+    return Count(real_->ReadRevisionIn(ranges, revision, Count(wanted)));
   }
   StatusOr<std::optional<Row>> ReadRow(const RowRevision& revision) const override {
     return real_->ReadRow(revision);
@@ -36,6 +42,13 @@ class CountingSource final : public WatchSource {
   }
 
  private:
+  KeyFilter Count(const KeyFilter& wanted) const {
+    return [this, &wanted](std::string_view key) {
+      const bool kept = wanted == nullptr || wanted(key);
+      events_ += !kept;
+      return kept;
+    };
+  }
   StatusOr<ReadEventsResult> Count(StatusOr<ReadEventsResult> read) const {
     CHECK_OK(read.status());
     for (const EventBatch& batch : read->batches) events_ += std::ssize(batch.events);
@@ -70,19 +83,21 @@ class WatchResumeTest : public StoreTest {
   // scan when its stream first reports progress. Returns the number of events read from the store.
   int64_t Resume(const std::vector<WatchCreate>& watches, int64_t max_bytes = 4 << 20) {
     const auto source = std::make_shared<CountingSource>(store_.get(), max_bytes);
-    const auto stage = WatchableStore::New(random_.get());
+    const auto stage = std::make_unique<WatchStage>(random_.get(), WatchOptions(), memory_);
     stage->Attach(source);
     FakeSink sink;
+    sink.set_capacity(sink_capacity_);
     const auto stream = stage->NewStream(&sink);
     for (const WatchCreate& watch : watches) stream->Create(watch);
     std::vector<Events> received(watches.size());
     for (bool synced = false; !synced;) {
+      if (sink.TakeRefused()) stream->OnCapacityAvailable();
       stream->RequestProgress();
-      CHECK_OK(stage->Step(TimePoint()).status());
+      for (int i = 0; i < steps_per_read_; ++i) CHECK_OK(stage->Step(TimePoint()).status());
       for (const WatchResponse& response : sink.TakeAll()) {
         CHECK(!response.canceled && !synced);
         synced = response.watch_id == kInvalidWatchId;
-        EXPECT_EQ(response.revision, store_->current_revision());
+        EXPECT_TRUE(response.revision == store_->current_revision() || sink.refusals() > 0);
         for (const WatchEvent& event : response.events) {
           received[response.watch_id].push_back(Describe(event));
         }
@@ -129,7 +144,27 @@ class WatchResumeTest : public StoreTest {
     txn.End();
   }
 
+  // Writes kShares * kShareKeys long keys, and returns a watch of the next revision for each share.
+  static constexpr int kShares = 20;
+  static constexpr int kShareKeys = 300;
+  std::vector<WatchCreate> FillShares() {
+    WriteTxn txn = store_->Begin();
+    for (int i = 0; i < kShares * kShareKeys; ++i) {
+      txn.Put(StrCat(10 + i % kShares, "/", i, std::string(500, '.')), "v", LeaseId(0));
+    }
+    const Revision next = txn.End() + 1;
+    Commit();
+    std::vector<WatchCreate> watches;
+    for (int i = 10; i < 10 + kShares; ++i) {
+      watches.push_back({.key = StrCat(i), .range_end = StrCat(i + 1), .start_revision = next});
+    }
+    return watches;
+  }
+
   const std::unique_ptr<Random> random_ = NewSeededRandom(1);
+  WatchMemory memory_;
+  int sink_capacity_ = 128;
+  int steps_per_read_ = 1;
 };
 
 TEST_F(WatchResumeTest, ReadsOnlyItsOwnEvents) {
@@ -172,6 +207,59 @@ TEST_F(WatchResumeTest, ReceivesAllChangesOfTheCompactedRevision) {
             Error::kCompacted);
 }
 
+TEST_F(WatchResumeTest, EachWatchReadsOnlyItsShareOfManyDeletions) {
+  for (const int revisions : {1, 10}) {
+    const std::vector<WatchCreate> watches = FillShares();
+    const int step = kShares / revisions;
+    for (int i = 10; i < 10 + kShares; i += step) Delete(StrCat(i), StrCat(i + step));
+    EXPECT_EQ(Resume({watches[7]}), kShareKeys);
+    CommitAndReopen();
+    EXPECT_EQ(Resume({watches[7]}), kShareKeys);
+    EXPECT_EQ(Resume(watches), kShares * kShareKeys);
+  }
+}
+
+TEST_F(WatchResumeTest, WatchReadsOnlyItsShareOfALargeCompactedRevision) {
+  const std::vector<WatchCreate> watches = FillShares();
+  Delete("1", "3");
+  Commit();
+  CompactAndPurge(store_->current_revision());
+  EXPECT_EQ(Resume({watches[7]}), kShareKeys);
+  CommitAndReopen();
+  EXPECT_EQ(Resume({watches[7]}), kShareKeys);
+  EXPECT_EQ(Resume(watches), kShares * kShareKeys);
+}
+
+TEST_F(WatchResumeTest, DeferredWatchesReadOnlyTheirSharesWhileTheirStreamIsOftenFull) {
+  memory_ = {.limit_bytes = 2 << 20,
+             .free_bytes = [] { return 1 << 20; },
+             .on_wait = [] { ADD_FAILURE() << "each share fits"; }};
+  sink_capacity_ = 1;
+  steps_per_read_ = 10;
+  const std::vector<WatchCreate> watches = FillShares();
+  Delete("1", "3");
+  Commit();
+  // The attempt to serve them together, the measurement and the delivery each read an event once.
+  const int64_t read = Resume(watches);
+  EXPECT_GT(read, 2 * kShares * kShareKeys);
+  EXPECT_LE(read, 3 * kShares * kShareKeys);
+}
+
+TEST_F(WatchResumeTest, RevisionIsScannedIfItsRangeHasManyMoreLaterChanges) {
+  Put("b", "v");
+  Put("z", "v");
+  Delete("b", "zz");
+  const Revision revision = store_->current_revision();
+  const KeyRange range{"a", "c"};
+  const auto read = [&] {
+    const KeyFilter all = [](std::string_view) { return true; };
+    return store_->ReadRevisionIn({&range, 1}, revision, all)->batches.at(0).events.size();
+  };
+  EXPECT_EQ(read(), 1u);
+  for (int i = 0; i < 5000; ++i) Put(StrCat("a/", i), "v");
+  EXPECT_EQ(read(), 2u);
+}
+
 TEST_F(WatchResumeTest, RandomWatchesEqualAPlainScan) {
   for (int round = 0; round < 15 && !HasFailure(); ++round) {
     SCOPED_TRACE(round);
@@ -183,7 +271,7 @@ TEST_F(WatchResumeTest, RandomWatchesEqualAPlainScan) {
     if (Pick(2) == 0 && at > store_->compacted_revision()) CompactAndPurge(at);
     if (Pick(10) == 0) CommitAndReopen();
     for (int i = 0; i < 15; ++i) {
-      std::vector<WatchCreate> watches(1 + Pick(3));
+      std::vector<WatchCreate> watches(1 + Pick(Pick(5) == 0 ? 12 : 3));
       for (WatchCreate& watch : watches) watch = PickWatch();
       Resume(watches, Pick(2) == 0 ? Pick(500) : 1 << 20);
     }
