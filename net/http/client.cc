@@ -169,12 +169,13 @@ class Client::PendingCall final : public Closable,
   }
 
   void ReadBody() {
-    connection_->ReadSome(
-        state_->options.io_timeout,
-        [self = shared_from_this()](const StatusOr<std::string>& chunk) { self->OnChunk(chunk); });
+    connection_->ReadSome(state_->options.io_timeout,
+                          [self = shared_from_this()](const StatusOr<std::string_view>& chunk) {
+                            self->OnChunk(chunk);
+                          });
   }
 
-  void OnChunk(const StatusOr<std::string>& chunk) {
+  void OnChunk(const StatusOr<std::string_view>& chunk) {
     if (!chunk.ok()) {
       Fail(chunk.status());
     } else if (reply_.body.size() + chunk->size() > call_.max_body_bytes) {

@@ -82,15 +82,16 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   int status() const override { return static_cast<int>(http_.parser().get().result_int()); }
   const Headers& headers() const override { return headers_; }
 
-  void ReadSome(Duration timeout, std::function<void(StatusOr<std::string>)> done) override {
+  void ReadSome(Duration timeout, std::function<void(StatusOr<std::string_view>)> done) override {
     if (http_.parser().is_done()) {
-      loop_->Post([self = shared_from_this(), done = std::move(done)] { done(std::string()); });
+      loop_->Post(
+          [self = shared_from_this(), done = std::move(done)] { done(std::string_view()); });
       return;
     }
     http_.ReadChunk(timeout, [self = shared_from_this(), done = std::move(done)](
-                                 error_code error, std::string chunk) {
+                                 error_code error, std::string_view chunk) {
       const Status status = self->Failed(error);
-      done(status.ok() ? StatusOr<std::string>(std::move(chunk)) : status);
+      done(status.ok() ? StatusOr<std::string_view>(chunk) : status);
     });
   }
 

@@ -14,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "base/clock.h"
 #include "base/status.h"
@@ -65,8 +66,9 @@ class ClientConnection : public Closable {
   // The status and headers of the response. Valid after ReadHead.
   virtual int status() const = 0;
   virtual const Headers& headers() const = 0;
-  // Reads the next bytes of the response body. An empty string marks its end.
-  virtual void ReadSome(Duration timeout, std::function<void(StatusOr<std::string>)> done) = 0;
+  // Reads the next bytes of the response body. An empty string marks its end. The bytes are valid
+  // until `done` returns or reads again.
+  virtual void ReadSome(Duration timeout, std::function<void(StatusOr<std::string_view>)> done) = 0;
   // Returns true if the response is fully read and the connection can carry another request.
   virtual bool reusable() const = 0;
   // Returns true if the connection will be closed soon; see tls::Session::draining.

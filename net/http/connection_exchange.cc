@@ -101,10 +101,10 @@ void ConnectionExchange::SendContinue() {
 
 void ConnectionExchange::ReadChunk() {
   connection_->awaits_body_ = !responding_;
-  connection_->stream_.ReadChunk(io_timeout(),
-                                 [self = shared_from_this()](ErrorCode error, std::string bytes) {
-                                   self->OnChunk(error, std::move(bytes));
-                                 });
+  connection_->stream_.ReadChunk(
+      io_timeout(), [self = shared_from_this()](ErrorCode error, std::string_view bytes) {
+        self->OnChunk(error, std::string(bytes));
+      });
 }
 
 void ConnectionExchange::OnChunk(ErrorCode error, std::string bytes) {
@@ -198,9 +198,17 @@ void ConnectionExchange::Write(std::string bytes, std::function<void(Status)> do
 }
 
 // The write counts as pending at once, so that End never appends to a part of a chunk.
-bool ConnectionExchange::WriteNow(std::string bytes, std::function<void(Status)> done) {
+bool ConnectionExchange::WriteNow(std::string buffer, std::function<void(Status)> done) {
   CHECK(responding_ && !continuing_ && !on_sent_);
-  output_ = Frame(std::move(bytes), /*last=*/false);
+  const size_t size = buffer.size() - kChunkHeadBytes;
+  CHECK_LE(size, size_t{UINT32_MAX});
+  if (size == 0 || !stream_head_.empty() || is_head_ || is_http_10_) {
+    output_ = Frame(buffer.substr(kChunkHeadBytes), /*last=*/false);
+  } else {
+    buffer.replace(0, kChunkHeadBytes, StrCat(absl::Hex(size, absl::kZeroPad8), "\r\n"));
+    buffer += "\r\n";
+    output_ = {.body = std::move(buffer)};
+  }
   tls::Stream::BufferArray buffers = OutputBuffers();
   if (connection_->stream_.TryWrite(&buffers)) return true;
   on_sent_ = std::move(done);

@@ -28,7 +28,7 @@ class ConnectionExchange final : public Exchange,
   void Respond(Reply reply) override;
   void StartResponse(int status, Headers headers) override;
   void Write(std::string bytes, std::function<void(Status)> done) override;
-  bool WriteNow(std::string bytes, std::function<void(Status)> done) override;
+  bool WriteNow(std::string buffer, std::function<void(Status)> done) override;
   void End() override;
   std::shared_ptr<Exchange> OpenWebSocket(Request request, const Headers& headers) override;
 

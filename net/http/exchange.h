@@ -59,9 +59,11 @@ class Exchange {
   virtual void Write(std::string bytes, std::function<void(Status)> done) = 0;
   // Like Write, but uses the socket on the calling thread if it can. Returns true if the socket
   // has accepted all bytes, and then does not call `done`. With HTTP/1.1, `done` never runs within
-  // the call. The request body must not be read.
-  virtual bool WriteNow(std::string bytes, std::function<void(Status)> done) {
-    Write(std::move(bytes), std::move(done));
+  // the call. The request body must not be read. `buffer` has kChunkHeadBytes before the content,
+  // so that the framing needs no copy if its capacity also has two more bytes.
+  static constexpr size_t kChunkHeadBytes = 10;
+  virtual bool WriteNow(std::string buffer, std::function<void(Status)> done) {
+    Write(buffer.substr(kChunkHeadBytes), std::move(done));
     return false;
   }
   // Finishes a streamed response. If a Write is pending, aborts it and closes the connection.

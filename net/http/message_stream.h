@@ -124,8 +124,8 @@ class MessageStream {
   }
 
   // Reads the next bytes of the current message's body. The result is empty only at the end of the
-  // body. REQUIRES: the parser is not done.
-  void ReadChunk(Duration timeout, std::function<void(Error, std::string)> done) {
+  // body, and is valid until the next read. REQUIRES: the parser is not done.
+  void ReadChunk(Duration timeout, std::function<void(Error, std::string_view)> done) {
     // Beast reads only as much as the buffer has room for, and grows it to no more than 512 bytes.
     buffer_.reserve(
         std::min<uint64_t>(kChunkBytes, parser_->content_length_remaining().value_or(kChunkBytes)));
@@ -143,7 +143,7 @@ class MessageStream {
           if (!error && n == 0 && !parser_->is_done()) {  // Only chunk framing was read.
             ReadChunk(timeout, std::move(done));
           } else {
-            done(error, input_.substr(0, n));
+            done(error, std::string_view(input_).substr(0, n));
           }
         });
   }

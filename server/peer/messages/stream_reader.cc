@@ -125,9 +125,9 @@ void StreamReader::OnHead(const Status& status) {
 void StreamReader::ReadRefusal(std::string so_far) {
   connection_->ReadSome(
       context_->timing.io_timeout,
-      [self = shared_from_this(), so_far](const StatusOr<std::string>& chunk) mutable {
+      [self = shared_from_this(), so_far](const StatusOr<std::string_view>& chunk) mutable {
         if (chunk.ok() && !chunk->empty() && so_far.size() < kMaxRefusalBytes) {
-          self->ReadRefusal(so_far + *chunk);
+          self->ReadRefusal(so_far.append(*chunk));
         } else {
           self->Refused(http::kPreconditionFailed, std::move(so_far));
         }
@@ -169,12 +169,13 @@ void StreamReader::Refused(int http_status, std::string text) {
 }
 
 void StreamReader::Read() {
-  connection_->ReadSome(
-      context_->timing.io_timeout,
-      [self = shared_from_this()](const StatusOr<std::string>& chunk) { self->OnChunk(chunk); });
+  connection_->ReadSome(context_->timing.io_timeout,
+                        [self = shared_from_this()](const StatusOr<std::string_view>& chunk) {
+                          self->OnChunk(chunk);
+                        });
 }
 
-void StreamReader::OnChunk(const StatusOr<std::string>& chunk) {
+void StreamReader::OnChunk(const StatusOr<std::string_view>& chunk) {
   if (stopped_) return;
   if (!chunk.ok() || chunk->empty()) {
     Lost(chunk.status());
@@ -187,7 +188,7 @@ void StreamReader::OnChunk(const StatusOr<std::string>& chunk) {
   connection_->draining() && replaced_ == nullptr ? Replace() : Read();
 }
 
-Status StreamReader::Feed(StreamDecoder& decoder, const std::string& chunk) {
+Status StreamReader::Feed(StreamDecoder& decoder, std::string_view chunk) {
   const Status status = decoder.Feed(chunk, &messages_);
   {
     WakeupBatch inline_stages;  // The idle raft loop may handle the messages on this thread.
@@ -206,12 +207,13 @@ void StreamReader::Replace() {
 }
 
 void StreamReader::ReadReplaced() {
-  replaced_->ReadSome(
-      context_->timing.io_timeout, [self = shared_from_this()](const StatusOr<std::string>& chunk) {
-        const bool more = !self->stopped_ && chunk.ok() && !chunk->empty() &&
-                          self->Feed(*self->replaced_decoder_, *chunk).ok();
-        more ? self->ReadReplaced() : std::exchange(self->replaced_, nullptr)->Close();
-      });
+  replaced_->ReadSome(context_->timing.io_timeout,
+                      [self = shared_from_this()](const StatusOr<std::string_view>& chunk) {
+                        const bool more = !self->stopped_ && chunk.ok() && !chunk->empty() &&
+                                          self->Feed(*self->replaced_decoder_, *chunk).ok();
+                        more ? self->ReadReplaced()
+                             : std::exchange(self->replaced_, nullptr)->Close();
+                      });
 }
 
 void StreamReader::Receive(raft::Message message) {

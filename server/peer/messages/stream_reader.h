@@ -46,9 +46,9 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   void Refused(int http_status, std::string text);
   void ReadRefusal(std::string so_far);
   void Read();
-  void OnChunk(const StatusOr<std::string>& chunk);
+  void OnChunk(const StatusOr<std::string_view>& chunk);
   // Decodes `chunk` and delivers its messages.
-  Status Feed(StreamDecoder& decoder, const std::string& chunk);
+  Status Feed(StreamDecoder& decoder, std::string_view chunk);
   // Dials a new stream while the draining one is still read, so that no message in flight is lost.
   void Replace();
   void ReadReplaced();

@@ -21,6 +21,13 @@ constexpr size_t kInlineBytes = 64 << 10;
 // Maximum framing overhead per message or entry.
 constexpr size_t kFrameBytes = 24;
 
+// Returns an empty buffer for Exchange::WriteNow, with the capacity for `bytes` and their framing.
+std::string NewWriteBuffer(size_t bytes = 0) {
+  std::string buffer(http::Exchange::kChunkHeadBytes, '\0');
+  buffer.reserve(bytes + kFrameBytes);
+  return buffer;
+}
+
 }  // namespace
 
 std::string_view StreamName(StreamKind kind) {
@@ -99,7 +106,7 @@ void StreamWriter::Attach(std::shared_ptr<http::Exchange> exchange) {
     // Opens the queue first, because the peer may rely on the stream once it sees the headers.
     queue_.Open();
     status_->Activate();
-    Write("", /*counted_bytes=*/0);
+    Write(NewWriteBuffer(), /*counted_bytes=*/0);
   }
   Pump();  // The previous stream may have left messages.
   ScheduleHeartbeat();
@@ -134,8 +141,7 @@ bool StreamWriter::WriteNext() {
     counted_bytes += MessageSize(message);
     entries += message.entries.size();
   }
-  std::string bytes;
-  bytes.reserve(counted_bytes + kFrameBytes * (messages.size() + entries));
+  std::string bytes = NewWriteBuffer(counted_bytes + kFrameBytes * (messages.size() + entries));
   for (const raft::Message& message : messages) encoder_->Append(&bytes, message);
   Write(std::move(bytes), counted_bytes);
   return true;
@@ -181,7 +187,7 @@ void StreamWriter::Heartbeat() {
   if (exchange_->draining()) return Drain();
   if (absl::MutexLock lock(&mutex_); !writing_) {
     const size_t bytes = MessageSize({.type = raft::MessageType::kHeartbeat});
-    std::string frame;
+    std::string frame = NewWriteBuffer();
     encoder_->AppendHeartbeat(&frame);
     Write(std::move(frame), bytes);
   }

@@ -89,7 +89,7 @@ class UploadRequest : public std::enable_shared_from_this<UploadRequest> {
 
   void ReadBody() {
     connection_->ReadSome(context_->timing.io_timeout,
-                          [self = shared_from_this()](const StatusOr<std::string>& chunk) {
+                          [self = shared_from_this()](const StatusOr<std::string_view>& chunk) {
                             const bool has_result = self->reply_.status == http::kOk;
                             const size_t limit = has_result ? kMaxUploadReplyBytes : kMaxReplyBytes;
                             if (chunk.ok() && !chunk->empty() && self->reply_.body.size() < limit) {

@@ -116,10 +116,10 @@ TEST_F(ClientConnectionTest, ReadsABodyInLargeChunks) {
                std::string(kBodyBytes, 'x'));
   // The first chunk is the rest of the read that returned the headers.
   std::promise<size_t> second_chunk;
-  const auto on_second = [&](const StatusOr<std::string>& chunk) {
+  const auto on_second = [&](const StatusOr<std::string_view>& chunk) {
     second_chunk.set_value(chunk.value_or("").size());
   };
-  const auto on_first = [&](const StatusOr<std::string>& /*chunk*/) {
+  const auto on_first = [&](const StatusOr<std::string_view>& /*chunk*/) {
     connection->ReadSome(kWaitTimeout, on_second);
   };
   io_.loop().Post([&] {
@@ -147,8 +147,8 @@ TEST_F(ClientConnectionTest, ReturnsAllChunksThatHaveArrivedWithoutWaitingForMor
     server->Send(bytes);
     std::promise<std::string> read;
     io_.loop().Post([&] {
-      connection->ReadSome(kWaitTimeout, [&](const StatusOr<std::string>& chunk) {
-        read.set_value(chunk.value_or("failed"));
+      connection->ReadSome(kWaitTimeout, [&](const StatusOr<std::string_view>& chunk) {
+        read.set_value(std::string(chunk.value_or("failed")));
       });
     });
     return read.get_future().get();
