@@ -67,7 +67,7 @@ struct HashResult {
   Revision current;  // The revision of the hashed state.
 };
 
-// Returns false for a key whose events the caller does not need.
+// Returns false for a key whose deletion the caller does not need.
 using KeyFilter = std::function<bool(std::string_view key)>;
 
 struct ReadEventsResult {
@@ -141,7 +141,7 @@ class Store {
   // Returns the events of revisions [first, last], for watchers that are catching up. It reads at
   // least one revision and stops after about `max_bytes` of rows. `first` must be >= 1, and `last`
   // is capped at the current revision. `as_of` replaces the compacted revision with an earlier one;
-  // the caller must then hold back the purge of later compactions. It may omit the events that
+  // the caller must then hold back the purge of later compactions. It may omit the deletions that
   // `wanted` rejects, and does so in a large revision.
   StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
                                         std::optional<Revision> as_of = std::nullopt,

@@ -125,7 +125,7 @@ StatusOr<ReadEventsResult> Store::ScanEvents(Revision first, Revision last, int6
     std::vector<Event>& events = result.batches.back().events;
     if (events.size() >= kUnfilteredEvents) {
       bytes += kEventMemoryBytes;
-      if (IsRejected(rows->value(), wanted)) continue;
+      if (rows->key().tombstone && IsRejected(rows->value(), wanted)) continue;
     }
     events.push_back({.type = rows->key().tombstone ? EventType::kDelete : EventType::kPut,
                       .revision = revision,
@@ -184,8 +184,9 @@ std::optional<std::vector<Store::KeyChange>> Store::FindChanges(std::span<const 
                   kSearchStepsPerRange * std::ssize(disjoint);
   const auto add = [&](const KeyChange& change) {
     found.push_back(change);
-    // One revision can have any number of deletions, and a scan would read each of them too.
-    if (change.entry.tombstone && std::ssize(found) < kMaxSearchSteps) steps += 2;
+    // Revisions with many rows make a scan cost more than their number suggests.
+    const bool many_rows = change.entry.tombstone || change.entry.sub >= kScannedRowsPerLookup;
+    if (many_rows && std::ssize(found) < kMaxSearchSteps) steps += 2;
   };
   if (!VisitChanges(disjoint, first, last, &steps, add)) return std::nullopt;
   std::erase_if(found, [last](const KeyChange& c) { return c.entry.main > last->value(); });
@@ -239,7 +240,8 @@ StatusOr<ReadEventsResult> Store::ReadEventsIn(std::span<const KeyRange> ranges,
   if (!changes) return scan(first, last);
 
   ReadEventsResult result;
-  // If a key changed twice in the compacted revision, the index may have only its last change.
+  // If a key changed twice in the compacted revision, the index may have only its last change. The
+  // earlier one is a dead row, which a scan finds until it is purged. A large revision omits it.
   if (!changes->empty() && changes->front().entry.main == compacted.value()) {
     ASSIGN_OR_RETURN(result, scan(compacted, compacted));
     if (result.error != Error::kNone) return result;

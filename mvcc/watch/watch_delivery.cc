@@ -12,11 +12,21 @@ namespace {
 
 // Size of the rows read by one catch-up scan, which several watchers share.
 constexpr int64_t kScanBytes = 4 << 20;
-// A scan ends at the next revision boundary once its watchers' responses need this much memory.
-constexpr int64_t kScanResponseBytes = 64 << 20;
+// Maximum number of watchers in one scan whose range overlaps that of another (etcd's
+// maxWatchersPerSync). It bounds the responses that contain one event.
+constexpr int kMaxOverlappingWatchers = 512;
 // Sorts after every unsynced watcher.
 constexpr std::pair<Revision, uint64_t> kEndOfSweep = {
     Revision(std::numeric_limits<int64_t>::max()), 0};
+
+// Adds `range` to the disjoint ranges, which are indexed by their first key, unless it overlaps one.
+bool AddIfDisjoint(const KeyRange& range, std::map<std::string_view, KeyRange>* disjoint) {
+  const auto next = disjoint->lower_bound(range.key);
+  if (next != disjoint->end() && range.Contains(next->first)) return false;
+  if (next != disjoint->begin() && std::prev(next)->second.Contains(range.key)) return false;
+  disjoint->emplace_hint(next, range.key, range);
+  return true;
+}
 
 }  // namespace
 
@@ -178,13 +188,7 @@ Status WatchStage::CatchUp() {
     ASSIGN_OR_RETURN(read, ReadFor(group, first, read_events, &left_out));
   }
   delivery_ = DeliveryBudget(&memory_);
-  for (EventBatch& batch : read.batches) {
-    if (delivery_.used() > kScanResponseBytes) {
-      read.next = batch.revision;
-      break;
-    }
-    RETURN_IF_ERROR(Collect(batch, group));
-  }
+  for (EventBatch& batch : read.batches) RETURN_IF_ERROR(Collect(batch, group));
   for (Watcher* watcher : chosen) group.Remove(watcher);
   touched_.clear();
   // After a compaction, nothing was read, and the next call cancels the affected watchers.
@@ -208,8 +212,12 @@ std::vector<Watcher*> WatchStage::ChooseForScan() {
   auto it = unsynced_.lower_bound(scan_cursor_);
   if (it == unsynced_.end()) it = unsynced_.begin();
   std::vector<Watcher*> chosen;
-  while (it != unsynced_.end() && chosen.size() < kMaxWatchersPerScan) {
+  std::map<std::string_view, KeyRange> disjoint;
+  int overlapping = 0;
+  while (it != unsynced_.end() && chosen.size() < kMaxWatchersPerScan &&
+         overlapping < kMaxOverlappingWatchers) {
     if ((*it)->stream->victims.empty()) {
+      if (!AddIfDisjoint((*it)->range(), &disjoint)) ++overlapping;
       chosen.push_back(*it++);
     } else {
       Park(**it);

@@ -29,7 +29,7 @@ StatusOr<ReadEventsResult> WatchStage::ReadFor(WatcherGroup& group, Revision fir
     const int64_t bytes = HeldBytes(key.size()) + int64_t{sizeof(Event)};
     bool wanted = false;
     group.ForEachMatching(key, [&](Watcher& watcher) {
-      if (watcher.more_from != Revision(0)) return;
+      if (watcher.more_from != Revision(0) || watcher.no_delete) return;
       if (memory_.limit_bytes > 0 && (shares[&watcher] += bytes) > WatchMemory::kSmallShareBytes &&
           budget.Exhausted()) {
         watcher.more_from = std::max(watcher.min_revision, first);
@@ -68,7 +68,10 @@ Status WatchStage::ServeDeferred(TimePoint now) {
   if (deletion_pending_.load()) return absl::OkStatus();
   // Above the limit, a measurement is only a lower bound.
   const int64_t free = std::min(memory_.free_bytes(), memory_.limit_bytes);
-  // A watcher whose stream is full stays here for a while. As a victim, it would be read again.
+  for (Watcher* watcher : deferred_) {
+    if (watcher->needed_bytes <= free) watcher->waits_until = now + WatchMemory::kMaxWait;
+  }
+  // A watcher whose stream is full stays here. As a victim, it would be read again.
   const auto ready = std::ranges::find_if(deferred_, [&](const Watcher* watcher) {
     return watcher->needed_bytes == 0 || now >= watcher->waits_until ||
            (watcher->needed_bytes <= free && watcher->stream->victims.empty());
@@ -90,11 +93,6 @@ Status WatchStage::ServeDeferred(TimePoint now) {
   if (!watcher.stream->victims.empty()) {
     Park(watcher);
   } else if (watcher.needed_bytes <= free) {
-    // The responses that are no larger can fit too, once this one has been sent.
-    for (Watcher* other : deferred_) {
-      if (other->needed_bytes > watcher.needed_bytes) continue;
-      other->waits_until = now + WatchMemory::kMaxWait;
-    }
     return ServeAlone(watcher);
   } else {
     memory_.on_cancel(watcher.min_revision, watcher.needed_bytes);
@@ -113,11 +111,10 @@ StatusOr<int64_t> WatchStage::Measure(const Watcher& watcher) const {
   const KeyRange range = watcher.range();
   int64_t bytes = 1;
   Status status;
-  const auto add = [&](std::string_view key, size_t row_bytes) {
+  const auto add = [&](std::string_view key, size_t row_bytes, EventType type) {
     if (!range.Contains(key) || bytes > memory_.limit_bytes || !status.ok()) return;
     bytes += WithMargin(int64_t{sizeof(Event)} + HeldBytes(row_bytes));
-    // The filter does not learn an event's type, but a key that no longer exists was deleted.
-    if (watcher.no_delete && !source_->ReadKeyAt(key, revision).value_or(std::nullopt)) return;
+    if (!watcher.Wants(type)) return;
     bytes += WithMargin(int64_t{sizeof(WatchEvent)} + CopiedBytes(row_bytes));
     if (!watcher.prev_kv) return;
     const StatusOr<std::optional<Row>> previous = source_->ReadKeyAt(key, revision - 1);
@@ -127,15 +124,15 @@ StatusOr<int64_t> WatchStage::Measure(const Watcher& watcher) const {
     const int64_t copy = CopiedBytes(size);
     bytes += copy > 0 ? WithMargin(HeldBytes(size) + copy) : HeldBytes(size);
   };
-  const KeyFilter count = [&add](std::string_view key) {
-    add(key, key.size());
+  const KeyFilter count = [&](std::string_view key) {
+    if (!watcher.no_delete) add(key, key.size(), EventType::kDelete);
     return false;
   };
   ASSIGN_OR_RETURN(const ReadEventsResult read,
                    source_->ReadRevisionIn({&range, 1}, revision, count));
   for (const EventBatch& batch : read.batches) {
     for (const Event& event : batch.events) {
-      add(PreparedEvent(event, *source_).key(), event.row.size());
+      add(PreparedEvent(event, *source_).key(), event.row.size(), event.type);
     }
   }
   RETURN_IF_ERROR(status);
@@ -146,7 +143,9 @@ StatusOr<int64_t> WatchStage::Measure(const Watcher& watcher) const {
 Status WatchStage::ServeAlone(Watcher& watcher) {
   const Revision revision = watcher.min_revision;
   const KeyRange range = watcher.range();
-  const KeyFilter watched = [&range](std::string_view key) { return range.Contains(key); };
+  const KeyFilter watched = [&](std::string_view key) {
+    return !watcher.no_delete && range.Contains(key);
+  };
   ASSIGN_OR_RETURN(ReadEventsResult read, source_->ReadRevisionIn({&range, 1}, revision, watched));
   watcher.state = WatcherState::kUnsynced;
   // After a compaction, the next catch-up cancels the watch.

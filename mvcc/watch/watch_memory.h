@@ -47,7 +47,6 @@ class DeliveryBudget {
   }
 
   void Use(int64_t bytes) { used_ += bytes; }
-  int64_t used() const { return used_; }
   // Measuring the free memory costs a system call, so only a large delivery does that, and once.
   bool Exhausted() {
     if (used_ > bytes_ && memory_ != nullptr) {

@@ -64,7 +64,7 @@ enum class Start {
   kTogether,  // They all resume before the history.
   kInTurn,    // Each resumes when the previous one has caught up, as in the Go client.
 };
-constexpr int64_t kKeysPerWatch = 1000;
+constexpr int64_t kKeysPerWatch = 2500;
 
 void WriteHistory(BenchStore& store, History history, int64_t watches) {
   const int64_t keys = watches * kKeysPerWatch;
@@ -90,13 +90,13 @@ void WriteHistory(BenchStore& store, History history, int64_t watches) {
   }
 }
 
-// Measures the stage's time for one event of each key, with 1,000 keys per watch. Ten times as many
+// Measures the stage's time for one event of each key, with 2,500 keys per watch. Ten times as many
 // watches should take ten times as long. Other watches wait for at most `longest_step_ms`.
 void OwnShare(benchmark::State& state, History history, Start start, int64_t limit_mib) {
   const int64_t watches = state.range(0);
   const auto random = NewSeededRandom(1);
-  // A limit is a quarter free, and grows with the store.
-  const int64_t limit = (limit_mib << 20) * watches / 400;
+  // The limit is for 400,000 keys, and grows with the store. A quarter of it is free.
+  const int64_t limit = (limit_mib << 20) * watches * kKeysPerWatch / 400'000;
   WatchStage stage(random.get(), {.event_queue_bytes = start == Start::kDropped ? 1 : 1 << 30},
                    {.limit_bytes = limit,
                     .free_bytes = [limit] { return limit / 4; },
@@ -148,7 +148,7 @@ void OwnShare(benchmark::State& state, History history, Start start, int64_t lim
 }
 
 void TwoSizes(benchmark::internal::Benchmark* b) {
-  b->Arg(40)->Arg(400)->Iterations(1)->Unit(benchmark::kMillisecond);
+  b->Arg(16)->Arg(160)->Iterations(1)->Unit(benchmark::kMillisecond);
 }
 #define OWN_SHARE(history, start, limit_mib)                                        \
   BENCHMARK_CAPTURE(OwnShare, history##_##start##_##limit_mib, History::k##history, \

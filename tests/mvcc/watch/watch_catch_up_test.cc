@@ -55,25 +55,24 @@ TEST_F(WatchCatchUpTest, WatchersShareAScan) {
   sink_.set_capacity(10000);
   EXPECT_EQ(Take().size(), 1000u);
   EXPECT_EQ(store_->reads(), 1);
-  constexpr size_t kMore = kMaxWatchersPerScan + 1;
-  for (size_t i = 0; i < kMore; ++i) stream_->Create({.key = "a", .start_revision = Revision(2)});
-  sink_.set_capacity(2 * kMore);
-  EXPECT_EQ(Take().size(), 2 * kMore);
+  for (int i = 0; i < 600; ++i) stream_->Create({.key = "a", .start_revision = Revision(2)});
+  EXPECT_EQ(Take().size(), 1200u);
   EXPECT_EQ(store_->reads(), 3);
 }
 
-TEST_F(WatchCatchUpTest, ScanForManyWatchersOfOneKeyEndsEarly) {
-  constexpr int kWatches = 2000;
-  for (int i = 0; i < 30; ++i) Put("a", std::string(2000, 'v'));
-  Run();
-  sink_.set_capacity(100000);
-  for (int i = 0; i < kWatches; ++i) stream_->Create({.key = "a", .start_revision = Revision(2)});
-  ASSERT_TRUE(stage_->Step(now_).ok());
-  EXPECT_GT(stage_->stats().events_sent, 0);
-  EXPECT_LT(stage_->stats().events_sent, 20 * kWatches);
-  std::map<int64_t, int> events;
-  for (const WatchResponse& response : Take()) events[response.watch_id] += response.events.size();
-  for (int id = 0; id < kWatches; ++id) ASSERT_EQ(events[id], 30);
+TEST_F(WatchCatchUpTest, OnlyOverlappingWatchersNeedSeveralScans) {
+  PutMany("a", 10);
+  const auto scans = [this](const auto& range_end) {
+    const int before = store_->reads();
+    for (int i = 0; i < 2000; ++i) {
+      const std::string key = std::to_string(19999 - i);
+      stream_->Create({.key = key, .range_end = range_end(key), .start_revision = Revision(2)});
+    }
+    Take();
+    return store_->reads() - before;
+  };
+  EXPECT_EQ(scans([](const std::string& key) { return key + "/"; }), 1);
+  EXPECT_EQ(scans([](const std::string&) { return "2"; }), 4);
 }
 
 TEST_F(WatchCatchUpTest, ChunkedScanReachesEveryWatcher) {

@@ -219,6 +219,15 @@ TEST_F(WatchResumeTest, EachWatchReadsOnlyItsShareOfManyDeletions) {
   }
 }
 
+TEST_F(WatchResumeTest, WatchReadsOnlyItsShareOfManyTransactions) {
+  for (int revision = 0; revision < 2500; ++revision) {
+    WriteTxn txn = store_->Begin();
+    for (int i = 10; i < 22; ++i) txn.Put(StrCat(i, "/", revision), "v", LeaseId(0));
+    txn.End();
+  }
+  EXPECT_EQ(Resume({{.key = "21", .range_end = "22", .start_revision = kFirstRevision}}), 2500);
+}
+
 TEST_F(WatchResumeTest, WatchReadsOnlyItsShareOfALargeCompactedRevision) {
   const std::vector<WatchCreate> watches = FillShares();
   Delete("1", "3");

@@ -269,6 +269,34 @@ TEST_F(WatchMemoryTest, ManyWatchersOfAMediumDeletionAreServedInTurn) {
   for (int id = 1; id <= 30; ++id) EXPECT_EQ(served.at(id), "1000@4 1@5 ");
 }
 
+TEST_F(WatchMemoryTest, WatchOfPutsDoesNotWaitForALargeDeletion) {
+  Fill(5000, 1000, 0);
+  Watch(1, {.no_delete = true});
+  free_ = 0;
+  DeleteKeys();
+  Watch(2, {.start_revision = Revision(3), .no_delete = true});
+  EXPECT_EQ(After({}), (Summaries{{1, "1@3 1@5 "}, {2, "1@3 1@5 "}}));
+}
+
+TEST_F(WatchMemoryTest, TimeBehindAFullStreamIsNoWaitForMemory) {
+  Fill(5000, 1000, 0);
+  Watch(1, {});
+  Watch(2, {.key = "x"});
+  free_ = 0;
+  DeleteKeys();
+  Take();
+  sink_.set_capacity(0);
+  Put("x", "3");
+  free_ = kLimit;
+  EXPECT_EQ(After(WatchMemory::kMaxWait - WatchMemory::kRetryInterval), Summaries());
+  free_ = 0;
+  sink_.set_capacity(128);
+  stream_->OnCapacityAvailable();
+  EXPECT_EQ(After(2 * WatchMemory::kRetryInterval), (Summaries{{2, "1@6 "}}));
+  free_ = kLimit;
+  EXPECT_EQ(After(WatchMemory::kRetryInterval), (Summaries{{1, "5000@4 1@5 1@6 "}}));
+}
+
 TEST_F(WatchMemoryTest, NoWatchWaitsWhileMemoryIsAmple) {
   Fill(1000, 200, 0);
   for (int id = 1; id <= 30; ++id) Watch(id, {});
