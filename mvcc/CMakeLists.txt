@@ -54,6 +54,7 @@ kvorum_library(kvorum_mvcc
     boltfile/import.cc
     boltfile/page_output.cc
     boltfile/tree_writer.cc
+    boltfile/update.cc
     boltfile/writer.cc
     index/key_index.cc
     index/tree_index.cc

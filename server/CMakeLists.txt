@@ -173,10 +173,11 @@ kvorum_library(kvorum_server
     stages/timeout_reason.cc
     stages/wal_stage.cc
     versions/difference_reporter.cc
-    versions/downgrade_files.cc
     versions/downgrade_monitor.cc
     versions/first_proposal_gate.cc
     versions/older_cluster_check.cc
+    versions/snap_db_keeper.cc
+    versions/snap_db_plan.cc
     versions/version_monitor.cc
     versions/versioning.cc
     wait/internal_call.cc

@@ -168,7 +168,7 @@ struct Config {
   bool memory_mlock = false;
   // If set, shutdown also writes etcd's bbolt file (bootstrap/etcd_files.h).
   bool snap_db_on_stop = false;
-  // If set, that file is maintained at every cluster version (versions/downgrade_files.h).
+  // If set, that file is maintained at every cluster version (versions/snap_db_keeper.h).
   bool keep_snap_db = false;
   // If set, a committed entry is applied only once it is durable in this member's WAL too.
   bool apply_after_local_sync = false;

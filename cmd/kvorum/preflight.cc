@@ -75,7 +75,7 @@ uint64_t BytesToCopy(Env& env, const server::DataPaths& paths, const std::string
 
 void CheckDiskSpace(Env& env, const server::DataPaths& paths, const server::TakeoverPlan& plan,
                     bool keep_snap_db, PreflightReport* report) {
-  const StatusOr<FileInfo> database = env.Stat(paths.etcd_database());
+  const StatusOr<uint64_t> database = server::EtcdDatabaseBytes(env, paths);
   const StatusOr<uint64_t> free_bytes = env.FreeBytes(paths.member);
   if (!database.ok() || !free_bytes.ok()) {
     report->facts.emplace_back("Disk space: unknown");
@@ -84,7 +84,7 @@ void CheckDiskSpace(Env& env, const server::DataPaths& paths, const server::Take
   // At cluster version 3.5 and 3.6, the member also keeps a current bbolt file for a rollback, and
   // writes each new one before it removes the last.
   const bool keeps_bolt_file = keep_snap_db || (!NeedsFullStop(plan) && plan.release.minor < 7);
-  const uint64_t needed = database->size * (keeps_bolt_file ? 3 : 1) + kTakeoverWalBytes +
+  const uint64_t needed = *database * (keeps_bolt_file ? 3 : 1) + kTakeoverWalBytes +
                           BytesToCopy(env, paths, paths.wal) + BytesToCopy(env, paths, paths.snap);
   const std::string space =
       StrCat("up to ", HumanBytes(needed), " needed, ", HumanBytes(*free_bytes), " free");

@@ -366,7 +366,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The file member/snap/db of {{ $labels.instance }} is missing or outdated"
-          description: "Run `kvorumctl status` for details. Free disk space for a second copy of that file and another 128 MiB, or repair the volume. The member retries by itself. Until then, do not recover from that file. See docs/snap-db.md#failures."
+          description: "Run `kvorumctl status` for details. Free the disk space that the member reports as needed, or repair the volume. The member retries by itself. Until then, do not recover from that file. See docs/snap-db.md#failures."
       - alert: kvorumInodesExhausted
         expr: kvorum_disk_free_inodes < 16
         for: 1m

@@ -199,8 +199,8 @@ constexpr Fault kFaults[] = {
              "data"}},
   {.code = "snap-db-stale", .severity = kWarning, .page = "docs/snap-db.md#failures",
    .meaning = "The file member/snap/db of {} is missing or cannot be refreshed.",
-   .remedy = "Free disk space for a second copy of that file and another 128 MiB, or repair the "
-             "volume. The member retries by itself. Until then, do not recover from that file.",
+   .remedy = "Free the disk space that the member reports as needed, or repair the volume. The "
+             "member retries by itself. Until then, do not recover from that file.",
    .condition = "snap_db_stale",
    .alert = {"kvorumSnapDbStale", kPerMember, "== 1", "5m",
              "The file member/snap/db of {{ $labels.instance }} is missing or outdated"}},

@@ -22,8 +22,9 @@ inline constexpr size_t kPageBytes = 4096;
 class PageOutput {
  public:
   // With a null sink, pages are only counted. A node that would extend the file beyond `pages_max`
-  // is rejected before any of it is written.
-  PageOutput(Sink sink, uint64_t pages_max) : sink_(std::move(sink)), pages_max_(pages_max) {}
+  // is rejected before any of it is written. The first node gets the page ID `first`.
+  PageOutput(Sink sink, uint64_t pages_max, PageId first = 0)
+      : sink_(std::move(sink)), pages_max_(pages_max), next_(first) {}
 
   // Returns the page ID of the next node.
   PageId next() const { return next_; }
@@ -33,7 +34,7 @@ class PageOutput {
  private:
   const Sink sink_;
   const uint64_t pages_max_;
-  PageId next_ = 0;
+  PageId next_;
   std::string page_;
 };
 

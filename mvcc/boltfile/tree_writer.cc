@@ -91,7 +91,7 @@ Status TreeWriter::WriteLargeRow(uint32_t flags, std::string_view key, std::stri
 }
 
 Status TreeWriter::AddChild(size_t at, Child child) {
-  if (at == levels_.size()) levels_.emplace_back();
+  if (at >= levels_.size()) levels_.resize(at + 1);
   Level& level = levels_[at];
   std::vector<Child> complete;
   if (level.open.size() >= kBranchChildrenMin && level.open_bytes + child.bytes() > kPageBytes) {
@@ -135,11 +135,21 @@ Status TreeWriter::FinishLevel(size_t at) {
   return absl::OkStatus();
 }
 
-std::optional<std::string> TreeWriter::InlineImage() const {
-  if (!levels_.empty() || leaf_.bytes() > kInlineBytesMax) return std::nullopt;
-  std::string image;
-  Append(&image, PageHeader{.flags = kLeafPage, .count = static_cast<uint16_t>(leaf_.rows.size())});
-  return image + leaf_.EncodeElements() + leaf_.data;
+Status TreeWriter::AddSubtree(const Subtree& tree) {
+  if (!leaf_.rows.empty()) RETURN_IF_ERROR(WriteLeaf());
+  return AddChild(tree.height, {.first_key = tree.first_key, .page = tree.page});
+}
+
+StatusOr<std::string> TreeWriter::FinishBucket() {
+  std::string value;
+  if (!levels_.empty() || leaf_.bytes() > kInlineBytesMax) {
+    ASSIGN_OR_RETURN(const PageId root, Finish());
+    Append(&value, BucketHeader{.root = root});
+    return value;
+  }
+  Append(&value, BucketHeader{});
+  Append(&value, PageHeader{.flags = kLeafPage, .count = static_cast<uint16_t>(leaf_.rows.size())});
+  return value + leaf_.EncodeElements() + leaf_.data;
 }
 
 StatusOr<PageId> TreeWriter::Finish() {

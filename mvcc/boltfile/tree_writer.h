@@ -15,7 +15,6 @@
 // Follows go.etcd.io/bbolt node.go.
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,8 +35,21 @@ class TreeWriter {
 
   // Returns InvalidArgument if the key is empty or out of order, or the key or value is too long.
   Status Add(uint32_t flags, std::string_view key, std::string_view value);
-  // Returns the whole tree encoded as an inline bucket, or nullopt if it exceeds bbolt's threshold.
-  std::optional<std::string> InlineImage() const;
+  // A node that is already in the file, with its descendants.
+  struct Subtree {
+    size_t height = 0;  // 0 for a leaf.
+    std::string first_key;
+    PageId page = 0;
+  };
+  // Adds the rows of `tree` without writing them. REQUIRES: they are in order. A branch follows only
+  // subtrees that are at least as high, and each level below it receives at least two children.
+  Status AddSubtree(const Subtree& tree);
+  // Returns true if a leaf is open, and its first page has space for rows of this size.
+  bool OpenLeafFits(size_t bytes) const {
+    return !leaf_.rows.empty() && leaf_.bytes() + bytes <= kPageBytes;
+  }
+  // Like Finish, but returns the value of a bucket with this tree, which is inline if it is small.
+  StatusOr<std::string> FinishBucket();
   // Writes the remaining nodes and returns the root page.
   StatusOr<PageId> Finish();
 

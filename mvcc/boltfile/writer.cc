@@ -50,14 +50,7 @@ Status Writer::Add(std::string_view key, std::string_view value) {
 
 Status Writer::FinishBucket() {
   if (!bucket_) return absl::OkStatus();
-  std::string value;
-  if (const std::optional<std::string> image = bucket_->InlineImage()) {
-    Append(&value, BucketHeader{});
-    value += *image;
-  } else {
-    ASSIGN_OR_RETURN(const PageId page, bucket_->Finish());
-    Append(&value, BucketHeader{.root = page});
-  }
+  ASSIGN_OR_RETURN(const std::string value, bucket_->FinishBucket());
   bucket_.reset();
   return root_.Add(kBucketElement, bucket_name_, value);
 }

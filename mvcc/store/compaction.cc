@@ -70,14 +70,14 @@ Compactor::Compactor(Store& store, const Clock& clock, size_t batch_limit, int64
 
 Compactor::~Compactor() = default;
 
-StatusOr<Compactor::Progress> Compactor::Step() {
+StatusOr<Compactor::Progress> Compactor::Step(const FinishCheck& may_finish) {
   ended_batch_ = false;
-  StatusOr<Progress> progress = StepPhase();
+  StatusOr<Progress> progress = StepPhase(may_finish);
   waits_for_space_ = absl::IsResourceExhausted(progress.status());
   return progress;
 }
 
-StatusOr<Compactor::Progress> Compactor::StepPhase() {
+StatusOr<Compactor::Progress> Compactor::StepPhase(const FinishCheck& may_finish) {
   switch (phase_) {
     case Phase::kIdle:
       return Begin();
@@ -98,6 +98,7 @@ StatusOr<Compactor::Progress> Compactor::StepPhase() {
       // An imported file may record a compaction only as finished.
       const bool repeated = job_.revision == job_.previous;
       if (!repeated && !RecordsCompaction(row, job_.revision)) return Progress::kWaitCommit;
+      if (may_finish && !may_finish(job_.revision)) return Progress::kWaitReaders;
       FinishIndex();
       return Progress::kMore;
     }

@@ -25,6 +25,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -69,7 +70,10 @@ class Compactor {
 
   // Does a bounded amount of work. Rewriting an SST file can be slow, but blocks no other thread.
   // Errors come from the backend, and Step may be retried if MayRepeat accepts the error.
-  StatusOr<Progress> Step();
+  // The `finish` phase also waits, as for a reader, until `may_finish` accepts the compaction's
+  // revision. Until then, the backend and every export still have the rows that it removes.
+  using FinishCheck = std::function<bool(Revision)>;
+  StatusOr<Progress> Step(const FinishCheck& may_finish = nullptr);
 
   // Runs one step of a defragmentation, independently of Step: rewrites an SST file that has any
   // purgeable rows. When none is left, it lowers the reported size to the size in use, which the
@@ -99,7 +103,7 @@ class Compactor {
   // rows are rewritten so that the set can be reset.
   static constexpr int64_t kDeadSetBytesMax = 64 << 20;
 
-  StatusOr<Progress> StepPhase();
+  StatusOr<Progress> StepPhase(const FinishCheck& may_finish);
   StatusOr<Progress> Begin();
   StatusOr<Progress> HashSlice();
   Progress IndexSlice();

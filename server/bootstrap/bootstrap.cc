@@ -143,7 +143,7 @@ DirectoryFacts GatherFacts(const Config& config, Env& env, const DataPaths& path
 
 // Returns true if the backend's entries were applied by an etcd with other results. A 3.4 cluster
 // keeps its version until all members are converted, so a crash does not lose that knowledge. At
-// 3.5 and 3.6, the running member takes a snapshot in any case (server/versions/downgrade_files.h).
+// 3.5 and 3.6, the running member takes a snapshot in any case (server/versions/snap_db_keeper.h).
 bool AppliedByOlderEtcd(const DirectoryFacts& facts, const Membership& membership) {
   if (facts.database && facts.database->takeover) {
     return facts.database->takeover->release < Release{.major = 3, .minor = 7};

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/files/copy_file.h"
+#include "base/files/missing_space.h"
 #include "base/files/unused_path.h"
 #include "base/log/log.h"
 #include "base/strings.h"
@@ -52,6 +53,13 @@ Status StoreMembers(const MemberTable& members, mvcc::boltfile::ImportedStore* i
   position.conf_state = EncodeConfStateJson(members.conf_state());
   RETURN_IF_ERROR(backend.Commit(position, counters));
   return backend.Flush();
+}
+
+Status CopyDatabase(Env& env, const DataPaths& paths, const std::string& dir) {
+  ASSIGN_OR_RETURN(const uint64_t bytes, EtcdDatabaseBytes(env, paths));
+  RETURN_IF_ERROR(CheckFreeSpace(env, dir, bytes), "cannot copy snap/db for --keep-snap-db");
+  RETURN_IF_ERROR(CopyWholeFile(env, paths.etcd_database(), JoinPath(dir, "db")));
+  return env.SyncDir(dir);
 }
 
 }  // namespace
@@ -115,7 +123,7 @@ Status CheckKnowsMember(Env& env, const std::string& database, MemberId self) {
 
 StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity, Index start,
-    raft::EntryId place, const std::optional<MemberTable>& members) {
+    raft::EntryId place, const std::optional<MemberTable>& members, bool adopt) {
   LOG_INFO("migrating an etcd data directory", {"path", paths.etcd_database()});
   mvcc::boltfile::ImportOptions options;
   options.database = paths.etcd_database();
@@ -128,6 +136,8 @@ StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(
   const std::string original = UnfinishedOriginal(paths);
   if (prepared.ok()) prepared = env.RemoveAll(original);
   if (prepared.ok()) prepared = CopyLog(env, paths, JoinPath(original, "member"));
+  if (prepared.ok() && adopt)
+    prepared = CopyDatabase(env, paths, JoinPath(original, "member/snap"));
   if (!prepared.ok()) {
     (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
     (void)env.RemoveAll(original);
@@ -136,6 +146,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(
   RETURN_IF_ERROR(mvcc::PublishStoreDir(env, paths.member, options.number));
   RETURN_IF_ERROR(mvcc::VerifyStoreDir(options.store));
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
+  if (adopt) RETURN_IF_ERROR(AdoptEtcdDatabase(env, paths));
   RETURN_IF_ERROR(FinishTakeover(env, paths));
   LOG_INFO("migrated an etcd data directory", {"applied-index", place.index.value()});
   return mvcc::OpenStoreDir(options.store);

@@ -15,7 +15,8 @@
 // This backup is prepared as `etcd-original.tmp` before the backend becomes current, and the bbolt
 // file is moved into it afterwards. A crash therefore leaves either etcd's directory, in which case
 // the next start begins again, or the backend, in which case FinishTakeover completes the
-// migration.
+// migration. For --keep-snap-db, the backup gets a copy beforehand, and the file is adopted. A hard
+// link would let an etcd that runs on one of the two directories modify the other.
 // Follows etcd server/etcdserver/bootstrap.go.
 
 #include <memory>
@@ -72,7 +73,7 @@ Status PlaceInLog(const std::string& database, const wal::Inspection& log, raft:
 // file's member list. Takes about 2 us per record. After an error, etcd can use the directory.
 StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity, Index start,
-    raft::EntryId place, const std::optional<MemberTable>& members);
+    raft::EntryId place, const std::optional<MemberTable>& members, bool adopt);
 
 // Returns true if a crash has interrupted a migration.
 bool IsTakeoverUnfinished(Env& env, const DataPaths& paths);

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/log/log.h"
+#include "base/random.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/meta.h"
-#include "server/bootstrap/etcd_database_writer.h"
 #include "server/bootstrap/stale_copy.h"
 #include "server/datadir/core_files.h"
 #include "server/datadir/state_file.h"
@@ -28,6 +28,17 @@ StatusOr<std::optional<uint64_t>> ReadTransactionNumber(Env& env, const std::str
   if (absl::IsDataLoss(meta.status())) return std::nullopt;
   RETURN_IF_ERROR(meta.status());
   return meta->txid;
+}
+
+// Lists `txid` in the marker. A crash may still leave the present file, so its ID stays listed.
+Status AnnounceTransaction(Env& env, const DataPaths& paths, uint64_t txid) {
+  std::string numbers = StrCat(txid, "\n");
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> older,
+                   ReadTransactionNumber(env, paths.etcd_database()));
+  // The files of all restores have one ID, which must never count as kvorum's.
+  ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
+  if (older && own) StrAppend(&numbers, *older, "\n");
+  return StateFile(env, paths.member, kSnapDbMarker).Write(numbers);
 }
 
 }  // namespace
@@ -53,29 +64,48 @@ Status DisownEtcdDatabase(Env& env, const DataPaths& paths) {
   return owned ? marker.Remove() : absl::OkStatus();
 }
 
-Status WriteEtcdDatabase(Env& env, const DataPaths& paths, const mvcc::Store& store,
-                         const std::function<bool()>& expired) {
-  EtcdDatabaseWriter writer(env, paths, store);
-  for (bool done = false; !done;) {
-    if (expired && expired()) return absl::DeadlineExceededError("the export lasts too long");
-    ASSIGN_OR_RETURN(done, writer.Step());
-  }
-  return absl::OkStatus();
-}
-
 Status PublishEtcdDatabase(Env& env, const DataPaths& paths, const std::string& part,
                            uint64_t txid) {
-  // A crash before the final rename leaves the older file, so the marker must list its ID as well.
-  std::string numbers = StrCat(txid, "\n");
-  ASSIGN_OR_RETURN(const std::optional<uint64_t> older,
-                   ReadTransactionNumber(env, paths.etcd_database()));
-  // The files of all restores have one ID, which must never count as kvorum's.
-  ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
-  if (older && own) StrAppend(&numbers, *older, "\n");
-  RETURN_IF_ERROR(StateFile(env, paths.member, kSnapDbMarker).Write(numbers));
+  // A killed process may have left a meta page unsynced, and the marker drops the ID before it.
+  if (const auto older = env.Open(paths.etcd_database(), OpenMode::kReadWrite); older.ok()) {
+    (*older)->SyncData().IgnoreError();
+  }
+  RETURN_IF_ERROR(AnnounceTransaction(env, paths, txid));
   RETURN_IF_ERROR(env.Rename(part, paths.etcd_database()));
   RETURN_IF_ERROR(env.SyncDir(paths.snap));
   return UpdateEtcdBlocker(env, paths);
+}
+
+StatusOr<uint64_t> CommitEtcdDatabase(Env& env, const DataPaths& paths, File& file,
+                                      mvcc::boltfile::Meta meta) {
+  namespace bolt = mvcc::boltfile;
+  // The step is odd, because bbolt stores a transaction in meta page `txid % 2`. It is large, so
+  // that etcd's own commits to the old state never reach the new ID.
+  const uint64_t older = meta.txid;
+  meta.txid += (NewSystemRandom()->Next() >> 32) | (uint64_t{1} << 31) | 1;
+  if (meta.txid < older) return absl::OutOfRangeError("the bbolt transaction ID is too large");
+  RETURN_IF_ERROR(AnnounceTransaction(env, paths, meta.txid));
+  ASSIGN_OR_RETURN(const bolt::Meta present, bolt::ReadMeta(file));
+  if (present.txid != older) return absl::AbortedError("the file has changed");
+  std::string page;
+  bolt::Append(&page, bolt::PageHeader{.id = meta.txid % 2, .flags = bolt::kMetaPage});
+  RETURN_IF_ERROR(file.WriteAt(meta.txid % 2 * meta.page_bytes, page + bolt::EncodeMeta(meta)));
+  RETURN_IF_ERROR(file.SyncData());
+  RETURN_IF_ERROR(UpdateEtcdBlocker(env, paths));
+  return meta.txid;
+}
+
+Status AdoptEtcdDatabase(Env& env, const DataPaths& paths) {
+  ASSIGN_OR_RETURN(const auto file, env.Open(paths.etcd_database(), OpenMode::kReadWrite));
+  ASSIGN_OR_RETURN(const mvcc::boltfile::Meta meta, mvcc::boltfile::ReadMeta(*file));
+  RETURN_IF_ERROR(file->SyncData());  // Another program has written the pages.
+  return CommitEtcdDatabase(env, paths, *file, meta).status();
+}
+
+StatusOr<uint64_t> EtcdDatabaseBytes(Env& env, const DataPaths& paths) {
+  ASSIGN_OR_RETURN(const auto file, env.Open(paths.etcd_database(), OpenMode::kRead));
+  const StatusOr<mvcc::boltfile::Meta> meta = mvcc::boltfile::ReadMeta(*file);
+  return meta.ok() ? StatusOr<uint64_t>(meta->pages * meta->page_bytes) : file->Size();
 }
 
 StatusOr<bool> HasOwnEtcdDatabase(Env& env, const DataPaths& paths) {

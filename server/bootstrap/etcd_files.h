@@ -4,7 +4,7 @@
 // its snapshot records (server/stages/wal_stage.h), which etcd 3.6 requires.
 //
 //   member/snap/db         the bbolt file
-//   member/SNAP-DB         its transaction ID as a line of text, and that of the file it replaced
+//   member/SNAP-DB         its transaction ID as a line of text, and the previous one
 //
 // Any write to the bbolt file changes its transaction ID, so a start can tell whether the file is
 // still as kvorum wrote it. If so, the RocksDB backend has all of its contents and the file can be
@@ -16,33 +16,32 @@
 // Follows etcd server/storage/backend/backend.go.
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 
 #include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/boltfile/import.h"
-#include "mvcc/store/store.h"
+#include "mvcc/boltfile/meta.h"
 #include "server/bootstrap/data_paths.h"
 
 namespace kvorum::server {
 
-// Writes the current contents of `store` to the bbolt file, including the applied index, ConfState,
-// members and storage version. The storage version follows the cluster version, such as "3.6.0" in
-// a 3.6 cluster. Writes nothing if no entry has been applied yet. The file is durable on return.
-// Blocks for a few microseconds per record. May be called on any thread, and does not block writes
-// to the store.
-//
-// Returns ResourceExhausted if disk space is insufficient, DataLoss if the store lacks records, and
-// DeadlineExceeded once `expired` returns true. After an error, an older file remains in place.
-Status WriteEtcdDatabase(Env& env, const DataPaths& paths, const mvcc::Store& store,
-                         const std::function<bool()>& expired = {});
-// Records `txid` and renames `part` to `snap/db`. This is the last step of an incremental export.
+// Records `txid` and renames `part` to `snap/db`. This is the last step of a rewrite.
 // REQUIRES: `part` is complete, synced and in paths.snap, and `txid` is its unique transaction ID.
 Status PublishEtcdDatabase(Env& env, const DataPaths& paths, const std::string& part,
                            uint64_t txid);
+// Durably writes `meta` over the older meta page of `file`, which is `snap/db`, and returns the new
+// transaction ID that it has given it. Returns Aborted if the file's last ID is not that of `meta`.
+// REQUIRES: the pages of `meta` are synced.
+StatusOr<uint64_t> CommitEtcdDatabase(Env& env, const DataPaths& paths, File& file,
+                                      mvcc::boltfile::Meta meta);
+// Makes `snap/db` count as written by kvorum. It gets a new transaction ID, because the files of all
+// restores have the same one. REQUIRES: the backend or a received snapshot has all of its contents.
+Status AdoptEtcdDatabase(Env& env, const DataPaths& paths);
 
+// Returns the size of `snap/db` up to its last page. The rest of the file may be a hole.
+StatusOr<uint64_t> EtcdDatabaseBytes(Env& env, const DataPaths& paths);
 // Returns true if `snap/db` exists and is unchanged since kvorum wrote it. Reads its meta pages.
 StatusOr<bool> HasOwnEtcdDatabase(Env& env, const DataPaths& paths);
 // Returns the index and the versions of that file, or nullopt if there is none or it is damaged.

@@ -34,8 +34,8 @@ Status KeepStore(Env& env, const DirectoryFacts& facts, const std::string& dir) 
   const bool current = facts.backend && facts.backend->dir && facts.backend->dir->path == dir;
   if (!current) return mvcc::KeepOrphanedStore(env, dir);
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
-  ASSIGN_OR_RETURN(const FileInfo database, env.Stat(paths.etcd_database()));
-  RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, database.size),
+  ASSIGN_OR_RETURN(const uint64_t database_bytes, EtcdDatabaseBytes(env, paths));
+  RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, database_bytes),
                   "cannot build the RocksDB backend from " + paths.etcd_database());
   RETURN_IF_ERROR(DisownEtcdDatabase(env, paths));
   ASSIGN_OR_RETURN(const std::string kept,
@@ -72,6 +72,9 @@ Status ClearUnusedParts(Env& env, const DirectoryFacts& facts, const StartPlan& 
     RETURN_IF_ERROR(RemoveAbandonedSnapFile(env, paths, facts.wal->hard_state.term));
   }
   for (const std::string& dir : plan.kept_stores) RETURN_IF_ERROR(KeepStore(env, facts, dir));
+  if (plan.adopts_database && (plan.uses_backend() || installs)) {
+    RETURN_IF_ERROR(AdoptEtcdDatabase(env, paths));
+  }
   RETURN_IF_ERROR(plan.uses_backend() ? FinishTakeover(env, paths)
                                       : mvcc::DisownStoreDir(env, paths.member));
   // The other actions may build the backend in an empty directory that the operator has prepared.
@@ -100,19 +103,16 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenPlannedBackend(Env& env, const Dire
     case StartAction::kInstall: {
       const Index index = facts.received->index;
       LOG_INFO("Recovering from snapshot backend", {"snapshot-index", index.value()});
-      auto backend = InstallReceivedDatabase(env, paths, identity, index);
-      const bool kept = facts.database && !plan.deletes_database;
-      if (!kept || !absl::IsResourceExhausted(backend.status())) return backend;
-      RETURN_IF_ERROR(RemoveEtcdDatabase(env, paths));
       return InstallReceivedDatabase(env, paths, identity, index);
     }
     case StartAction::kImport:
       return ImportRestoredDatabase(env, paths, identity, facts.wal->start, *facts.wal->founders,
-                                    facts.database->prebuilt);
+                                    facts.database->prebuilt, plan.adopts_database);
     case StartAction::kTakeOver: {
       const DatabaseFacts& database = *facts.database;
       return TakeOverEtcdDirectory(env, paths, identity, facts.wal->start.index, *database.applied,
-                                   database.takeover ? database.takeover->members : std::nullopt);
+                                   database.takeover ? database.takeover->members : std::nullopt,
+                                   plan.adopts_database);
     }
     case StartAction::kCreate:
     case StartAction::kReplay:

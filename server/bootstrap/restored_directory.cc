@@ -115,8 +115,8 @@ StatusOr<bool> HasSameUserData(Env& env, const std::string& database, mvcc::Back
 
 StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
-    const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions,
-    bool prebuilt) {
+    const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions, bool prebuilt,
+    bool adopt) {
   mvcc::boltfile::ImportOptions options;
   options.database = paths.etcd_database();
   LOG_INFO("building the RocksDB backend from a restored snapshot", {"path", options.database},
@@ -138,7 +138,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
   imported.backend.reset();
   RETURN_IF_ERROR(mvcc::VerifyStoreDir(options.store));
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
-  RETURN_IF_ERROR(RemoveEtcdDatabase(env, paths));
+  RETURN_IF_ERROR(adopt ? AdoptEtcdDatabase(env, paths) : RemoveEtcdDatabase(env, paths));
   return mvcc::OpenStoreDir(options.store);
 }
 

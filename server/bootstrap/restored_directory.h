@@ -6,9 +6,9 @@
 // because releases up to 3.4 do not write it to the bbolt file. The applied index and term also
 // come from the WAL.
 //
-// The bbolt file is removed once the backend is current and durable. A crash therefore leaves
-// either the file, in which case the next start begins again, or the backend, in which case the
-// next start removes a leftover file.
+// The bbolt file is removed, or adopted for --keep-snap-db, once the backend is current and
+// durable. A crash therefore leaves either the file, in which case the next start begins again, or
+// the backend, in which case the next start disposes of the file.
 // Follows etcd etcdutl/snapshot/v3_snapshot.go, etcdctl 3.4 clientv3/snapshot.
 
 #include <memory>
@@ -49,7 +49,7 @@ StatusOr<bool> HasSameUserData(Env& env, const std::string& database, mvcc::Back
 StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
     const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions,
-    bool prebuilt = false);
+    bool prebuilt = false, bool adopt = false);
 
 // Writes the same records as `snapshot restore --bump-revision --mark-compacted`.
 void BumpRevision(Revision revision, mvcc::Batch& batch, mvcc::Counters* counters);

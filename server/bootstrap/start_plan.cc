@@ -296,9 +296,15 @@ class StartPlanner {
     }
     if (uses_database && backend_ && backend_->dir)
       plan_.kept_stores.push_back(backend_->dir->path);
-    if (uses_database || !database_) return absl::OkStatus();
+    if (!database_) return absl::OkStatus();
+    // An own file that is ahead of the WAL would make the next start refuse.
+    plan_.adopts_database =
+        config_.keep_snap_db && database_->applied &&
+        database_->applied->index <= wal_->last.index &&
+        (uses_database || HasDatabase(Origin::kImported) || HasDatabase(Origin::kForeign));
+    if (uses_database || plan_.adopts_database) return absl::OkStatus();
     // The running member removes its own file once no rollback needs it
-    // (versions/downgrade_files.h).
+    // (versions/snap_db_keeper.h).
     plan_.deletes_database =
         (action == StartAction::kInstall && !config_.keep_snap_db) || !HasDatabase(Origin::kOwn);
     if (!HasDatabase(Origin::kOwn) || !database_->applied) return absl::OkStatus();

@@ -48,6 +48,8 @@ struct StartPlan {
   // The backend directories to move aside, the current one last. Other unused ones are deleted.
   std::vector<std::string> kept_stores;
   bool deletes_database = false;  // True if snap/db is obsolete before the action.
+  // True if another program's snap/db stays as the member's own, for --keep-snap-db.
+  bool adopts_database = false;
 
   bool uses_backend() const {
     return action == StartAction::kOpen || action == StartAction::kRollBack;

@@ -9,14 +9,16 @@
 namespace kvorum::server {
 
 CompactionRunner::CompactionRunner(const Config& config, ReplicatedState& state, const Clock& clock,
-                                   ApplyStage& apply, DiskSpaceGuard& space)
+                                   ApplyStage& apply, DiskSpaceGuard& space,
+                                   mvcc::Compactor::FinishCheck may_finish)
     : store_(state.store()),
       watches_(state.watches()),
       clock_(clock),
       rest_(config.compaction_sleep_interval),
       compactor_(store_, clock, config.compaction_batch_limit),
       apply_(apply),
-      space_(space) {}
+      space_(space),
+      may_finish_(std::move(may_finish)) {}
 
 TimePoint CompactionRunner::Step(TimePoint now) {
   using Progress = mvcc::Compactor::Progress;
@@ -32,7 +34,7 @@ TimePoint CompactionRunner::Step(TimePoint now) {
   if (now < paused_until_) return paused_until_;
   if (watches_.compacted_revision() < store_->compacted_revision()) return now + kRetryInterval;
   const TimePoint began = clock_.Now();
-  const StatusOr<Progress> progress = compactor.Step();
+  const StatusOr<Progress> progress = compactor.Step(may_finish_);
   if (absl::IsResourceExhausted(progress.status())) return AwaitFreeSpace(now, progress.status());
   if (mvcc::MayRepeat(progress.status())) return now + kRetryInterval;
   if (!progress.ok())

@@ -66,7 +66,8 @@ class CompactionRunner final : public Job {
   // `config` sets the batch size and the sleep after each batch and each rewritten SST file. By
   // default, compaction runs half of the time. All other arguments must outlive this.
   CompactionRunner(const Config& config, ReplicatedState& state, const Clock& clock,
-                   ApplyStage& apply, DiskSpaceGuard& space);
+                   ApplyStage& apply, DiskSpaceGuard& space,
+                   mvcc::Compactor::FinishCheck may_finish);
 
   // Does a bounded amount of work.
   TimePoint Step(TimePoint now) override;
@@ -100,6 +101,7 @@ class CompactionRunner final : public Job {
   TimePoint paused_until_;
   ApplyStage& apply_;
   DiskSpaceGuard& space_;
+  const mvcc::Compactor::FinishCheck may_finish_;
   bool waits_for_space_ = false;
 
   absl::Mutex mutex_;

@@ -9,7 +9,8 @@ namespace kvorum::server {
 
 Compactions::Compactions(Deps deps)
     : deps_(std::move(deps)),
-      runner_(*deps_.config, *deps_.state, *deps_.clock, *deps_.apply, deps_.space->guard()),
+      runner_(*deps_.config, *deps_.state, *deps_.clock, *deps_.apply, deps_.space->guard(),
+              deps_.may_finish),
       defragmenter_({.store = &deps_.state->store(),
                      .compactor = &runner_.compactor(),
                      .clock = deps_.clock,

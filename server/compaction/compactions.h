@@ -37,6 +37,7 @@ class Compactions {
     Peers* peers = nullptr;  // Null if there are no other members.
     DiskSpace* space = nullptr;
     std::function<bool()> ready;  // Returns true once the member has caught up.
+    mvcc::Compactor::FinishCheck may_finish;
   };
   explicit Compactions(Deps deps);
 

@@ -161,9 +161,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
                   .last = recovered.snapshot_index,
                   .bytes_since_last = recovered.log_bytes},
                  state_->store(), state_->membership(),
-                 [this](WalStage::LocalSnapshot own) {
-                   versions_.downgrade_files().Take(std::move(own));
-                 }),
+                 [this](WalStage::LocalSnapshot own) { versions_.snap_db().Take(std::move(own)); }),
       applier_(*state_, config.quota_backend_bytes, [this] { corruption_.OnDivergentEntry(); }),
       apply_(ApplyOptions(), ApplyOutput()),
       watch_(state_->watches(), *deps.clock),
@@ -428,7 +426,7 @@ void EtcdServer::Stop() {
   wal_.Close();
   compactions_.SaveSchedule();
   // This comes last because it can be slow. A kill during it loses only that file.
-  versions_.downgrade_files().WriteAtStop();
+  versions_.snap_db().WriteAtStop();
 }
 
 }  // namespace kvorum::server

@@ -96,7 +96,7 @@ ServerStatus EtcdServer::status() {
   if (!shortage.empty()) status.errors.push_back(std::move(shortage));
   status.disk_free_bytes = space_.guard().usage().free_bytes();
   status.disk_free_inodes = space_.guard().usage().free_inodes();
-  status.storage_version = versions_.downgrade_files().storage_version();
+  status.storage_version = versions_.snap_db().storage_version();
   status.downgrade_target = state_->membership().downgrade().target_version;
   return status;
 }

@@ -159,11 +159,7 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
               [this] { wait_list_.Close(Error::kTimeout, WaitList::OwnRemoval::kYes); },
           .report = [this] { return OwnReport(); },
           .compaction_schedule = [this] { return compactions_.ReportSchedule(); },
-          .on_snapshot_lacks_space =
-              [this] {
-                space_.wal_purger().OnSnapshotLacksSpace();
-                versions_.downgrade_files().OnSnapshotLacksSpace();
-              }};
+          .on_snapshot_lacks_space = [this] { space_.wal_purger().OnSnapshotLacksSpace(); }};
 }
 
 LeaderTransfers::Deps EtcdServer::LeaderTransfersDeps() {
@@ -228,17 +224,19 @@ CorruptionChecks::Deps EtcdServer::CorruptionChecksDeps() {
 }
 
 Compactions::Deps EtcdServer::CompactionsDeps() {
-  return {.config = &config_,
-          .env = deps_.env,
-          .clock = deps_.clock,
-          .cluster = identity_.cluster,
-          .state = state_.get(),
-          .raft = &raft_,
-          .apply = &apply_,
-          .proposer = &proposer_,
-          .peers = deps_.peers,
-          .space = &space_,
-          .ready = [this] { return ready(); }};
+  return {
+      .config = &config_,
+      .env = deps_.env,
+      .clock = deps_.clock,
+      .cluster = identity_.cluster,
+      .state = state_.get(),
+      .raft = &raft_,
+      .apply = &apply_,
+      .proposer = &proposer_,
+      .peers = deps_.peers,
+      .space = &space_,
+      .ready = [this] { return ready(); },
+      .may_finish = [this](Revision at) { return versions_.snap_db().MayFinishCompaction(at); }};
 }
 
 }  // namespace kvorum::server

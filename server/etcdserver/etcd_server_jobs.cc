@@ -50,7 +50,7 @@ void EtcdServer::AddJobs() {
   corruption_.AddJobs();
   maintenance_.Add(versions_.older_cluster_check());
   compactions_.AddJobs(maintenance_);
-  maintenance_.Add(versions_.downgrade_files());
+  maintenance_.Add(versions_.snap_db());
   space_.AddPurgers(maintenance_);
   maintenance_.Add(exchange_);
   maintenance_.Add(peers_.checkpoint_inbox());
@@ -88,9 +88,8 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
              {"incoming-leader-snapshot-index", index.value()},
              {"incoming-leader-snapshot-term", snapshot.metadata.term.value()});
   }
-  versions_.downgrade_files().OnReplaced();
+  versions_.snap_db().OnReplaced();
   const Status installed = exchange_.Install(index);
-  if (absl::IsResourceExhausted(installed)) versions_.downgrade_files().OnSnapshotLacksSpace();
   if (absl::IsResourceExhausted(installed) || absl::IsUnavailable(installed)) return installed;
   if (!installed.ok()) {
     Fatal("failed to build the RocksDB backend from a received snapshot", {{"error", installed}});

@@ -1,9 +1,11 @@
 #include "server/space/disk_usage.h"
 
+#include <algorithm>
 #include <optional>
 #include <vector>
 
 #include "base/log/log.h"
+#include "server/bootstrap/etcd_files.h"
 
 namespace kvorum::server {
 
@@ -20,6 +22,10 @@ uint64_t DiskUsage::BytesBelow(const std::string& dir) const {
 
 DiskUsage::Deps DiskUsage::Used() const {
   Deps used{{"wal", BytesBelow(paths_.wal)}, {"snap", BytesBelow(paths_.snap)}, {"store", 0}};
+  // The reserve at the end of snap/db is a hole.
+  const uint64_t size = env_.Stat(paths_.etcd_database()).value_or(FileInfo()).size;
+  const uint64_t pages = size == 0 ? 0 : EtcdDatabaseBytes(env_, paths_).value_or(size);
+  used["snap"] -= std::min(used["snap"], size - std::min(size, pages));
   for (const std::string& name : env_.List(paths_.member).value_or(std::vector<std::string>())) {
     if (name.starts_with("store-")) used["store"] += BytesBelow(JoinPath(paths_.member, name));
     if (name.starts_with("checkpoint")) used["snap"] += BytesBelow(JoinPath(paths_.member, name));

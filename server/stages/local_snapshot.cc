@@ -1,9 +1,7 @@
 #include "server/stages/local_snapshot.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "server/config.h"
 #include "server/fatal.h"
 #include "server/membership/v2_store_json.h"
 
@@ -24,8 +22,6 @@ LocalSnapshots::LocalSnapshots(const Options& options, const StoreSlot& store,
 bool LocalSnapshots::IsDue(Index applied) const {
   if (wanted_ || applied.value() >= wanted_at_) return true;
   if (applied <= last_) return false;
-  // A memory limit lowers `options_.bytes`, which must not multiply the exports of the bbolt file.
-  if (bytes_ < std::min(min_bytes_.load(), LogBounds().snapshot_bytes)) return false;
   return bytes_ >= options_.bytes || applied - last_ > options_.entries;
 }
 

@@ -8,9 +8,9 @@
 // is durable up to S. At most one snapshot is pending.
 //
 // While the cluster version is that of the previous release, a member may be replaced by etcd of
-// that release. For that case versions/downgrade_files.h maintains a bbolt file that covers the
+// that release. For that case versions/snap_db_keeper.h maintains a bbolt file that covers the
 // last snapshot. A snapshot is then due immediately, because that etcd cannot replay the earlier
-// entries. Later snapshots wait until the Raft log has grown by the size of the bbolt file.
+// entries.
 //
 // Runs on the apply stage. Follows etcd server/etcdserver/server.go
 // snapshotIfNeededAndCompactRaftLog.
@@ -56,8 +56,6 @@ class LocalSnapshots {
   void OnFlushed();
   // Reports that a snapshot from the leader has replaced the store.
   void OnInstalled(Index index);
-  // Requires at least `bytes` (but at most 256 MiB) between two snapshots. Thread-safe.
-  void SetMinBytes(uint64_t bytes) { min_bytes_.store(bytes, std::memory_order_relaxed); }
 
  private:
   bool IsDue(Index applied) const;
@@ -70,7 +68,6 @@ class LocalSnapshots {
   uint64_t bytes_;  // Bytes applied since the last or the pending snapshot.
   std::atomic<bool> wanted_ = false;
   std::atomic<uint64_t> wanted_at_ = UINT64_MAX;
-  std::atomic<uint64_t> min_bytes_ = 0;
   std::optional<raftpb::Snapshot> pending_;  // Waits for the store's flush.
 };
 

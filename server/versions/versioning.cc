@@ -14,6 +14,11 @@ bool FoundsAlone(const Config& config) {
   return !JoinsCluster(config) && listed.ok() && listed->size() == 1;
 }
 
+std::optional<uint64_t> QuotaOf(const Config& config) {
+  if (config.quota_backend_bytes < 0) return std::nullopt;
+  return EffectiveQuotaBytes(config.quota_backend_bytes);
+}
+
 }  // namespace
 
 Versioning::Versioning(const Deps& deps)
@@ -36,24 +41,25 @@ Versioning::Versioning(const Deps& deps)
                     .entries = &older_entries_,
                     .conditions = deps.conditions,
                     .corruption = deps.corruption}),
-      downgrade_files_(
-          {.env = deps.env,
-           .clock = deps.clock,
-           .paths = DataPaths::Of(*deps.config),
-           .keep = deps.config->keep_snap_db,
-           .on_stop = deps.config->snap_db_on_stop,
-           .membership = &deps.state->membership(),
-           .store = &deps.state->store(),
-           .wal = &deps.state->wal_progress(),
-           .snapshots = deps.snapshots,
-           .conditions = deps.conditions,
-           .save = [this](WalStage::LocalSnapshot own) { deps_.wal->Push(std::move(own)); },
-           .request_commit = [this] { deps_.apply->RequestCommit(); },
-           .committed = [this] { return deps_.members.raft->committed(); },
-           .applied =
-               [this] {
-                 return raft::EntryId{.term = deps_.apply->term(), .index = deps_.apply->applied()};
-               }}) {}
+      snap_db_({.env = deps.env,
+                .clock = deps.clock,
+                .paths = DataPaths::Of(*deps.config),
+                .keep = deps.config->keep_snap_db,
+                .on_stop = deps.config->snap_db_on_stop,
+                .quota_bytes = QuotaOf(*deps.config),
+                .membership = &deps.state->membership(),
+                .store = &deps.state->store(),
+                .wal = &deps.state->wal_progress(),
+                .snapshots = deps.snapshots,
+                .conditions = deps.conditions,
+                .save = [this](WalStage::LocalSnapshot own) { deps_.wal->Push(std::move(own)); },
+                .request_commit = [this] { deps_.apply->RequestCommit(); },
+                .committed = [this] { return deps_.members.raft->committed(); },
+                .applied =
+                    [this] {
+                      return raft::EntryId{.term = deps_.apply->term(),
+                                           .index = deps_.apply->applied()};
+                    }}) {}
 
 void Versioning::AddMonitors(JobStage& timers) {
   timers.Add(monitor_);

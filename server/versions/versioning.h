@@ -5,7 +5,7 @@
 //   - VersionMonitor and DowngradeMonitor maintain the cluster version.
 //   - The apply stage fills OlderEntries. OlderClusterCheck and DifferenceReporter evaluate its
 //     findings, and have CorruptionChecks compare the members' keys.
-//   - DowngradeFiles stands between LocalSnapshots and the WAL stage, and keeps the data directory
+//   - SnapDbKeeper stands between LocalSnapshots and the WAL stage, and keeps the data directory
 //     usable by etcd.
 //
 // Threads: add the jobs before the stages start. The headers of the parts give their own rules.
@@ -14,10 +14,10 @@
 #include "server/config.h"
 #include "server/stages/apply_stage.h"
 #include "server/versions/difference_reporter.h"
-#include "server/versions/downgrade_files.h"
 #include "server/versions/downgrade_monitor.h"
 #include "server/versions/first_proposal_gate.h"
 #include "server/versions/older_cluster_check.h"
+#include "server/versions/snap_db_keeper.h"
 
 namespace kvorum::server {
 
@@ -49,7 +49,7 @@ class Versioning {
   VersionMonitor& monitor() { return monitor_; }
   OlderClusterCheck& older_cluster_check() { return older_cluster_; }
   FirstProposalGate& first_proposal_gate() { return gate_; }
-  DowngradeFiles& downgrade_files() { return downgrade_files_; }
+  SnapDbKeeper& snap_db() { return snap_db_; }
 
  private:
   const Deps deps_;
@@ -59,7 +59,7 @@ class Versioning {
   OlderClusterCheck older_cluster_;
   FirstProposalGate gate_;
   DifferenceReporter differences_;
-  DowngradeFiles downgrade_files_;
+  SnapDbKeeper snap_db_;
 };
 
 }  // namespace kvorum::server

@@ -67,6 +67,7 @@ kvorum_test(boltfile_test PROGRAM mvcc_tests
     boltfile/meta_test.cc
     boltfile/reader_test.cc
     boltfile/round_trip_test.cc
+    boltfile/update_test.cc
     boltfile/writer_test.cc
   DEPS kvorum_mvcc kvorum_testing rapidcheck rapidcheck_gtest
   LABELS unit asan)

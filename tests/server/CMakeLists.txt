@@ -74,7 +74,8 @@ kvorum_test(server_jobs_test PROGRAM server_tests
   SOURCES
     compaction/compaction_pace_test.cc
     jobs/cache_sizer_test.cc
-    versions/downgrade_files_test.cc
+    versions/snap_db_keeper_test.cc
+    versions/snap_db_plan_test.cc
     versions/downgrade_monitor_test.cc
     space/wal_purger_test.cc
     compaction/schedule_keeper_test.cc

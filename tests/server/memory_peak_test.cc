@@ -335,21 +335,6 @@ TEST(StartPeakTest, OlderBackendCatchesUpBeforeTheLaterEntriesAreLoaded) {
   EXPECT_LT(PeakOf(start), kLaterBytes / 2);
 }
 
-TEST(StartPeakTest, ShorterWalDoesNotMultiplyTheExportsOfADowngrade) {
-  MemberHarness member;
-  member.OpenAndWaitReady();
-  ReplicatedState& state = member.server->state();
-  ASSERT_OK(state.store()->backend().Flush());
-  int saved = 0;
-  LocalSnapshots snapshots({.entries = 100, .bytes = 1000}, state.store(), state.membership(),
-                           [&](const WalStage::LocalSnapshot&) { ++saved; });
-  snapshots.SetMinBytes(5000);
-  snapshots.OnCommitted(Index(1), Term(1), 4999);
-  EXPECT_EQ(saved, 0);
-  snapshots.OnCommitted(Index(2), Term(2), 1);
-  EXPECT_EQ(saved, 1);
-}
-
 TEST(MemoryConditionTest, IsRaisedOnlyWhileTheMemberStaysAtItsLimit) {
   MemberHarness member;
   member.OpenAndWaitReady();

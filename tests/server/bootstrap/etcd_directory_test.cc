@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "mvcc/key_value_view.h"
+#include "server/bootstrap/etcd_files.h"
 #include "server/member.h"
 #include "tests/mvcc/boltfile/bolt_image.h"
 #include "tests/server/member_harness.h"
@@ -147,6 +148,24 @@ TEST_F(EtcdDirectoryTest, InterruptedStartIsRedoneOrCompleted) {
     ASSERT_EQ(*member.env.ReadFile(JoinPath(kKept, "member/snap/db")), database);
     ASSERT_TRUE(member.env.Exists(JoinPath(kKept, JoinPath("member/wal", kSegment))));
     ASSERT_LT(calls, 2000);
+  }
+}
+
+TEST_F(EtcdDirectoryTest, AKeptFileSurvivesAnInterruptedStartAndIsAdopted) {
+  for (int64_t calls = 1, whole = 0; whole < 2; ++calls) {
+    SCOPED_TRACE("after " + std::to_string(calls) + " calls");
+    MemberHarness member;
+    member.config.keep_snap_db = true;
+    Leave(member, Database());
+    const std::string database = *member.env.ReadFile(kLeftDatabase);
+    member.env.FailFromNthCall(FaultEnv::Op::kAny, calls, absl::InternalError("power cut"));
+    if (Bootstrap(member.config, member.env, member.clock).ok()) ++whole;
+    member.env.Crash({.files = Unsynced::kSectorsKept, .seed = static_cast<uint64_t>(calls)});
+    ASSERT_OK(mvcc::boltfile::CheckDatabaseRows(member.env, kLeftDatabase));
+    ASSERT_OK(Bootstrap(member.config, member.env, member.clock).status());
+    ASSERT_TRUE(HasOwnEtcdDatabase(member.env, DataPaths::Of(member.config)).value());
+    ASSERT_EQ(*member.env.ReadFile(JoinPath(kKept, "member/snap/db")), database);
+    ASSERT_FALSE(member.env.Exists("/data/member/replaced-store"));
   }
 }
 

@@ -13,6 +13,7 @@
 #include "proto/lease.pb.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/directory_ids.h"
+#include "server/bootstrap/etcd_files.h"
 #include "tests/mvcc/boltfile/bolt_image.h"
 #include "tests/server/member_harness.h"
 #include "tests/server/test_network.h"
@@ -120,6 +121,27 @@ TEST_F(RestoredDirectoryTest, AnUnsyncedRemovalOfTheFileSurvivesALaterPowerLoss)
   ASSERT_OK(Boot(member_).status());
   member_.Crash();
   EXPECT_FALSE(member_.env.Exists(kDatabase));
+}
+
+TEST_F(RestoredDirectoryTest, AKeptFileSurvivesAnInterruptedFirstStartAndIsAdopted) {
+  for (int64_t calls = 1, whole = 0; whole < 2; ++calls) {
+    SCOPED_TRACE("after " + std::to_string(calls) + " calls");
+    MemberHarness member;
+    member.config.keep_snap_db = true;
+    Restore(member, FormerDatabase());
+    const std::string restored = member.env.ReadFile(kDatabase).value();
+    member.env.FailFromNthCall(FaultEnv::Op::kAny, calls, absl::InternalError("power cut"));
+    if (Boot(member).ok()) ++whole;
+    member.env.Crash({.files = Unsynced::kSectorsKept, .seed = static_cast<uint64_t>(calls)});
+    ASSERT_OK(mvcc::boltfile::CheckDatabaseRows(member.env, kDatabase));
+    ASSERT_OK(Boot(member).status());
+    const DataPaths paths = DataPaths::Of(member.config);
+    ASSERT_TRUE(HasOwnEtcdDatabase(member.env, paths).value());
+    ASSERT_FALSE(member.env.Exists("/data/member/replaced-store"));
+    // The file of another restore has the transaction ID that this one had.
+    ASSERT_OK(member.env.WriteFile(kDatabase, restored));
+    ASSERT_FALSE(HasOwnEtcdDatabase(member.env, paths).value());
+  }
 }
 
 TEST_F(RestoredDirectoryTest, MemberServesTheRestoredData) {

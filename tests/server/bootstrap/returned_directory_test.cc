@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "mvcc/key_value_view.h"
+#include "server/bootstrap/etcd_database_writer.h"
 #include "server/bootstrap/etcd_files.h"
 #include "tests/mvcc/boltfile/bolt_image.h"
 #include "tests/server/member_harness.h"
@@ -196,6 +197,14 @@ TEST_F(ReturnedDirectoryTest, IgnoresAnEmptyDatabaseCreatedByEtcd) {
     EXPECT_FALSE(member_.env.Exists(kReplaced));
     member_.Stop();
   }
+}
+
+Status WriteEtcdDatabase(Env& env, const DataPaths& paths, const mvcc::Store& store) {
+  EtcdDatabaseWriter writer(env, paths, store);
+  for (bool done = false; !done;) {
+    ASSIGN_OR_RETURN(done, writer.Step());
+  }
+  return absl::OkStatus();
 }
 
 // However far a running member gets in writing the file, the backend remains authoritative.

@@ -132,15 +132,12 @@ TEST_F(ApplyStageTest, ASnapshotCountThatIsNeverReachedMakesNoSnapshot) {
   EXPECT_EQ(snapshots_after_one_entry(UINT64_MAX), 0);
 }
 
-TEST_F(ApplyStageTest, SnapshotsWaitForMinimumLogBytesUnlessRequested) {
+TEST_F(ApplyStageTest, SnapshotsWaitForANewEntryUnlessRequested) {
   ASSERT_OK(store_->Commit({.index = Index(6), .term = Term(1)}));
   ASSERT_OK(store_->backend().Flush());
   int saved = 0;
   LocalSnapshots snapshots({.entries = 0, .bytes = 1 << 20, .last = Index(5)}, slot_, members_,
                            [&saved](const WalStage::LocalSnapshot&) { ++saved; });
-  snapshots.SetMinBytes(100);
-  snapshots.OnCommitted(Index(6), Term(1), /*bytes=*/99);
-  EXPECT_EQ(saved, 0);
   snapshots.OnCommitted(Index(6), Term(1), /*bytes=*/1);
   EXPECT_EQ(saved, 1);
   snapshots.OnCommitted(Index(6), Term(1), /*bytes=*/100);
