@@ -41,7 +41,7 @@ class TreeWriter {
     std::string first_key;
     PageId page = 0;
   };
-  // Adds the rows of `tree` without writing them. REQUIRES: they are in order. A branch follows only
+  // Adds the rows of `tree` without a write. REQUIRES: they are in order. A branch follows only
   // subtrees that are at least as high, and each level below it receives at least two children.
   Status AddSubtree(const Subtree& tree);
   // Returns true if a leaf is open, and its first page has space for rows of this size.

@@ -36,7 +36,7 @@ Status PublishEtcdDatabase(Env& env, const DataPaths& paths, const std::string& 
 // REQUIRES: the pages of `meta` are synced.
 StatusOr<uint64_t> CommitEtcdDatabase(Env& env, const DataPaths& paths, File& file,
                                       mvcc::boltfile::Meta meta);
-// Makes `snap/db` count as written by kvorum. It gets a new transaction ID, because the files of all
+// Makes `snap/db` count as kvorum's own. It gets a new transaction ID, because the files of all
 // restores have the same one. REQUIRES: the backend or a received snapshot has all of its contents.
 Status AdoptEtcdDatabase(Env& env, const DataPaths& paths);
 
