@@ -124,6 +124,7 @@ core_tests() {
     WalkThrough
     # utl
     WhatKvorumSavedTheOriginalServes EtcdGoesOnWithWhatKvorumLeft SalvageAfterACrash
+    CopiesOfSnapDBAreWholeDuringRefreshes
   )
   go_tests -run "$(IFS='|' && echo "^Test(${names[*]})\$")" "${packages[@]}"
   for name in "${names[@]}"; do

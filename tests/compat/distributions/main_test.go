@@ -15,12 +15,18 @@ import (
 	"go.uber.org/zap"
 	"sigs.k8s.io/yaml"
 
+	"kvorum/tests/compat/accidents/volumes"
 	"kvorum/tests/compat/peers"
 )
 
 const page = "distributions.md"
 
-func TestMain(m *testing.M) { peers.RunTests(m.Run) }
+func TestMain(m *testing.M) {
+	os.Exit(volumes.Run(filepath.Join(peers.SourceRoot(), "build", "volumes"), func() int {
+		peers.RunTests(m.Run) // It exits.
+		return 0
+	}))
+}
 
 // onBoth runs a replay on etcd, which is the control, and on kvorum.
 func onBoth(t *testing.T, replay func(t *testing.T, m *member)) {

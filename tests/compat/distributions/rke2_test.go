@@ -1,8 +1,10 @@
 package distributions
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -10,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/snap"
@@ -19,6 +22,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.uber.org/zap"
 
+	"kvorum/tests/compat/accidents/volumes"
 	"kvorum/tests/compat/peers"
 )
 
@@ -51,9 +55,10 @@ socket-options: {reuse-address: true, reuse-port: true}
 `
 
 // readOffline reads a key as RKE2 does before it starts etcd: with etcd's libraries, from a copy of the
-// data directory.
+// data directory. Releases since March 2026 no longer read the WAL.
 func readOffline(t *testing.T, dataDir, key string) error {
 	copied := filepath.Join(t.TempDir(), "member")
+	defer os.RemoveAll(copied)
 	if err := exec.Command("cp", "-r", filepath.Join(dataDir, "member"), copied).Run(); err != nil {
 		return err
 	}
@@ -134,4 +139,115 @@ func TestRKE2RebootsRightAfterAConversion(t *testing.T) {
 	expectKept(t, startAsRKE2(m, ""), bootstrapKey)
 	m.stop(syscall.SIGKILL)
 	peers.Must(t, readOffline(t, m.dataDir, bootstrapKey))
+}
+
+// refreshWindow is the time for which docs/snap-db.md allows the file to lack a write.
+const refreshWindow = 10 * time.Second
+
+// startWithPods starts kvorum, and writes the bootstrap key and 20 MB, so that a whole rewrite of the file takes time.
+func startWithPods(t *testing.T, dataDir string) (*member, *clientv3.Client) {
+	m := newMember(t, peers.Kvorum(t), peers.NewAuthority(t), "m1")
+	m.dataDir = dataDir
+	peers.Must(t, os.MkdirAll(dataDir, 0o700))
+	client := startAsRKE2(m, "")
+	put(t, client, bootstrapKey)
+	for i := range 40 {
+		key := fmt.Sprintf("/registry/kind%d/pod", i)
+		peers.MustValue(client.Put(peers.WithTimeout(t), key, strings.Repeat("v", 500_000)))(t)
+	}
+	m.stop(syscall.SIGTERM)
+	return m, startAsRKE2(m, "")
+}
+
+func newVolume(t *testing.T) *volumes.Volume {
+	if err := volumes.Available(); err != nil {
+		t.Skipf("cannot create a volume: %v", err)
+	}
+	return volumes.New(t)
+}
+
+// `rke2 token rotate` creates the key of the new token, and then deletes the old key.
+func TestRKE2LosesPowerAfterATokenRotation(t *testing.T) {
+	t.Parallel()
+	const rotatedKey = "/bootstrap/ba9876543210"
+	volume := newVolume(t)
+	m, client := startWithPods(t, filepath.Join(volume.Root, "etcd"))
+	put(t, client, rotatedKey)
+	peers.MustValue(client.Delete(peers.WithTimeout(t), bootstrapKey))(t)
+	<-time.After(refreshWindow)
+	afterReboot := volume.Fail()
+	m.stop(syscall.SIGKILL)
+	m.dataDir = filepath.Join(afterReboot().Root, "etcd")
+	peers.Must(t, readOffline(t, m.dataDir, rotatedKey))
+	if readOffline(t, m.dataDir, bootstrapKey) == nil {
+		t.Error("the bbolt file still has the old token's key")
+	}
+	expectKept(t, startAsRKE2(m, ""), rotatedKey)
+}
+
+// `rke2 server --cluster-reset --cluster-reset-restore-path` restores with etcd's library, starts the member, and
+// stops it as soon as it serves.
+func TestRKE2StopsRightAfterAClusterReset(t *testing.T) {
+	t.Parallel()
+	m, client := startWithPods(t, t.TempDir())
+	stream := peers.MustValue(client.Snapshot(peers.WithTimeout(t)))(t)
+	defer stream.Close()
+	snapshot := filepath.Join(t.TempDir(), "snapshot")
+	peers.Must(t, os.WriteFile(snapshot, peers.MustValue(io.ReadAll(stream))(t), 0o600))
+	m.stop(syscall.SIGTERM)
+	m.dataDir = t.TempDir()
+	run(t, exec.Command(peers.Tool(t, "etcdutl"), append(strings.Fields(m.expand(
+		"snapshot restore --name=$name --initial-cluster=$name=$peer --initial-advertise-peer-urls=$peer")),
+		"--data-dir="+m.dataDir, snapshot)...))
+
+	// The stop could come at any moment, so the file must exist at all of them.
+	ctx, stopChecks := context.WithCancel(t.Context())
+	missing := make(chan error, 1)
+	go func(path string) {
+		var err error
+		for ; err == nil && ctx.Err() == nil; <-time.After(2 * time.Millisecond) {
+			_, err = os.Stat(path)
+		}
+		missing <- err
+	}(filepath.Join(m.dataDir, "member", "snap", "db"))
+	put(t, startAsRKE2(m, "force-new-cluster: true\n"), "rke2/apiaddresses")
+	m.stop(syscall.SIGKILL)
+	stopChecks()
+	peers.Must(t, <-missing)
+	peers.Must(t, readOffline(t, m.dataDir, bootstrapKey))
+
+	expectKept(t, startAsRKE2(m, ""), bootstrapKey)
+	m.stop(syscall.SIGTERM)
+	peers.Must(t, readOffline(t, m.dataDir, "rke2/apiaddresses"))
+}
+
+func TestRKE2RebootsAfterAFullDisk(t *testing.T) {
+	t.Parallel()
+	volume := newVolume(t)
+	m, client := startWithPods(t, filepath.Join(volume.Root, "etcd"))
+	release := volume.FillBlocks()
+	peers.Eventually(t, func() string {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, _ = client.Delete(ctx, "/registry/kind0/pod") // A full disk may reject it.
+		response := peers.MustValue(http.Get(m.metrics + "/metrics"))(t)
+		defer response.Body.Close()
+		metrics, _ := peers.ParseMetrics(string(peers.MustValue(io.ReadAll(response.Body))(t)))
+		if metrics.Sum("kvorum_health_condition", `"snap_db_stale"`) == 0 {
+			return "the member has not reported the stale file"
+		}
+		return ""
+	})
+	m.stop(syscall.SIGKILL)
+	release()
+	peers.Must(t, readOffline(t, m.dataDir, bootstrapKey))
+
+	client = startAsRKE2(m, "")
+	eventually(t, func(ctx context.Context) error {
+		_, err := client.Put(ctx, "/registry/later", "kept")
+		return err
+	})
+	<-time.After(refreshWindow)
+	m.stop(syscall.SIGKILL)
+	peers.Must(t, readOffline(t, m.dataDir, "/registry/later"))
 }

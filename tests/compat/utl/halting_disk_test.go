@@ -29,16 +29,22 @@ type haltingDisk struct {
 	limits [2]int // how many changes there are, of either kind
 }
 
-func newHaltingDisk(t testing.TB, where string) *haltingDisk {
+// seededRandom logs its seed, which $KVORUM_SEED sets.
+func seededRandom(t testing.TB) *rand.Rand {
 	t.Helper()
 	seed := rand.Uint64()
 	if given, err := strconv.ParseUint(os.Getenv("KVORUM_SEED"), 10, 64); err == nil {
 		seed = given
 	}
 	t.Logf("KVORUM_SEED=%d", seed)
+	return rand.New(rand.NewPCG(seed, 0))
+}
+
+func newHaltingDisk(t testing.TB, where string) *haltingDisk {
+	t.Helper()
 	return &haltingDisk{
 		t: t, order: filepath.Join(t.TempDir(), "order"), where: where,
-		random: rand.New(rand.NewPCG(seed, 0)), limits: [2]int{1000, 1000},
+		random: seededRandom(t), limits: [2]int{1000, 1000},
 	}
 }
 
@@ -95,6 +101,24 @@ func (d *haltingDisk) killServer(s *peers.Server) (where string) {
 		where = s.LastLine(halted)
 	}
 	return where
+}
+
+// haltRunningServer waits until the server has stopped before one of so many changes, and returns that change. The
+// count begins at the next change of a path that matches `from`.
+func (d *haltingDisk) haltRunningServer(s *peers.Server, from string, changes int) (where string) {
+	d.t.Helper()
+	stops := s.LoggedPart(halted)
+	writeFile(d.t, d.order+".new", fmt.Appendf(nil, "%d any %s %s\n", 1+d.random.IntN(changes), from, d.where))
+	must(0, os.Rename(d.order+".new", d.order))(d.t)
+	defer os.Remove(d.order)
+	peers.Eventually(d.t, func() string {
+		if s.LoggedPart(halted) == stops {
+			return "the server has not reached the change"
+		}
+		return ""
+	})
+	peers.AwaitStopped(s.Pid())
+	return s.LastLine(halted)
 }
 
 // killTool is killServer for a command that ends by itself.

@@ -14,23 +14,38 @@ import (
 	"kvorum/tests/compat/peers"
 )
 
-// startKeeping returns a member with --keep-snap-db, and its state. The WAL has a snapshot after the file's index if
-// `outrun` is set. The flag is given as a variable, which the other programs ignore.
-func startKeeping(t *testing.T, outrun bool) (s *peers.Server, database string, want []proto.Message) {
+// startKeeping returns a member with --keep-snap-db and some keys. The flag is given as a variable, which the other
+// programs ignore.
+func startKeeping(t *testing.T) (s *peers.Server, database string) {
 	t.Helper()
 	t.Setenv("ETCD_KEEP_SNAP_DB", "true")
 	s = peers.StartKvorum(t, "--snapshot-count=500")
-	database = filepath.Join(s.DataDir, "member", "snap", "db")
-	awaitFile(t, database)
+	awaitFile(t, snapDB(s))
 	fill(t, s, false)
-	if outrun {
-		client := s.Client(t)
-		for range 600 {
-			must(client.Put(peers.WithTimeout(t), "at", "kvorum"))(t)
-		}
-		awaitFile(t, filepath.Join(s.DataDir, "member", "snap", "*.snap"))
+	return s, snapDB(s)
+}
+
+// killAfterASnapshot leaves a WAL with a snapshot after the file's index, and returns the member's last state. It puts
+// back an earlier file and its marker, because a refresh could otherwise precede the kill.
+func killAfterASnapshot(t *testing.T, s *peers.Server) []proto.Message {
+	t.Helper()
+	earlier := map[string][]byte{snapDB(s): nil, filepath.Join(s.DataDir, "member", "SNAP-DB"): nil}
+	s.Pause()
+	for path := range earlier {
+		earlier[path] = readFile(t, path)
 	}
-	return s, database, state(t, s)
+	s.Resume()
+	client := s.Client(t)
+	for range 600 {
+		must(client.Put(peers.WithTimeout(t), "at", "kvorum"))(t)
+	}
+	awaitFile(t, filepath.Join(s.DataDir, "member", "snap", "*.snap"))
+	last := state(t, s)
+	s.Kill()
+	for path, content := range earlier {
+		writeFile(t, path, content)
+	}
+	return last
 }
 
 func awaitFile(t *testing.T, pattern string) {
@@ -48,11 +63,15 @@ func TestOtherProgramsOpenADirectoryWithAKeptFile(t *testing.T) {
 	for name, program := range programs {
 		for _, end := range []string{"stop", "kill", "kill after a snapshot"} {
 			t.Run(name+"/"+end, func(t *testing.T) {
-				s, database, want := startKeeping(t, end != "kill")
-				if end == "stop" {
+				s, database := startKeeping(t)
+				want := state(t, s)
+				switch end {
+				case "stop":
 					s.Stop()
-				} else {
+				case "kill":
 					s.Kill()
+				default:
+					want = killAfterASnapshot(t, s)
 				}
 				s.Becomes(program)
 				mustRefuse := program == peers.EtcdProgram && end == "kill after a snapshot"
@@ -79,7 +98,7 @@ func TestOtherProgramsOpenADirectoryWithAKeptFile(t *testing.T) {
 }
 
 func TestRestoredMemberKeepsTheFileWhileItWaitsForAQuorum(t *testing.T) {
-	s, database, _ := startKeeping(t, false)
+	s, database := startKeeping(t)
 	saved := save(t, s)
 	s.Stop()
 	must(0, os.RemoveAll(s.DataDir))(t)
@@ -112,8 +131,8 @@ func TestRestoredMemberKeepsTheFileWhileItWaitsForAQuorum(t *testing.T) {
 }
 
 func TestToolsDoNotTakeAnOutdatedKeptFileForTheDatabase(t *testing.T) {
-	s, database, want := startKeeping(t, true)
-	s.Kill()
+	s, database := startKeeping(t)
+	want := killAfterASnapshot(t, s)
 	u := tool{"kvorumutl", peers.Kvorumutl(t)}
 	if got := u.run(t, "/", "migrate", "--data-dir="+s.DataDir, "--target-version=3.6", "--force"); got.Status == 0 {
 		t.Errorf("migrated the outdated file: %s", got.Stderr)

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	bolt "go.etcd.io/bbolt"
+
 	"kvorum/tests/compat/peers"
 )
 
@@ -15,11 +17,13 @@ func TestPreflightCountsTheCopyOfAWALOnAnotherVolume(t *testing.T) {
 	s := peers.StartFormer(t, "3.5")
 	s.Becomes(peers.Etcd35Program)
 	s.Stop()
-	// The bbolt file counts three times, and kvorum's own segments take 192 MB.
-	database := filepath.Join(s.DataDir, "member", "snap", "db")
-	if err := os.Truncate(database, 10_000_000); err != nil {
-		t.Fatal(err)
-	}
+	// The used pages of the bbolt file count three times, and kvorum's own segments take 192 MB.
+	db := peers.MustValue(bolt.Open(snapDB(s), 0o600, nil))(t)
+	must(0, db.Update(func(tx *bolt.Tx) error {
+		padding := peers.MustValue(tx.CreateBucket([]byte("padding")))(t)
+		return padding.Put([]byte("key"), make([]byte, 10_000_000))
+	}))(t)
+	must(0, db.Close())(t)
 	expectPreflight(t, s, 0, "up to 222 MB needed")
 
 	wal := filepath.Join(s.DataDir, "member", "wal")

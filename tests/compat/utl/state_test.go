@@ -15,10 +15,16 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
 
+	"kvorum/tests/compat/accidents/volumes"
 	"kvorum/tests/compat/peers"
 )
 
-func TestMain(m *testing.M) { peers.RunTests(m.Run) }
+func TestMain(m *testing.M) {
+	os.Exit(volumes.Run(filepath.Join(peers.SourceRoot(), "build", "volumes"), func() int {
+		peers.RunTests(m.Run) // It exits.
+		return 0
+	}))
+}
 
 // must(call())(t) fails the test if the call does.
 func must[T any](_ T, err error) func(testing.TB) {
