@@ -182,13 +182,17 @@ std::optional<std::vector<Store::KeyChange>> Store::FindChanges(std::span<const 
   std::vector<KeyChange> found;
   int64_t steps = std::clamp(2 * (*last - first), kMinSearchSteps, kMaxSearchSteps) +
                   kSearchStepsPerRange * std::ssize(disjoint);
+  int64_t allowed = 0;  // It grows with each range, so a search that must fail does so early.
   const auto add = [&](const KeyChange& change) {
     found.push_back(change);
     // Revisions with many rows make a scan cost more than their number suggests.
     const bool many_rows = change.entry.tombstone || change.entry.sub >= kScannedRowsPerLookup;
-    if (many_rows && std::ssize(found) < kMaxSearchSteps) steps += 2;
+    if (many_rows && std::ssize(found) < allowed) steps += 2;
   };
-  if (!VisitChanges(disjoint, first, last, &steps, add)) return std::nullopt;
+  for (const KeyRange& range : disjoint) {
+    allowed += kMaxSearchSteps / std::ssize(disjoint);
+    if (!VisitChanges({&range, 1}, first, last, &steps, add)) return std::nullopt;
+  }
   std::erase_if(found, [last](const KeyChange& c) { return c.entry.main > last->value(); });
 
   // Only a put needs a lookup. Its position in its revision suggests how many rows revisions have.
