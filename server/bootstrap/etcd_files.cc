@@ -1,5 +1,6 @@
 #include "server/bootstrap/etcd_files.h"
 
+#include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
@@ -30,15 +31,26 @@ StatusOr<std::optional<uint64_t>> ReadTransactionNumber(Env& env, const std::str
   return meta->txid;
 }
 
-// Lists `txid` in the marker. A crash may still leave the present file, so its ID stays listed.
+// Lists `txid` in the marker. A crash may still leave the present file, so its ID stays listed. So
+// do the earlier ones, because a copy of the directory may read the marker long after the file.
 Status AnnounceTransaction(Env& env, const DataPaths& paths, uint64_t txid) {
-  std::string numbers = StrCat(txid, "\n");
+  constexpr size_t kMaxListed = 190;  // They fill one disk block, and cover a quarter of an hour.
+  const StateFile marker(env, paths.member, kSnapDbMarker);
+  std::vector<std::string> listed = {StrCat(txid)};
   ASSIGN_OR_RETURN(const std::optional<uint64_t> older,
                    ReadTransactionNumber(env, paths.etcd_database()));
   // The files of all restores have one ID, which must never count as kvorum's.
   ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
-  if (older && own) StrAppend(&numbers, *older, "\n");
-  return StateFile(env, paths.member, kSnapDbMarker).Write(numbers);
+  if (older && own) {
+    listed.push_back(StrCat(*older));
+    ASSIGN_OR_RETURN(const auto numbers, marker.Read());
+    const std::vector<std::string> earlier =
+        absl::StrSplit(numbers.value_or(""), '\n', absl::SkipEmpty());
+    for (const std::string& number : earlier) {
+      if (number != listed[1] && listed.size() < kMaxListed) listed.push_back(number);
+    }
+  }
+  return marker.Write(absl::StrJoin(listed, "\n") + "\n");
 }
 
 }  // namespace
@@ -66,7 +78,7 @@ Status DisownEtcdDatabase(Env& env, const DataPaths& paths) {
 
 Status PublishEtcdDatabase(Env& env, const DataPaths& paths, const std::string& part,
                            uint64_t txid) {
-  // A killed process may have left a meta page unsynced, and the marker drops the ID before it.
+  // A killed process may have left a meta page unsynced, and the marker may drop the ID before it.
   if (const auto older = env.Open(paths.etcd_database(), OpenMode::kReadWrite); older.ok()) {
     (*older)->SyncData().IgnoreError();
   }

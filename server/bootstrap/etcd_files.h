@@ -4,7 +4,7 @@
 // its snapshot records (server/stages/wal_stage.h), which etcd 3.6 requires.
 //
 //   member/snap/db         the bbolt file
-//   member/SNAP-DB         its transaction ID as a line of text, and the previous one
+//   member/SNAP-DB         its transaction ID as a line of text, and the previous ones
 //
 // Any write to the bbolt file changes its transaction ID, so a start can tell whether the file is
 // still as kvorum wrote it. If so, the RocksDB backend has all of its contents and the file can be

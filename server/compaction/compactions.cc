@@ -15,7 +15,8 @@ Compactions::Compactions(Deps deps)
                      .compactor = &runner_.compactor(),
                      .clock = deps_.clock,
                      .path = DataPaths::Of(*deps_.config).member,
-                     .request_commit = [this] { deps_.apply->RequestCommit(); }}) {}
+                     .request_commit = [this] { deps_.apply->RequestCommit(); },
+                     .on_finished = deps_.on_defragmented}) {}
 
 void Compactions::AddAutoCompaction(JobStage& timers, JobStage& maintenance) {
   const Config& config = *deps_.config;

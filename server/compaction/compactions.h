@@ -38,6 +38,7 @@ class Compactions {
     DiskSpace* space = nullptr;
     std::function<bool()> ready;  // Returns true once the member has caught up.
     mvcc::Compactor::FinishCheck may_finish;
+    std::function<void()> on_defragmented;
   };
   explicit Compactions(Deps deps);
 

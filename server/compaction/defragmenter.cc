@@ -91,6 +91,7 @@ TimePoint Defragmenter::RewriteOne(TimePoint now) {
            {"current-db-size-in-use", HumanBytes(sizes.in_use)}, {"took", after - began_});
   seconds.Observe(after - began_);
   options_.request_commit();  // Persists the new sizes.
+  options_.on_finished();
   End(Error::kOk);
   return after;
 }

@@ -39,6 +39,7 @@ class Defragmenter final : public Job {
     const Clock* clock = nullptr;
     std::string path;                      // The store's path, for the server log.
     std::function<void()> request_commit;  // Makes the apply stage commit.
+    std::function<void()> on_finished;
   };
   // Everything that the options point to must outlive this.
   explicit Defragmenter(Options options) : options_(std::move(options)) {}

@@ -224,19 +224,19 @@ CorruptionChecks::Deps EtcdServer::CorruptionChecksDeps() {
 }
 
 Compactions::Deps EtcdServer::CompactionsDeps() {
-  return {
-      .config = &config_,
-      .env = deps_.env,
-      .clock = deps_.clock,
-      .cluster = identity_.cluster,
-      .state = state_.get(),
-      .raft = &raft_,
-      .apply = &apply_,
-      .proposer = &proposer_,
-      .peers = deps_.peers,
-      .space = &space_,
-      .ready = [this] { return ready(); },
-      .may_finish = [this](Revision at) { return versions_.snap_db().MayFinishCompaction(at); }};
+  return {.config = &config_,
+          .env = deps_.env,
+          .clock = deps_.clock,
+          .cluster = identity_.cluster,
+          .state = state_.get(),
+          .raft = &raft_,
+          .apply = &apply_,
+          .proposer = &proposer_,
+          .peers = deps_.peers,
+          .space = &space_,
+          .ready = [this] { return ready(); },
+          .may_finish = [this](Revision at) { return versions_.snap_db().MayFinishCompaction(at); },
+          .on_defragmented = [this] { versions_.snap_db().OnDefragmented(); }};
 }
 
 }  // namespace kvorum::server

@@ -105,6 +105,7 @@ StatusOr<SnapDbFacts> SnapDbKeeper::GatherFacts(TimePoint now) {
   const uint64_t free = deps_.env->FreeBytes(deps_.paths.snap).value_or(Env::kUnlimitedBytes);
   SnapDbFacts facts{.applied = deps_.applied().index,
                     .compaction_waits = compaction_waits_,
+                    .defragmented = defragmentations_ > rewritten_after_,
                     .due = now >= refresh_at_,
                     .failed = failed_,
                     .spare_bytes = free - std::min(free, EtcdDatabaseWriter::kLeftBytes)};
@@ -156,6 +157,7 @@ void SnapDbKeeper::Begin(TimePoint now, const SnapDbPlan& plan) {
                            .began = now,
                            .stepped = now,
                            .in_use_bytes = in_use_bytes,
+                           .defragmentations = defragmentations_,
                            .first = !env.Exists(deps_.paths.etcd_database())});
 }
 
@@ -198,6 +200,7 @@ void SnapDbKeeper::Finish(const Status& status) {
   if (appended) {
     base_->file = file;
   } else {
+    rewritten_after_ = refresh.defragmentations;
     base_ = Base{.store = deps_.store->GetWeak(), .file = file, .overhead_bytes = overhead};
     if (base_->store.lock() != refresh.store) return base_.reset();
   }
@@ -254,9 +257,16 @@ void SnapDbKeeper::WriteAtStop() {
   }
 }
 
-// Completes a running refresh, and then adds the entries that it lacks.
+// Completes a running refresh, and then adds the entries that it lacks. With a deadline, it prefers
+// an append to a rewrite, which may not finish.
 Status SnapDbKeeper::RefreshUntil(TimePoint deadline) {
   if (refresh_ && refresh_->store != deps_.store->Get()) refresh_.reset();
+  const bool hurries = deadline != TimePoint::max();
+  if (hurries && refresh_ && !refresh_->writer->appends() && base_ &&
+      compacted_ <= base_->file.revision) {
+    refresh_.reset();
+  }
+  compaction_waits_ = hurries;  // This makes the plan urgent.
   for (bool last = false; deps_.clock->Now() < deadline;) {
     if (!refresh_) {
       if (std::exchange(last, true)) return absl::OkStatus();

@@ -24,8 +24,8 @@
 // without it. Only without --keep-snap-db is the file ever removed: after such a snapshot, and when
 // the cluster version rises.
 //
-// Step and MayFinishCompaction run on the maintenance stage, and Take and OnReplaced on the apply
-// stage. The other methods are thread-safe unless noted. Follows etcd
+// Step, MayFinishCompaction and OnDefragmented run on the maintenance stage, and Take and
+// OnReplaced on the apply stage. The other methods are thread-safe unless noted. Follows etcd
 // server/etcdserver/version/monitor.go (UpdateStorageVersionIfNeeded).
 
 #include <absl/base/thread_annotations.h>
@@ -96,6 +96,8 @@ class SnapDbKeeper final : public Job {
   void OnReplaced() { Forget(); }
   // Returns false, and schedules a refresh, if the compaction at `revision` has to wait for that.
   bool MayFinishCompaction(Revision revision);
+  // Makes the next refresh a rewrite, which drops the compacted revisions.
+  void OnDefragmented() { ++defragmentations_; }
   // Returns the release that can start on the directory, such as "3.6.0", or "" if the store has no
   // storage version.
   std::string storage_version() const;
@@ -111,7 +113,8 @@ class SnapDbKeeper final : public Job {
     TimePoint began;
     TimePoint stepped;         // The time of the writer's last step.
     int64_t in_use_bytes = 0;  // The store's logical size at the beginning.
-    bool first = false;        // True if there is no file meanwhile.
+    int64_t defragmentations = 0;
+    bool first = false;  // True if there is no file meanwhile.
   };
   // The file as of the last refresh.
   struct Base {
@@ -152,6 +155,8 @@ class SnapDbKeeper final : public Job {
   bool compaction_waits_ = false;  // True if another one was not, since the last plan.
   TimePoint refresh_at_;           // The earliest time for the next refresh that is not urgent.
   bool failed_ = false;            // True if the last refresh has failed.
+  int64_t defragmentations_ = 0;
+  int64_t rewritten_after_ = 0;  // The number of those that preceded the last rewrite.
   std::optional<TimePoint> retry_at_;
   std::optional<Index> raised_by_;  // The entries up to this index have raised the cluster version.
   bool may_be_there_ = true;        // True if a bbolt file may exist.

@@ -12,25 +12,31 @@ constexpr uint64_t kMinGarbageBytes = 512 << 10;
 
 SnapDbPlan PlanSnapDb(const SnapDbFacts& facts) {
   using enum SnapDbPlan::Action;
+  const auto [used, live] = facts.appendable.value_or(SnapDbFacts::Appendable());
+  const bool rewrite_fits = !facts.failed && facts.spare_bytes >= live + live / 32;
+  // After a failure, a snapshot waits only for an append, which fails as quickly as it succeeds.
+  const bool urgent = facts.failed ? facts.snapshot && facts.appendable
+                                   : facts.snapshot || facts.compaction_waits || !facts.file;
+  // As in etcd, a defragmentation removes the compacted values from the file.
+  if (facts.defragmented && facts.due && !urgent && rewrite_fits) return {.action = kRewrite};
   // A snapshot does not rely on a file that an earlier process wrote or adopted.
   const bool current = facts.snapshot ? facts.appendable && facts.file >= facts.snapshot
                                       : facts.file >= facts.applied;
   if (current) return {.action = kUpToDate};
-  // After a failure, a snapshot waits only for an append, which fails as quickly as it succeeds.
-  const bool urgent = facts.failed ? facts.snapshot && facts.appendable
-                                   : facts.snapshot || facts.compaction_waits || !facts.file;
   if (!urgent && !facts.due) return {.action = kWait};
   if (!facts.file || !facts.appendable) return {.action = kRewrite};
 
-  const auto [used, live] = *facts.appendable;
   // A fresh file with garbage is better than a rewrite that fails.
-  if (facts.failed || facts.spare_bytes < live + live / 8) return {.action = kAppend};
-  // On a crowded disk, the garbage must not take the space that its removal needs.
-  const uint64_t allowed = facts.spare_bytes < live + live / 4 ? live / 16 : live;
-  if (!urgent && used >= live + allowed + kMinGarbageBytes) return {.action = kRewrite};
-  if (!facts.quota_bytes || live >= *facts.quota_bytes) return {.action = kAppend};
-  // The lower bound keeps a database just under its quota from being rewritten every time.
-  const uint64_t bytes_max = live + std::max((*facts.quota_bytes - live) / 8 * 7, live / 32);
+  if (!rewrite_fits) return {.action = kAppend};
+  if (!urgent && used >= 2 * live + kMinGarbageBytes) return {.action = kRewrite};
+  // The garbage must not take the space that its removal needs. The lower bounds keep a file that
+  // is just under a limit from being rewritten every time.
+  const uint64_t surplus = facts.spare_bytes - std::min(facts.spare_bytes, live + live / 8);
+  uint64_t bytes_max = std::max(used + surplus, live + live / 16 + kMinGarbageBytes);
+  if (facts.quota_bytes && live < *facts.quota_bytes) {
+    bytes_max =
+        std::min(bytes_max, live + std::max((*facts.quota_bytes - live) / 8 * 7, live / 32));
+  }
   return {.action = used < bytes_max ? kAppend : kRewrite, .bytes_max = bytes_max};
 }
 

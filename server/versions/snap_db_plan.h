@@ -3,8 +3,8 @@
 //
 // A refresh appends pages while it can. A whole rewrite is paid for by earlier changes: it happens
 // when half of the file is garbage, or when the file has used up its reserve. On average, a changed
-// byte is therefore written at most three times. Only a nearly full disk or quota forces a rewrite
-// earlier.
+// byte is therefore written at most three times. Only a nearly full disk or quota, or a
+// defragmentation, forces a rewrite earlier.
 
 #include <cstdint>
 #include <optional>
@@ -26,9 +26,10 @@ struct SnapDbFacts {
   std::optional<Appendable> appendable;
   std::optional<Index> snapshot;  // The index of a Raft snapshot that waits for the file.
   bool compaction_waits = false;
-  bool due = false;          // True if the interval since the last attempt has passed.
-  bool failed = false;       // True if that attempt has failed.
-  uint64_t spare_bytes = 0;  // The disk space that a refresh may use.
+  bool defragmented = false;  // True if the store was, since the last rewrite began.
+  bool due = false;           // True if the interval since the last attempt has passed.
+  bool failed = false;        // True if that attempt has failed.
+  uint64_t spare_bytes = 0;   // The disk space that a refresh may use.
   // The quota, if etcd may start on the file. etcd counts the garbage against it.
   std::optional<uint64_t> quota_bytes;
 };

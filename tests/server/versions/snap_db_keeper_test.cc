@@ -420,6 +420,37 @@ TEST_F(SnapDbKeeperTest, AFailedRefreshDelaysNoCompactionAndRevivesNoKey) {
   EXPECT_TRUE(FileRows() == StoreRows());
 }
 
+TEST_F(SnapDbKeeperTest, ADefragmentationRemovesCompactedValuesFromTheFileOnce) {
+  OpenKeeping();
+  const auto has_secret = [&] {
+    return member_.env.ReadFile(kDatabaseForEtcd)->contains("s3cret");
+  };
+  ASSERT_EQ(member_.Put("k", "s3cret"), Error::kOk);
+  ASSERT_EQ(member_.Put("k", "public"), Error::kOk);
+  CompactPhysically();
+  Pass(2 * SnapDbKeeper::kRefreshInterval);
+  ASSERT_TRUE(has_secret());
+  TestWait wait;
+  member_.server->Defragment(&wait);
+  ASSERT_TRUE(member_.StepUntil([&] { return wait.done(); }));
+  Pass(2 * SnapDbKeeper::kRefreshInterval);
+  EXPECT_FALSE(has_secret());
+  const std::string marker = Marker();
+  Pass(2 * SnapDbKeeper::kRefreshInterval);
+  EXPECT_EQ(Marker(), marker);
+}
+
+TEST_F(SnapDbKeeperTest, AFileThatWasCopiedBeforeItsMarkerCountsAsOwn) {
+  OpenKeeping();
+  const std::string copied = member_.env.ReadFile(kDatabaseForEtcd).value();
+  for (int i = 0; i < 5; ++i) {
+    ASSERT_EQ(member_.Put("k", "v"), Error::kOk);
+    AwaitCurrent();
+  }
+  ASSERT_OK(member_.env.WriteFile(kDatabaseForEtcd, copied));
+  EXPECT_TRUE(OwnFile());
+}
+
 TEST_F(SnapDbKeeperTest, ADamagedFileIsRewritten) {
   OpenKeeping();
   ASSERT_EQ(member_.Put("k", std::string(3000, 'v')), Error::kOk);
@@ -571,6 +602,15 @@ TEST_F(SnapDbKeeperTest, ASlowExportIsReportedAndHardlyDelaysAStop) {
   }
   EXPECT_TRUE(reported) << "the file was missing for long";
   EXPECT_FALSE(conditions.HasAny(kStale));
+
+  ASSERT_EQ(member_.Put("k", "v"), Error::kOk);
+  files.OnDefragmented();
+  clock.now += std::chrono::hours(1);
+  files.Step(clock.now);  // This begins a rewrite, which the stop replaces with an append.
+  clock.tick = std::chrono::milliseconds(100);
+  files.WriteAtStop();
+  EXPECT_TRUE(IsCurrent());
+  EXPECT_TRUE(WasAppended());
 }
 
 TEST_F(SnapDbKeeperTest, OutdatedFileDoesNotHideALostBackend) {

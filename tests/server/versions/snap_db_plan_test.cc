@@ -72,11 +72,24 @@ TEST_F(SnapDbPlanTest, RewritesEarlierOnACrowdedDiskButNotOnAFullOne) {
   facts_.appendable->used_bytes = 130 * kMiB;
   facts_.spare_bytes = 130 * kMiB;
   EXPECT_EQ(Action(), kAppend);
-  facts_.spare_bytes = 120 * kMiB;
+  EXPECT_EQ(PlanSnapDb(facts_).bytes_max, 147 * kMiB + kMiB / 2) << "a rewrite still fits then";
+  facts_.spare_bytes = 105 * kMiB;
   EXPECT_EQ(Action(), kRewrite);
+  facts_.appendable->used_bytes = 106 * kMiB;
+  EXPECT_EQ(Action(), kAppend);
   facts_.appendable->used_bytes = 250 * kMiB;
   facts_.spare_bytes = 100 * kMiB;
   EXPECT_EQ(Action(), kAppend);
+}
+
+TEST_F(SnapDbPlanTest, ADefragmentationRewritesEvenACurrentFileUnlessThatDelaysOrFails) {
+  facts_.defragmented = facts_.compaction_waits = true;
+  EXPECT_EQ(Action(), kAppend);
+  facts_.compaction_waits = false;
+  facts_.file = facts_.applied;
+  EXPECT_EQ(Action(), kRewrite);
+  facts_.spare_bytes = 90 * kMiB;
+  EXPECT_EQ(Action(), kUpToDate);
 }
 
 TEST_F(SnapDbPlanTest, GarbageStaysUnderTheQuotaOfADatabaseThatFits) {
