@@ -55,14 +55,15 @@ add_custom_target(static)
 # Otherwise CMake passes its own --dependency-file, which overrides the one below.
 set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)
 
-# kvorum_static_program(<program> [<library to link first>...]) adds the target <program>_static.
-function(kvorum_static_program program)
+# kvorum_static_program(<program> <target with its objects> [<library to link first>...]) adds the
+# target <program>_static.
+function(kvorum_static_program program objects)
   set(target ${program}_static)
   set(directory ${CMAKE_BINARY_DIR}/static)
-  add_executable(${target} EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${program}>)
+  add_executable(${target} EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${objects}>)
   set_target_properties(${target} PROPERTIES
     OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY ${directory} LINKER_LANGUAGE CXX)
-  kvorum_own_archives(own_archives ${program})
+  kvorum_own_archives(own_archives ${objects})
   target_link_libraries(${target} PRIVATE kvorum_static_setup
     -Wl,--start-group ${ARGN} ${own_archives} ${system_archives} -Wl,--end-group)
   # Without PIE, libgcc's unwinder takes a lock, which is not safe in a signal handler.
@@ -72,10 +73,10 @@ function(kvorum_static_program program)
   add_dependencies(static ${target})
 endfunction()
 
-kvorum_static_program(kvorumctl)
-kvorum_static_program(kvorumutl)
-kvorum_static_program(kvorum jemalloc_pic)
+kvorum_static_program(kvorumctl kvorumctl)
+kvorum_static_program(kvorumutl kvorumutl)
+kvorum_static_program(kvorum kvorum_main jemalloc_pic)
 kvorum_link_hot_code_first(kvorum_static)
 target_sources(kvorum_static PRIVATE base/log/thread_signal_stacks.cc)
 target_compile_definitions(kvorum_static PRIVATE KVORUM_STATIC)
-target_link_options(kvorum_static PRIVATE LINKER:--wrap=pthread_create)
+target_link_options(kvorum_static PRIVATE LINKER:--wrap=pthread_create ${pgo_link_options})

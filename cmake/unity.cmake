@@ -60,13 +60,16 @@ function(kvorum_cold_sources target)
   endif()
 endfunction()
 
+set(KVORUM_HOT_LIBRARIES api mvcc raft wal server_peer http tls base proto server)
+list(TRANSFORM KVORUM_HOT_LIBRARIES PREPEND kvorum_)
+
 # kvorum_link_hot_code_first(<program>) names the libraries of the request path before all other
 # inputs. mold keeps the first copy of each inline function, and with the copies of the cold sources
 # a get needs about a fifth more CPU time. kvorum_server is last, because it has cold batches too.
 function(kvorum_link_hot_code_first program)
   if(CMAKE_BUILD_TYPE STREQUAL "Release")
-    foreach(library api mvcc raft wal server_peer http tls base proto server)
-      target_link_options(${program} PRIVATE $<TARGET_FILE:kvorum_${library}>)
+    foreach(library ${KVORUM_HOT_LIBRARIES})
+      target_link_options(${program} PRIVATE $<TARGET_FILE:${library}>)
     endforeach()
   endif()
 endfunction()

@@ -49,6 +49,7 @@ add_custom_target(kvorum_generated DEPENDS ${message_headers} ${service_headers}
 # (-g0).
 add_library(kvorum_proto STATIC ${message_headers})
 kvorum_generated_sources(kvorum_proto ${message_sources})
+kvorum_profile_sources(kvorum_proto)
 target_include_directories(kvorum_proto SYSTEM PUBLIC ${generated_dir})
 target_compile_options(kvorum_proto PRIVATE -w -g0)
 target_link_libraries(kvorum_proto PUBLIC protobuf::libprotobuf Threads::Threads)

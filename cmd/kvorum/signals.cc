@@ -6,6 +6,10 @@
 
 #include "base/log/log_setup.h"
 
+// Writes the profile of an instrumented server (cmake/pgo.cmake), and is null in any other build.
+// NOLINTNEXTLINE(clang-diagnostic-reserved-identifier,readability-identifier-naming)
+extern "C" [[gnu::weak]] void __gcov_dump();
+
 namespace kvorum {
 namespace {
 
@@ -63,6 +67,7 @@ bool StopSignals::TakeInterrupt() {
 
 void StopSignals::EndBy(int signal) {
   log::Flush();
+  if (__gcov_dump != nullptr) __gcov_dump();  // A fatal signal skips the exit handlers.
   if (getpid() == 1) _exit(0);
   struct sigaction defaults = {};
   defaults.sa_handler = SIG_DFL;
