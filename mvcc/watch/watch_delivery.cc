@@ -19,7 +19,7 @@ constexpr int kMaxOverlappingWatchers = 512;
 constexpr std::pair<Revision, uint64_t> kEndOfSweep = {
     Revision(std::numeric_limits<int64_t>::max()), 0};
 
-// Adds `range` to the disjoint ranges, which are indexed by their first key, unless it overlaps one.
+// Adds `range` to the disjoint ranges, which are indexed by their first key, if it overlaps none.
 bool AddIfDisjoint(const KeyRange& range, std::map<std::string_view, KeyRange>* disjoint) {
   const auto next = disjoint->lower_bound(range.key);
   if (next != disjoint->end() && range.Contains(next->first)) return false;
