@@ -112,7 +112,10 @@ StatusOr<SnapDbFacts> SnapDbKeeper::GatherFacts(TimePoint now) {
   if (file) facts.file = file->position.index;
   if (base_) {
     const int64_t live = (*deps_.store)->size_in_use_bytes() + base_->overhead_bytes;
-    facts.appendable = {.used_bytes = base_->file.bytes, .live_bytes = static_cast<uint64_t>(live)};
+    const int64_t compacted = (*deps_.store)->LiveBytesUnder("") + base_->overhead_bytes;
+    facts.appendable = {.used_bytes = base_->file.bytes,
+                        .live_bytes = static_cast<uint64_t>(live),
+                        .compacted_bytes = static_cast<uint64_t>(compacted)};
   }
   if (deps_.on_stop || deps_.membership->at_former_release()) facts.quota_bytes = deps_.quota_bytes;
   absl::MutexLock lock(&mutex_);

@@ -12,7 +12,7 @@ constexpr uint64_t kMinGarbageBytes = 512 << 10;
 
 SnapDbPlan PlanSnapDb(const SnapDbFacts& facts) {
   using enum SnapDbPlan::Action;
-  const auto [used, live] = facts.appendable.value_or(SnapDbFacts::Appendable());
+  const auto [used, live, compacted] = facts.appendable.value_or(SnapDbFacts::Appendable());
   const bool rewrite_fits = !facts.failed && facts.spare_bytes >= live + live / 32;
   // After a failure, a snapshot waits only for an append, which fails as quickly as it succeeds.
   const bool urgent = facts.failed ? facts.snapshot && facts.appendable
@@ -26,13 +26,18 @@ SnapDbPlan PlanSnapDb(const SnapDbFacts& facts) {
   if (!urgent && !facts.due) return {.action = kWait};
   if (!facts.file || !facts.appendable) return {.action = kRewrite};
 
-  // A fresh file with garbage is better than a rewrite that fails.
-  if (!rewrite_fits) return {.action = kAppend};
+  // The garbage must not take the space that its removal needs, now or after a compaction.
+  const auto surplus = [&](uint64_t bytes) {
+    return facts.spare_bytes - std::min(facts.spare_bytes, bytes + bytes / 8);
+  };
+  if (!rewrite_fits) {
+    // If no rewrite can fit, a fresh file with garbage is better than a stale one.
+    if (facts.failed || facts.spare_bytes < compacted + compacted / 32) return {.action = kAppend};
+    return {.action = kAppend, .bytes_max = used + surplus(compacted)};
+  }
   if (!urgent && used >= 2 * live + kMinGarbageBytes) return {.action = kRewrite};
-  // The garbage must not take the space that its removal needs. The lower bounds keep a file that
-  // is just under a limit from being rewritten every time.
-  const uint64_t surplus = facts.spare_bytes - std::min(facts.spare_bytes, live + live / 8);
-  uint64_t bytes_max = std::max(used + surplus, live + live / 16 + kMinGarbageBytes);
+  // The lower bounds keep a file that is just under a limit from being rewritten every time.
+  uint64_t bytes_max = std::max(used + surplus(live), live + live / 16 + kMinGarbageBytes);
   if (facts.quota_bytes && live < *facts.quota_bytes) {
     bytes_max =
         std::min(bytes_max, live + std::max((*facts.quota_bytes - live) / 8 * 7, live / 32));

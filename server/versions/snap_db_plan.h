@@ -17,8 +17,9 @@ struct SnapDbFacts {
   // The sizes of a file that this process wrote from the current store, and that the store's
   // history still continues.
   struct Appendable {
-    uint64_t used_bytes = 0;  // Up to the last page.
-    uint64_t live_bytes = 0;  // The estimated size after a rewrite.
+    uint64_t used_bytes = 0;       // Up to the last page.
+    uint64_t live_bytes = 0;       // The estimated size after a rewrite.
+    uint64_t compacted_bytes = 0;  // The same after a compaction of all history.
   };
 
   Index applied;

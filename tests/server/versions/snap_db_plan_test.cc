@@ -82,6 +82,16 @@ TEST_F(SnapDbPlanTest, RewritesEarlierOnACrowdedDiskButNotOnAFullOne) {
   EXPECT_EQ(Action(), kAppend);
 }
 
+TEST_F(SnapDbPlanTest, HistoryDoesNotTakeTheSpaceOfTheRewriteAfterItsCompaction) {
+  facts_.appendable = {
+      .used_bytes = 80 * kMiB, .live_bytes = 150 * kMiB, .compacted_bytes = 80 * kMiB};
+  facts_.spare_bytes = 120 * kMiB;
+  EXPECT_EQ(Action(), kAppend);
+  EXPECT_EQ(PlanSnapDb(facts_).bytes_max, 110 * kMiB);
+  facts_.appendable->compacted_bytes = 150 * kMiB;
+  EXPECT_EQ(PlanSnapDb(facts_).bytes_max, UINT64_MAX) << "no compaction would help";
+}
+
 TEST_F(SnapDbPlanTest, ADefragmentationRewritesEvenACurrentFileUnlessThatDelaysOrFails) {
   facts_.defragmented = facts_.compaction_waits = true;
   EXPECT_EQ(Action(), kAppend);
