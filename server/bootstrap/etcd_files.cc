@@ -42,13 +42,13 @@ Status AnnounceTransaction(Env& env, const DataPaths& paths, uint64_t txid) {
   // The files of all restores have one ID, which must never count as kvorum's.
   ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
   if (older && own) {
-    listed.push_back(StrCat(*older));
     ASSIGN_OR_RETURN(const auto numbers, marker.Read());
     const std::vector<std::string> earlier =
         absl::StrSplit(numbers.value_or(""), '\n', absl::SkipEmpty());
-    for (const std::string& number : earlier) {
-      if (number != listed[1] && listed.size() < kMaxListed) listed.push_back(number);
-    }
+    // An ID before the present one belongs to a state that this directory has never had.
+    const auto present = std::ranges::find(earlier, StrCat(*older));
+    listed.insert(listed.end(), present, earlier.end());
+    listed.resize(std::min(listed.size(), kMaxListed));
   }
   return marker.Write(absl::StrJoin(listed, "\n") + "\n");
 }

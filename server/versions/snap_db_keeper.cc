@@ -184,7 +184,7 @@ void SnapDbKeeper::Finish(const Status& status) {
   if (appended && !status.ok() && !absl::IsResourceExhausted(status)) {
     // The rewrite also tells a damaged file from a damaged store.
     LOG_INFO("cannot append to etcd's bbolt file; rewriting it", {"cause", status});
-    base_.reset();
+    if (!absl::IsOutOfRange(status)) base_.reset();  // A later append may have a higher limit.
     return Begin(refresh.began, {.action = SnapDbPlan::Action::kRewrite});
   }
   ExitIfStoreDamaged(status);
@@ -265,16 +265,21 @@ void SnapDbKeeper::WriteAtStop() {
 Status SnapDbKeeper::RefreshUntil(TimePoint deadline) {
   if (refresh_ && refresh_->store != deps_.store->Get()) refresh_.reset();
   const bool hurries = deadline != TimePoint::max();
-  if (hurries && refresh_ && !refresh_->writer->appends() && base_ &&
-      compacted_ <= base_->file.revision) {
-    refresh_.reset();
-  }
   compaction_waits_ = hurries;  // This makes the plan urgent.
+  const auto plan_stop = [this] -> StatusOr<SnapDbPlan> {
+    ASSIGN_OR_RETURN(SnapDbFacts facts, GatherFacts(TimePoint::max()));
+    // The current contents matter more now than the space for a rewrite after a compaction.
+    if (facts.appendable) facts.appendable->compacted_bytes = facts.appendable->live_bytes;
+    return PlanSnapDb(facts);
+  };
+  if (hurries && refresh_ && !refresh_->writer->appends()) {
+    ASSIGN_OR_RETURN(const SnapDbPlan plan, plan_stop());
+    if (plan.action == SnapDbPlan::Action::kAppend) refresh_.reset();
+  }
   for (bool last = false; deps_.clock->Now() < deadline;) {
     if (!refresh_) {
       if (std::exchange(last, true)) return absl::OkStatus();
-      ASSIGN_OR_RETURN(const SnapDbFacts facts, GatherFacts(TimePoint::max()));
-      const SnapDbPlan plan = PlanSnapDb(facts);
+      ASSIGN_OR_RETURN(const SnapDbPlan plan, plan_stop());
       if (plan.action == SnapDbPlan::Action::kUpToDate) return absl::OkStatus();
       Begin(deps_.clock->Now(), plan);
       if (!refresh_) return absl::UnavailableError("the RocksDB backend is being rebuilt");

@@ -32,7 +32,7 @@ SnapDbPlan PlanSnapDb(const SnapDbFacts& facts) {
   };
   if (!rewrite_fits) {
     // If no rewrite can fit, a fresh file with garbage is better than a stale one.
-    if (facts.failed || facts.spare_bytes < compacted + compacted / 32) return {.action = kAppend};
+    if (facts.spare_bytes < compacted + compacted / 32) return {.action = kAppend};
     return {.action = kAppend, .bytes_max = used + surplus(compacted)};
   }
   if (!urgent && used >= 2 * live + kMinGarbageBytes) return {.action = kRewrite};

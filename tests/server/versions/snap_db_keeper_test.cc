@@ -447,8 +447,29 @@ TEST_F(SnapDbKeeperTest, AFileThatWasCopiedBeforeItsMarkerCountsAsOwn) {
     ASSERT_EQ(member_.Put("k", "v"), Error::kOk);
     AwaitCurrent();
   }
+  const std::string later = member_.env.ReadFile(kDatabaseForEtcd).value();
   ASSERT_OK(member_.env.WriteFile(kDatabaseForEtcd, copied));
   EXPECT_TRUE(OwnFile());
+
+  // Once the copy has continued, the original's later file is of another history.
+  AwaitCurrent();
+  ASSERT_OK(member_.env.WriteFile(kDatabaseForEtcd, later));
+  EXPECT_FALSE(OwnFile());
+}
+
+TEST_F(SnapDbKeeperTest, AStopUsesTheSpaceThatWasKeptForARewrite) {
+  OpenKeeping();
+  for (int i = 0; i < 4; ++i) ASSERT_EQ(member_.Put("k", std::string(1'000'000, 'v')), Error::kOk);
+  AwaitCurrent();
+  member_.env.SetFreeBytes(EtcdDatabaseWriter::kLeftBytes + 1'500'000);
+  ASSERT_EQ(member_.Put("k", std::string(1'000'000, 'v')), Error::kOk);
+  Pass(3 * SnapDbKeeper::kRefreshInterval);
+  ASSERT_TRUE(IsReported());
+  ASSERT_FALSE(IsCurrent());
+  member_.env.SetFreeBytes(EtcdDatabaseWriter::kLeftBytes + 1'500'000);
+  const Index applied = Applied();
+  member_.Stop();
+  EXPECT_GE(OwnFile()->position.index, applied);
 }
 
 TEST_F(SnapDbKeeperTest, ADamagedFileIsRewritten) {
