@@ -70,6 +70,10 @@ function(kvorum_static_program program objects)
   # deploy/release/collect-programs reads the list of inputs to find the libraries.
   target_link_options(${target} PRIVATE -static-pie ${weak_references}
     LINKER:--dependency-file=${directory}/${program}.inputs)
+  # mold 2.37 leaves two relocations of a static PIE unwritten. If it reuses an older file, they
+  # keep that file's bytes, and the program can crash at startup.
+  add_custom_command(TARGET ${target} PRE_LINK
+    COMMAND ${CMAKE_COMMAND} -E rm -f ${directory}/${program})
   add_dependencies(static ${target})
 endfunction()
 
