@@ -335,7 +335,7 @@ TEST(TransportTest, NewerStreamReplacesTheOlder) {
   EXPECT_EQ(older.ReadToEnd(), "0\r\n\r\n");  // an end in order
   one.transport->Send({{.type = MessageType::kVote, .to = MemberId(2), .from = one.id}});
   EXPECT_EQ(newer.ReadUntil("\x18\x01"),
-            std::string("e\r\n\0\0\0\0\0\0\0\x06\x08\x05\x10\x02\x18\x01", 17));
+            std::string("0000000e\r\n\0\0\0\0\0\0\0\x06\x08\x05\x10\x02\x18\x01", 24));
 }
 
 TEST(TransportTest, StreamOfARemovedMemberIsGone) {
@@ -587,12 +587,12 @@ TEST(TransportTest, AnIdleStreamCarriesHeartbeats) {
   RawConnection stream(one.transport->addresses()[0]);
   stream.Send(StreamRequest("message", MemberId(2), one.id));
   stream.ReadUntil("\r\n\r\n");
-  const std::string heartbeat("a\r\n\0\0\0\0\0\0\0\x02\x08\x08\r\n", 15);
+  const std::string heartbeat("0000000a\r\n\0\0\0\0\0\0\0\x02\x08\x08\r\n", 22);
   for (int i = 0; i < 3; ++i) EXPECT_EQ(stream.Read(heartbeat.size()), heartbeat);
   RawConnection appends(one.transport->addresses()[0]);
   appends.Send(StreamRequest("msgapp", MemberId(2), one.id));
   appends.ReadUntil("\r\n\r\n");
-  EXPECT_EQ(appends.Read(6), std::string("1\r\n\0\r\n", 6));
+  EXPECT_EQ(appends.Read(13), std::string("00000001\r\n\0\r\n", 13));
 }
 
 // Both the dial that is not answered and the stream that falls silent.
