@@ -30,8 +30,8 @@ StatusOr<ReadEventsResult> WatchStage::ReadFor(WatcherGroup& group, Revision fir
     bool wanted = false;
     group.ForEachMatching(key, [&](Watcher& watcher) {
       if (watcher.more_from != Revision(0) || watcher.no_delete) return;
-      if (memory_.limit_bytes > 0 && (shares[&watcher] += bytes) > WatchMemory::kSmallShareBytes &&
-          budget.Exhausted()) {
+      const int64_t share = memory_.limit_bytes > 0 ? shares[&watcher] += bytes : 0;
+      if (share > WatchMemory::kSmallShareBytes && budget.Exhausted()) {
         watcher.more_from = std::max(watcher.min_revision, first);
         left_out->push_back(&watcher);
       } else {

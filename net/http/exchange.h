@@ -63,7 +63,8 @@ class Exchange {
   // so that the framing needs no copy if its capacity also has two more bytes.
   static constexpr size_t kChunkHeadBytes = 10;
   virtual bool WriteNow(std::string buffer, std::function<void(Status)> done) {
-    Write(buffer.substr(kChunkHeadBytes), std::move(done));
+    buffer.erase(0, kChunkHeadBytes);
+    Write(std::move(buffer), std::move(done));
     return false;
   }
   // Finishes a streamed response. If a Write is pending, aborts it and closes the connection.

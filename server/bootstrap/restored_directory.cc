@@ -89,7 +89,7 @@ std::optional<std::vector<raftpb::ConfChange>> ParseFounders(std::span<const Log
 StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const DataPaths& paths,
                                                               const wal::WalSnapshot& start,
                                                               bool continues) {
-  const std::vector<raftpb::ConfChange> none;
+  std::vector<raftpb::ConfChange> none;
   if (start.term != Term(1) || start.index > kMaxMembers || continues) return none;
   StatusOr<wal::Replay> log = wal::ReadLog(env, paths.wal, wal::WalSnapshot());
   if (absl::IsNotFound(log.status())) return none;

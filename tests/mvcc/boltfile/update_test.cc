@@ -75,7 +75,7 @@ class DatabaseUpdateTest : public DatabaseTest {
 };
 
 TEST_F(DatabaseUpdateTest, FollowsRandomChanges) {
-  std::mt19937_64 random(7);
+  std::mt19937_64 random(7);  // NOLINT(bugprone-random-generator-seed): a failure must repeat.
   Rewrite();
   // Long names make the tree of users deep.
   const auto name = [](uint64_t n) { return BigEndian(n) + std::string(n % 5 * 300, 'n'); };

@@ -161,7 +161,7 @@ TEST_F(WatchCatchUpTest, VictimThatMissedNothingIsSyncedAgain) {
   Watch({.key = "a"});
   sink_.set_capacity(0);
   Put("a", "1");
-  Run();
+  RunStage();
   sink_.set_capacity(10);
   stream_->OnCapacityAvailable();
   EXPECT_EQ(Take().size(), 1u);
@@ -184,7 +184,7 @@ TEST_F(WatchCatchUpTest, DoesNotScanForAFullStream) {
   PutMany("a", 10);
   sink_.set_capacity(0);
   for (int i = 0; i < 3; ++i) stream_->Create({.key = "a", .start_revision = Revision(2)});
-  Run();
+  RunStage();
   stream_->Create({.key = "a", .start_revision = Revision(2)});
   Take();
   EXPECT_EQ(store_->reads(), 1) << "the fourth waits without a scan";
@@ -198,7 +198,7 @@ TEST_F(WatchCatchUpTest, SlowWatchMayBeCompactedAway) {
   sink_.set_capacity(0);
   PutMany("a", 5);
   Compact(6);
-  Run();
+  RunStage();
   sink_.set_capacity(10);
   stream_->OnCapacityAvailable();
   const std::vector<WatchResponse> all = Take();
@@ -211,7 +211,7 @@ TEST_F(WatchCatchUpTest, CancelledVictimIsForgotten) {
   const int64_t id = Watch({.key = "a"});
   sink_.set_capacity(0);
   Put("a", "1");
-  Run();
+  RunStage();
   stream_->Cancel(id);
   EXPECT_TRUE(TakeOne().canceled);
   sink_.set_capacity(10);
@@ -225,9 +225,9 @@ TEST_F(WatchCatchUpTest, ClosedStreamWithVictimsIsForgotten) {
   Watch({.key = "a", .start_revision = Revision(1)});
   sink_.set_capacity(0);
   Put("a", "1");
-  Run();
+  RunStage();
   streams_.clear();
-  Run();
+  RunStage();
   EXPECT_EQ(stage_->stats().slow_watchers, 0);
   EXPECT_EQ(stage_->stats().watchers, 0);
 }

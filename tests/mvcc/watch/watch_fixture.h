@@ -217,7 +217,7 @@ class WatchTest : public ::testing::Test {
   void SetUp() override { MakeStage({}); }
   void TearDown() override {
     streams_.clear();
-    Run();
+    RunStage();
   }
 
   void MakeStage(const WatchOptions& options) {
@@ -233,7 +233,7 @@ class WatchTest : public ::testing::Test {
   }
 
   // Steps until there is nothing to do before the next tick.
-  void Run() {
+  void RunStage() {
     int rests = 0;  // Two idle steps are needed, as the first may miss new input.
     for (int i = 0; i < 100000; ++i) {
       StatusOr<TimePoint> next = stage_->Step(now_);
@@ -245,7 +245,7 @@ class WatchTest : public ::testing::Test {
   }
   void Advance(Duration d) {
     now_ += d;
-    Run();
+    RunStage();
   }
 
   void Put(const std::string& key, const std::string& value) { Write({{key, value}}); }
@@ -255,7 +255,7 @@ class WatchTest : public ::testing::Test {
 
   // Runs the stage and returns all responses in the sink.
   std::vector<WatchResponse> Take(FakeSink& sink) {
-    Run();
+    RunStage();
     return sink.TakeAll();
   }
   std::vector<WatchResponse> Take() { return Take(sink_); }

@@ -102,7 +102,7 @@ TEST_F(WatchProgressTest, TickComesAfterTheIntervalPlusUpToATenth) {
 }
 
 TEST_F(WatchProgressTest, StepReturnsTheNextTickTime) {
-  Run();
+  RunStage();
   const TimePoint next = *stage_->Step(now_);
   EXPECT_GE(next - now_, std::chrono::minutes(10));
   EXPECT_LE(next - now_, std::chrono::minutes(11));
@@ -113,7 +113,7 @@ TEST_F(WatchProgressTest, TickSkipsSlowAndFutureWatches) {
   Watch({.key = "b", .progress_notify = true});
   sink_.set_capacity(0);
   Put("b", "1");
-  Run();
+  RunStage();
   Advance(std::chrono::minutes(11));
   EXPECT_THAT(Take(), IsEmpty());
 }

@@ -240,7 +240,7 @@ TEST_F(WatchTest, StageThreadServesStreamsOfOtherThreads) {
   stop = true;
   stage_->Wake();
   shell.join();
-  Run();
+  RunStage();
   EXPECT_EQ(stage_->stats().watchers, 0);
 }
 

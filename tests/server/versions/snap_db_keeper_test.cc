@@ -308,7 +308,7 @@ TEST_F(SnapDbKeeperTest, RefreshesAChangedFileWithTheFlag) {
 TEST_F(SnapDbKeeperTest, FileEqualsTheStoreAfterRandomChangesAndPowerCuts) {
   member_.config.snapshot_count = 10'000;
   OpenKeeping();
-  std::mt19937_64 random(1);
+  std::mt19937_64 random(1);  // NOLINT(bugprone-random-generator-seed): a failure must repeat.
   int appended = 0;
   int interrupted = 0;
   for (int round = 0; round < 150; ++round) {
