@@ -87,11 +87,8 @@ bool Call(Stub& stub, grpc::Status (Stub::*method)(grpc::ClientContext*, const R
   Response ignored;
   const grpc::Status status =
       (stub.*method)(&context, request, response != nullptr ? response : &ignored);
-  if (status.ok()) return true;
-  std::fprintf(stderr, "an RPC has failed: %s\n", status.error_message().c_str());
-  // Otherwise one client's immediate failures would outnumber the others' operations.
-  std::this_thread::sleep_for(std::chrono::milliseconds(200));
-  return false;
+  if (!status.ok()) std::fprintf(stderr, "an RPC has failed: %s\n", status.error_message().c_str());
+  return status.ok();
 }
 
 // Sends one request at a time, and writes only keys of its own. Each public method is one
