@@ -41,7 +41,7 @@ constexpr auto kResources = std::to_array<Resource>({{"/training/workloads/", 20
                                                      {"/training/heartbeats/", 200, 900},
                                                      {"/training/settings/", 5, 3000}});
 constexpr int kNamespaces = 7;
-constexpr int kKeysPerNamespace = 45;  // Of one client and one resource.
+constexpr int kKeysPerNamespace = 45;  // Each client has this many keys for each resource.
 constexpr int kBusyClients = 24;
 constexpr int kQuietClients = 2;
 
