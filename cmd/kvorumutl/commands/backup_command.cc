@@ -230,6 +230,30 @@ cli::Ending RunBackupRestore(const cli::Invocation& invocation,
              invocation, context);
 }
 
+cli::Ending RunBackupKeyIds(const cli::Invocation& invocation, const cli::CommandContext& context) {
+  if (invocation.flags.Text("write-out") != "simple") {
+    return {.code = cli::kExitBadFeature, .error = "unsupported output format"};
+  }
+  BackupSession session(invocation, context);
+  if (const Status loaded = session.LoadKeys(); !loaded.ok()) return cli::ErrorEnding(loaded);
+  if (session.keys().keys.empty()) {
+    return {.code = cli::kExitBadArgs, .error = "--key-file is required"};
+  }
+  for (const backup::Key& key : session.keys().keys) *context.out << key.id << "\n";
+  return {};
+}
+
+cli::Command BackupKeyIdsCommand() {
+  return {.name = "key-ids",
+          .use = "key-ids --key-file <filename>",
+          .summary = "Prints the ID of each key in a key file, in the file's order",
+          .examples = {"--key-file backup.key"},
+          .flags = {{.name = "backup-key-file", .help = "Alias of --key-file"},
+                    {.name = "key-file", .help = "File with the keys of an encrypted backup"}},
+          .exact_args = 0,
+          .run = RunBackupKeyIds};
+}
+
 cli::FlagSpec WorkDirFlag(std::string_view default_text) {
   return {
       .name = "work-dir",
@@ -311,12 +335,12 @@ cli::Command WithBackupFlags(cli::Command command) {
 }  // namespace
 
 cli::Command BackupCommand() {
-  return {
-      .name = "backup",
-      .use = "backup <subcommand>",
-      .summary = "Reads a continuous backup at file:///DIR or s3://BUCKET/PREFIX",
-      .commands = {WithBackupFlags(BackupListCommand()), WithBackupFlags(BackupRestoreCommand()),
-                   WithBackupFlags(BackupVerifyCommand())}};
+  return {.name = "backup",
+          .use = "backup <subcommand>",
+          .summary = "Reads a continuous backup at file:///DIR or s3://BUCKET/PREFIX",
+          .commands = {BackupKeyIdsCommand(), WithBackupFlags(BackupListCommand()),
+                       WithBackupFlags(BackupRestoreCommand()),
+                       WithBackupFlags(BackupVerifyCommand())}};
 }
 
 }  // namespace kvorum::utl

@@ -92,7 +92,6 @@ Status BackupSession::LoadKeys() {
   }
   if (path.empty() && alias.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(keys_, LoadKeysOrPipe(*context_.env, path.empty() ? alias : path));
-  keys_.accept_unencrypted = flags.Bool("allow-unencrypted");
   return absl::OkStatus();
 }
 
@@ -117,6 +116,7 @@ Status BackupSession::Open(const std::string& default_parent) {
 }
 
 Status BackupSession::OpenStore() {
+  keys_.accept_unencrypted = invocation_.flags.Bool("allow-unencrypted");
   ASSIGN_OR_RETURN(store_, OpenBackupStore(invocation_, context_));
   interrupts_.emplace([this] { store_->Cancel(); });
   return absl::OkStatus();

@@ -301,11 +301,15 @@ StatusOr<const Key*> FindObjectKey(const KeyRing& keys, const EnvelopeHeader& he
         "is not encrypted, although a key was given; if it predates the encryption, use kvorumutl "
         "with --allow-unencrypted");
   }
+  const auto found = std::ranges::find(keys.keys, header.key_id, &Key::id);
+  if (found != keys.keys.end()) return &*found;
+  constexpr size_t kNamedKeys = 3;
   std::string known;
-  for (const Key& key : keys.keys) {
-    if (key.id == header.key_id) return &key;
-    StrAppend(&known, known.empty() ? "" : ", ", key.id);
+  for (size_t i = 0; i < std::min(keys.keys.size(), kNamedKeys); ++i) {
+    StrAppend(&known, known.empty() ? "" : ", ", keys.keys[i].id);
   }
+  if (keys.keys.size() > kNamedKeys)
+    StrAppend(&known, " and ", keys.keys.size() - kNamedKeys, " more");
   return denied(StrCat("is encrypted with key ", absl::CHexEscape(header.key_id),
                        known.empty() ? ", but no key was given with --backup-key-file"
                                      : ", but the wrong key was given: the key file has only ",

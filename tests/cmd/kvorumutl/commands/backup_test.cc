@@ -77,6 +77,28 @@ TEST_F(BackupCommandTest, ListsRangesAndGapsWithoutAKey) {
   EXPECT_THAT(out(), HasSubstr("│ restorable │      1-10 │"));
 }
 
+TEST_F(BackupCommandTest, PrintsTheIdsOfTheKeysInTheirOrder) {
+  const std::string other(64, 'b');
+  ASSERT_OK(disk().WriteFile(key_file_, other + "\n# Spare keys\n" + std::string(64, 'a')));
+  ASSERT_EQ(RunOurs({"backup", "key-ids", "--key-file", key_file_}), 0) << err();
+  EXPECT_EQ(out(), StrCat(backup::KeyRing::Parse(other)->keys[0].id, "\n", keys_.keys[0].id, "\n"));
+  EXPECT_EQ(RunOurs({"backup", "key-ids"}), 128);
+  EXPECT_EQ(RunOurs({"backup", "key-ids", "--key-file", key_dir_ / "missing"}), 1);
+  EXPECT_EQ(out(), "");
+}
+
+TEST_F(BackupCommandTest, NamesTheMissingKeyButNotAThousandOthers) {
+  std::string spares;
+  for (int i = 1000; i < 2000; ++i) StrAppend(&spares, std::string(60, '0'), i, "\n");
+  ASSERT_OK(disk().WriteFile(key_file_, spares));
+  EXPECT_EQ(Backup("verify", {}), 1);
+  EXPECT_THAT(err(), HasSubstr("is encrypted with key " + keys_.keys[0].id));
+  EXPECT_THAT(err(), HasSubstr(" and 997 more"));
+  EXPECT_LT(err().size(), 1000u);
+  ASSERT_OK(disk().WriteFile(key_file_, spares + std::string(64, 'a')));
+  EXPECT_EQ(Backup("verify", {}), 0) << err();
+}
+
 TEST_F(BackupCommandTest, TellsAnEmptyTargetFromAMissingOne) {
   const std::string empty = "file://" + out_dir_.path();
   EXPECT_EQ(RunOurs({"backup", "list", empty, "-w", "json"}), 0);
