@@ -52,6 +52,13 @@ func TestTakeOverEtcd(t *testing.T) {
 			want: []string{`ETCD_INITIAL_CLUSTER_TOKEN="a&b\${OTHER}\$"`, "ETCD_NAME=100%H", "ETCD_SNAPSHOT_COUNT=5"},
 		},
 		{
+			name: "values that begin with a dash, after a boolean flag",
+			setup: writeFile("/etc/default/etcd", "ETCD_NAME=m1\n"+
+				"DAEMON_ARGS=--enable-pprof --quota-backend-bytes -1 --initial-cluster-token --a\n"),
+			want: []string{"ETCD_ENABLE_PPROF=true", "ETCD_INITIAL_CLUSTER_TOKEN=--a", "ETCD_NAME=m1",
+				"ETCD_QUOTA_BACKEND_BYTES=-1"},
+		},
+		{
 			name:  "an export line, which systemd did not pass to etcd",
 			setup: writeFile("/etc/default/etcd", "ETCD_NAME=m1\nexport ETCD_DATA_DIR=/srv/unused\n"),
 			want:  []string{"ETCD_NAME=m1"},
