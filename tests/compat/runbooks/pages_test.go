@@ -207,6 +207,23 @@ func TestSettings(t *testing.T) {
 	m.Run(1, "etcdctl user add root:PASSWORD; etcdctl auth enable; etcdctl --user root:PASSWORD get kept | grep 1")
 }
 
+func TestPipedPasswordKeepsItsSpaces(t *testing.T) {
+	t.Parallel()
+	m := machines.New(t, 1)
+	const password = `two  words\n "$x"`
+	pipe := strings.Replace(peers.CodeBlocks(t, "authentication.md", "Users and roles")[1], "NEW PASSWORD", password, 1)
+	m.Run(1, "systemctl start kvorum; etcdctl user add anna:old")
+	m.MustPaste(1, pipe)
+	m.MustPaste(1, strings.Replace(pipe, "passwd anna", "add root", 1))
+	m.Run(1, "etcdctl auth enable")
+	for _, user := range []string{"anna", "root"} {
+		m.Run(1, "ETCDCTL_USER='"+user+":"+password+"' etcdctl user get "+user)
+		if out, err := m.Try(1, "ETCDCTL_USER="+user+":two etcdctl user get "+user); err == nil {
+			t.Errorf("%s logs in with the password's first word:\n%s", user, out)
+		}
+	}
+}
+
 // sameSettings are for an etcd that goes on where kvorum ends.
 const sameSettings = "cp /etc/default/kvorum /etc/default/etcd"
 
