@@ -1,6 +1,9 @@
 #include "cmd/kvorum/check_config.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
 
 #include "base/clock.h"
 #include "base/files/env.h"
@@ -10,6 +13,7 @@
 #include "base/net/ip_address.h"
 #include "base/net/socket_address.h"
 #include "base/strings.h"
+#include "base/threads/cgroup_quota.h"
 #include "cmd/kvorum/certificate_files.h"
 #include "features/audit/destination.h"
 #include "net/tls/inspect/differences.h"
@@ -82,6 +86,17 @@ void WarnOfRevokedPeerCertificate(const server::Config& config) {
     LOG_WARN("--peer-crl-file revokes this member's own certificate, so its peers reject it",
              {"path", path}, {"next-step", "issue a new certificate; see docs/tls.md"});
   }
+}
+
+void WarnOfSmallMemory(const server::Config& config) {
+  if (config.cgroup_memory_bytes > 0) return;  // The limit is derived from the memory.
+  const int64_t physical = int64_t{sysconf(_SC_PHYS_PAGES)} * sysconf(_SC_PAGESIZE);
+  const int64_t has_mib = std::min(physical, ReadCgroupMemoryLimit().value_or(physical)) >> 20;
+  const int64_t needs_mib = (config.memory_limit_bytes >> 20) * 5 / 4;
+  if (has_mib >= needs_mib) return;
+  LOG_WARN("this host has too little memory for --memory-limit-bytes; lower it on all members",
+           {"memory-mib", has_mib}, {"required-mib", needs_mib},
+           {"see", "docs/limits.md#sizing-rules"});
 }
 
 Status CheckAuditLogPath(const std::string& path) {

@@ -26,6 +26,9 @@ void WarnOfCertificateDifferences(const server::Config& config);
 // Logs a warning if --peer-crl-file lists this member's own peer certificate.
 void WarnOfRevokedPeerCertificate(const server::Config& config);
 
+// Logs a warning if --memory-limit-bytes leaves too little of the host's or the cgroup's memory.
+void WarnOfSmallMemory(const server::Config& config);
+
 // Predicts from file types and permissions whether --audit-log can be written.
 Status CheckAuditLogPath(const std::string& path);
 

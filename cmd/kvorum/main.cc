@@ -173,6 +173,7 @@ Status CheckConfig(server::Config config, const flags::Outcome& flags) {
   RETURN_IF_ERROR(CheckCertificateDates(PortCertificateFiles(config)));
   WarnOfCertificateDifferences(config);
   WarnOfRevokedPeerCertificate(config);
+  WarnOfSmallMemory(config);
   return CheckBootstrapSettings(config, discovery);
 }
 

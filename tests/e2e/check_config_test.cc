@@ -209,6 +209,11 @@ TEST_F(CheckConfigTest, ACheckAndAStartWarnOfTheMembersOwnRevokedPeerCertificate
   EXPECT_TRUE(server.WaitForOutput(warning)) << server.output();
 }
 
+TEST_F(CheckConfigTest, WarnsOfAMemoryLimitThatTheHostCannotMeet) {
+  EXPECT_THAT(ExpectValid({"--memory-limit-bytes=9999GiB"}), HasSubstr("too little memory"));
+  EXPECT_THAT(ExpectValid({"--memory-limit-bytes=128MiB"}), Not(HasSubstr("too little memory")));
+}
+
 TEST_F(CheckConfigTest, DoesNotResolveHostNames) {
   EXPECT_THAT(ExpectValid({"--initial-cluster=default=http://member.invalid:2380"}),
               HasSubstr("must resolve to the same addresses"));
