@@ -28,8 +28,10 @@ endfunction()
 
 install(TARGETS kvorum kvorumctl kvorumutl COMPONENT kvorum)
 install(PROGRAMS ${scripts} DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT kvorum)
-kvorum_install(lib/kvorum deploy/lib/environment-file.bash deploy/lib/deploy-bundle.bash
-  deploy/lib/deploy-install.bash)
+kvorum_install(lib/kvorum deploy/lib/environment-file.bash deploy/lib/deploy-archive.bash
+  deploy/lib/deploy-bundle.bash deploy/lib/deploy-history.bash deploy/lib/deploy-install.bash
+  deploy/lib/deploy-keys.bash deploy/lib/deploy-members.bash deploy/lib/deploy-recover.bash
+  deploy/lib/deploy-settings.bash)
 kvorum_install(${CMAKE_INSTALL_MANDIR}/man8 ${section8})
 set(bash_completions ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(FILES deploy/manual/kvorum.bash DESTINATION ${bash_completions} RENAME kvorum

@@ -1,173 +1,99 @@
-# shellcheck shell=bash disable=SC2154 # kvorum-deploy sets $work.
+# shellcheck shell=bash disable=SC2154,SC2034 # The files deploy-*.bash share their variables.
 # Implements `kvorum-deploy bundle`. All input is checked before the cluster's directory is written.
 #
 # The functions share the local variables of command_bundle: `recorded` has the contents of
-# cluster.env, `cluster` has the same after the options, and `addresses` maps names to addresses.
+# cluster.env, and `cluster` has the same after the options.
+#
+# Format 2 of the directory adds settings.env, files/, the spare keys and the history to format 1. An
+# older program must refuse it, because that would drop the settings and give hosts the spare keys.
 
-is_ipv4() { # <address>
-  local byte='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
-  [[ $1 =~ ^$byte\.$byte\.$byte\.$byte$ ]]
-}
-
-# Accepts only the canonical form of RFC 5952, so that equal addresses are equal strings.
-is_ipv6() { # <address>
-  local group='(0|[1-9a-f][0-9a-f]{0,3})' colons=${1//[^:]/}
-  if [[ :$1: == *:0:0:* || :$1: == *:0::* || :$1: == *::0:* ]]; then return 1; fi
-  [[ $1 =~ ^($group:){7}$group$ ]] ||
-    [[ $1 =~ ^($group:)+(:$group)+$ && ${#colons} -le 6 ]]
-}
-
-is_dns_name() { # <address>
-  local label='[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?'
-  [[ $1 =~ ^($label\.)*$label$ && ${#1} -le 253 && ${1##*.} == *[a-z]* ]]
-}
-
-check_member() { # <name> <address>
-  [[ $1 =~ ^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$ ]] ||
-    die "invalid name ${1@Q}; use up to 63 letters, digits and _ . -, and start with a letter or digit"
-  [[ $1 != root ]] || die "a member cannot be named root, because its certificate would name that user"
-  is_ipv4 "$2" || is_ipv6 "$2" || is_dns_name "$2" ||
-    die "invalid address ${2@Q} of $1; give one IP address or DNS name, without a port." \
-      "Write IPv6 addresses in their shortest form"
-  if [[ $2 == localhost || $2 =~ ^(fe[89ab]|ff.).: ]] ||
-    { is_ipv4 "$2" && ((${2%%.*} == 0 || ${2%%.*} == 127 || ${2%%.*} >= 224)); }; then
-    die "other hosts cannot reach $1 at $2; give the host's own address"
-  fi
-}
-
-url_of() { # <scheme> <address> <port>
-  if [[ $2 == *:* ]]; then echo "$1://[$2]:$3"; else echo "$1://$2:$3"; fi
-}
-
-member_names() { printf '%s\n' "${!addresses[@]}" | sort; }
+readonly lost_file_remedy="restore it from your copy of the directory, or see $recovery_page"
+readonly cluster_variables=(TOKEN MEMBERS MEMORY_LIMIT BACKUP_URL KUBERNETES)
 
 # Locks the directory and reads cluster.env. A lost secret is never regenerated, because the running
 # members would not accept its replacement.
 read_cluster() {
-  local file member members required=({,peer-}certs/ca/{authority.pem,index.txt})
+  local file name required=({,peer-}certs/ca/{authority.pem,index.txt})
   exec 8<"$dir"
   flock -n 8 || die "another kvorum-deploy process is using $dir; wait until it exits"
   if [[ ! -e $dir/cluster.env ]]; then
-    [[ -e $dir/.unfinished || -z $(ls -A -- "$dir") ]] ||
+    [[ -e $dir/.unfinished || -z $(ls -A -I settings.env -I files -- "$dir") ]] ||
       die "$dir is not empty and has no cluster.env; restore that file, or choose another --dir"
     return
   fi
   read_environment_file "$dir/cluster.env" settings recorded || exit 1
-  [[ ${recorded[FORMAT]:-1} == 1 ]] || die "$dir/cluster.env has a later format; use a newer kvorum-deploy"
+  [[ ${recorded[FORMAT]:-1} == [12] ]] || die "$dir/cluster.env has a later format; use a newer kvorum-deploy"
+  for name in "${!recorded[@]}"; do
+    [[ " FORMAT ${cluster_variables[*]} " == *" $name "* ]] ||
+      die "$dir/cluster.env has the unknown variable $name. It may have only ${cluster_variables[*]};" \
+        "put the server's settings into $dir/settings.env"
+  done
   [[ ${recorded[TOKEN]:-} =~ ^[A-Za-z0-9_.-]+$ ]] || die "$dir/cluster.env has no valid TOKEN"
   if [[ -n ${recorded[BACKUP_URL]:-} ]]; then required+=(keys); fi
   for file in "${required[@]}"; do
-    [[ -s $dir/$file ]] || die "$dir/$file is missing; restore it from your copy of the directory"
+    [[ -s $dir/$file ]] || die "$dir/$file is missing; $lost_file_remedy"
   done
-  IFS=, read -ra members <<<"${recorded[MEMBERS]:-}"
-  for member in "${members[@]}"; do
-    check_member "${member%%=*}" "${member#*=}"
-    addresses[${member%%=*}]=${member#*=}
-  done
-}
-
-# Applies --remove, --move and the NAME=ADDRESS arguments to `addresses`, and fills `revoked` and `added`.
-change_members() {
-  local member name address
-  local -A given=() owners=()
-  for member in "${arguments[@]}"; do
-    [[ $member == *=* ]] || die "invalid member ${member@Q}; expected NAME=ADDRESS"
-    name=${member%%=*} address=${member#*=}
-    check_member "$name" "${address,,}"
-    [[ -z ${given[$name]:-} ]] || die "the member $name is given twice"
-    given[$name]=${address,,}
-  done
-  for name in "${removals[@]}"; do
-    [[ $name =~ ^[A-Za-z0-9][A-Za-z0-9_.-]*$ && -d $dir/peer-certs/members/$name ]] ||
-      die "cannot remove ${name@Q}, because $dir has no such member"
-    if [[ -z ${addresses[$name]:-} ]]; then
-      echo "Revoked nothing for $name, because it is already removed."
-      continue
-    fi
-    # A repeated command must not revoke the certificates of the new host.
-    [[ ${addresses[$name]} != "${given[$name]:-}" ]] ||
-      die "$name already has that address. If you are repeating this command, omit --remove. To replace" \
-        "the host at the same address, first run it with only --remove $name, and then with only the address"
-    revoked+=("$name")
-    unset 'addresses[$name]'
-  done
-  for member in "${moves[@]}"; do
-    [[ $member == *=* ]] || die "invalid --move ${member@Q}; expected NAME=ADDRESS"
-    name=${member%%=*} address=${member#*=}
-    check_member "$name" "${address,,}"
-    [[ -n ${addresses[$name]:-} ]] || die "cannot move $name, because $dir has no such member"
-    [[ -z ${given[$name]:-} ]] || die "the member $name is given twice"
-    addresses[$name]=${address,,} given[$name]=${address,,}
-  done
-  for name in "${!given[@]}"; do
-    if [[ -z ${addresses[$name]:-} ]]; then
-      added+=("$name")
-      addresses[$name]=${given[$name]}
-    elif [[ ${addresses[$name]} != "${given[$name]}" ]]; then
-      die "$name has the address ${addresses[$name]}; to replace that host, add --remove $name." \
-        "To keep the host and change its address, use --move $name=ADDRESS"
-    fi
-  done
-  if ((${#recorded[@]} == 0 && ${#addresses[@]} < 3)); then
-    die "$dir has no cluster yet, and a new one needs at least three members, such as" \
-      "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3. For an existing cluster, give its --dir"
-  fi
-  ((${#addresses[@]} > 1)) || die "at least two members must remain"
-  cluster[MEMBERS]=''
-  for name in $(member_names); do
-    address=${addresses[$name]}
-    [[ -z ${owners[$address]:-} ]] || die "${owners[$address]} and $name have the same address $address"
-    owners[$address]=$name
-    cluster[MEMBERS]+=${cluster[MEMBERS]:+,}$name=$address
-  done
+  [[ ${recorded[FORMAT]:-1} == 1 || -e $dir/settings.env ]] || die "$dir/settings.env is missing; $lost_file_remedy"
+  read_members "${recorded[MEMBERS]:-}"
 }
 
 # Leaves the S3 keys, if the backup needs them, in $work/credentials. No message contains the URL,
 # in case it has a password.
 check_backup() {
-  local url=${cluster[BACKUP_URL]} field s3='^s3://[][A-Za-z0-9._~/:=&?%+-]+$'
+  local url=${cluster[BACKUP_URL]}
+  [[ $url != *[[:space:][:cntrl:]]* ]] || die "the backup URL contains a space or a control character"
+  [[ -n $url || ! -v options[NEW_BACKUP_KEY] ]] || die "--new-backup-key requires a cluster with a backup"
+  # The path also goes into the unit's ReadWritePaths.
+  [[ $url != file://* || $url =~ ^file://(/[A-Za-z0-9_][A-Za-z0-9_.-]*)+/?$ ]] ||
+    die "the path of a file:// URL may contain only letters, digits and _ . - /"
   if [[ $url != s3://* ]]; then
-    [[ -z $url || $url =~ ^file://(/[A-Za-z0-9_][A-Za-z0-9_.-]*)+/?$ ]] ||
-      die "invalid backup URL; expected s3://BUCKET/PREFIX, or file:///DIR with letters, digits and _ . -"
     [[ -z $credentials ]] || die "--backup-credentials requires an s3:// URL in --backup-url"
     return
   fi
-  [[ $url =~ $s3 ]] || die "the backup URL contains a user, a space or another invalid character"
-  if [[ -z $credentials ]]; then
-    credentials=$dir/credentials
-    [[ -e $credentials ]] || die "an s3:// URL requires --backup-credentials"
-  fi
-  head -c 65536 -- "$credentials" >"$work/credentials" || die "cannot read the backup's credentials"
-  for field in aws_access_key_id aws_secret_access_key; do
-    sed -n '/^\[default\]/,/^\[/p' "$work/credentials" | grep -Ei "^$field *= *[^[:space:]]" >/dev/null ||
-      die "$credentials has no $field in its section [default]"
-  done
-  check_config "the backup's URL or credentials file" "$(command -v kvorum)" \
-    "ETCD_BACKUP_URL=$url" "AWS_SHARED_CREDENTIALS_FILE=$work/credentials"
+  [[ -n $credentials || -e $dir/credentials ]] || die "an s3:// URL requires --backup-credentials"
+  head -c 65536 -- "${credentials:-$dir/credentials}" >"$work/credentials" ||
+    die "cannot read the backup's credentials"
 }
 
 check_options() {
-  local limit
-  if ! limit=$(mebibytes "${cluster[MEMORY_LIMIT]}") || ((limit < 256)); then
-    die "invalid memory limit ${cluster[MEMORY_LIMIT]@Q}; expected whole MiB or GiB, and at least 256MiB"
-  fi
   [[ ${cluster[KUBERNETES]} =~ ^(true|false)$ ]] || die "KUBERNETES in cluster.env must be true or false"
+  [[ -n ${cluster[MEMORY_LIMIT]} ]] || die "MEMORY_LIMIT in cluster.env is empty"
   check_backup
+  read_shared_settings
+  check_shared_settings
+  plan_keys
+  if $renew; then check_new_cas_are_bundled; fi
+}
+
+# After a recovery, the hosts keep their certificates from the lost CAs until the next renewal.
+keeps_own_certificate() { # <directory of kvorum-certs> <name> <server or peer>
+  [[ -e $dir/$1/ca/adopted.pem && -d $dir/$1/members/$2 && ! -e $dir/$1/members/$2/$3.pem ]]
 }
 
 # Updates the members' certificates of one CA. A name that returns gets a new private key.
 update_certificates() { # <directory of kvorum-certs> <server or peer>
-  local certs=(kvorum-certs --dir "$dir/$1") name members
-  for name in "${revoked[@]}"; do "${certs[@]}" revoke "members/$name/$2"; done
+  local certs=(kvorum-certs --dir "$dir/$1") name members=()
+  for name in "${revoked[@]}" "${moves[@]%%=*}"; do
+    if keeps_own_certificate "$1" "$name" "$2"; then rm -r -- "${dir:?}/$1/members/$name"; fi
+  done
+  for name in "${revoked[@]}"; do
+    if [[ -d $dir/$1/members/$name || ! -e $dir/$1/ca/adopted.pem ]]; then
+      "${certs[@]}" revoke "members/$name/$2"
+    fi
+  done
   for name in "${added[@]}"; do
     if [[ -e $dir/$1/members/$name/$2.pem ]]; then
       "${certs[@]}" renew --new-key "members/$name/$2=${addresses[$name]}"
     fi
   done
-  for name in "${moves[@]%%=*}"; do "${certs[@]}" renew "members/$name/$2=${addresses[$name]}"; done
-  if $renew && ((${#recorded[@]} > 0)); then "${certs[@]}" renew --all; fi
-  IFS=, read -ra members <<<"${cluster[MEMBERS]}"
-  "${certs[@]}" init --only "$2" "${members[@]}"
+  for name in "${moves[@]%%=*}"; do
+    if [[ -e $dir/$1/members/$name/$2.pem ]]; then "${certs[@]}" renew "members/$name/$2=${addresses[$name]}"; fi
+  done
+  if $renew && compgen -G "$(printf %q "$dir/$1")/*/*/*-key.pem" >/dev/null; then "${certs[@]}" renew --all; fi
+  for name in $(member_names); do
+    if $renew || ! keeps_own_certificate "$1" "$name" "$2"; then members+=("$name=${addresses[$name]}"); fi
+  done
+  if ((${#members[@]} > 0)); then "${certs[@]}" init --only "$2" "${members[@]}"; fi
 }
 
 write_certificates() {
@@ -186,81 +112,52 @@ write_certificates() {
 
 write_cluster() {
   local name
-  if [[ -n ${cluster[BACKUP_URL]} && ! -e $dir/keys ]]; then
-    openssl rand -hex 32 >"$work/keys"
-    put_file "$work/keys" "$dir/keys" -m 0600
-  fi
   if [[ -e $work/credentials ]]; then put_file "$work/credentials" "$dir/credentials" -m 0600; fi
-  if [[ -z ${cluster[TOKEN]} ]]; then cluster[TOKEN]=kvorum-$(openssl rand -hex 8); fi
   {
-    echo "# The input of \`kvorum-deploy bundle\`. Never change the token."
-    print_environment_line FORMAT 1
-    for name in TOKEN MEMBERS MEMORY_LIMIT BACKUP_URL KUBERNETES; do
-      print_environment_line "$name" "${cluster[$name]}"
-    done
+    echo "# The input of \`kvorum-deploy bundle\`. Never change the token. Settings go into settings.env."
+    print_environment_line FORMAT 2
+    for name in "${cluster_variables[@]}"; do print_environment_line "$name" "${cluster[$name]}"; done
   } >"$work/cluster.env"
   put_file "$work/cluster.env" "$dir/cluster.env" -m 0600
   rm -f -- "$dir/.unfinished"
 }
 
-print_assignments() { # <NAME=value>...
-  local assignment
-  for assignment in "$@"; do print_environment_line "${assignment%%=*}" "${assignment#*=}"; done
-}
-
-print_member_settings() { # <name>
-  local address=${addresses[$1]} bind=${addresses[$1]} loopback=,https://127.0.0.1:2379 name list=''
-  local tls=/etc/kvorum/tls
-  # A listen URL cannot have a DNS name.
-  if is_dns_name "$address"; then bind=0.0.0.0 loopback=''; fi
-  for name in $(member_names); do list+=,$name=$(url_of https "${addresses[$name]}" 2380); done
-  echo "# ---- From kvorum-deploy, which keeps the values that you change; see docs/production.md ----"
-  print_assignments "ETCD_NAME=$1" \
-    "ETCD_LISTEN_CLIENT_URLS=$(url_of https "$bind" 2379)$loopback" \
-    "ETCD_ADVERTISE_CLIENT_URLS=$(url_of https "$address" 2379)" \
-    "ETCD_LISTEN_PEER_URLS=$(url_of https "$bind" 2380)" \
-    "ETCD_INITIAL_ADVERTISE_PEER_URLS=$(url_of https "$address" 2380)" \
-    "ETCD_LISTEN_METRICS_URLS=$(url_of http "$bind" 2381)" \
-    "ETCD_INITIAL_CLUSTER=${list#,}" "ETCD_INITIAL_CLUSTER_TOKEN=${cluster[TOKEN]}" \
-    ETCD_CLUSTER_EXISTS=true ETCD_AUTO_JOIN=true \
-    ETCD_CERT_FILE=$tls/server.pem ETCD_KEY_FILE=$tls/server-key.pem \
-    ETCD_TRUSTED_CA_FILE=$tls/ca.pem ETCD_CLIENT_CRL_FILE=$tls/crl.der \
-    ETCD_PEER_CERT_FILE=$tls/peer.pem ETCD_PEER_KEY_FILE=$tls/peer-key.pem \
-    ETCD_PEER_TRUSTED_CA_FILE=$tls/peer-ca.pem ETCD_PEER_CRL_FILE=$tls/peer-crl.der \
-    "ETCD_MEMORY_LIMIT_BYTES=${cluster[MEMORY_LIMIT]}" ETCD_AUTO_MAINTENANCE=true \
-    ETCD_AUDIT_LOG=/var/lib/kvorum/audit/audit.log
-  if [[ ${cluster[KUBERNETES]} == true ]]; then
-    print_assignments ETCD_AUDIT_LOG_EXCLUDE_PREFIXES=/registry/leases/ \
-      ETCD_PREFIX_QUOTA_EACH=/registry/=40%
-  else
-    print_assignments ETCD_AUTO_COMPACTION_RETENTION=1h
-  fi
-  if [[ -n ${cluster[BACKUP_URL]} ]]; then
-    print_assignments "ETCD_BACKUP_URL=${cluster[BACKUP_URL]}" ETCD_BACKUP_KEY_FILE=/etc/kvorum/backup-keys
-  fi
-  if [[ ${cluster[BACKUP_URL]} == s3://* ]]; then
-    print_assignments AWS_SHARED_CREDENTIALS_FILE=/etc/kvorum/backup-credentials
-  fi
-}
-
-write_bundle() { # <name>
-  local bundle=$work/bundles/$1 peer=$dir/peer-certs/members/$1 created last
+# Collects a member's files in $work/bundles.
+stage_bundle() { # <name>
+  local bundle=$work/bundles/$1 client=$dir/certs/members/$1 peer=$dir/peer-certs/members/$1 created last
   mkdir -p "$bundle/tls"
   print_member_settings "$1" >"$bundle/kvorum.env"
   # A host refuses an older bundle, so the times must increase even if the clock is set back.
   created=$(date +%s%N) last=$(tar -xOf "$dir/bundles/$1.tar" created 2>/dev/null) || true
-  if [[ $last =~ ^[1-9][0-9]{18}$ ]] && ((last >= created)); then created=$((last + 1)); fi
+  if [[ $last =~ $creation_time ]] && ((last >= created)); then created=$((last + 1)); fi
   echo "$created" >"$bundle/created"
-  echo 1 >"$bundle/format"
-  cp -- "$dir/certs/members/$1"/{ca.pem,crl.der,server.pem,server-key.pem} \
-    "$peer"/{peer.pem,peer-key.pem} "$bundle/tls/"
+  cp -- "$client"/{ca.pem,crl.der} "$bundle/tls/"
   cp -- "$peer/ca.pem" "$bundle/tls/peer-ca.pem"
   cp -- "$peer/crl.der" "$bundle/tls/peer-crl.der"
-  if [[ -n ${cluster[BACKUP_URL]} ]]; then cp -- "$dir/keys" "$bundle/backup-keys"; fi
-  if [[ -e $work/credentials ]]; then cp "$work/credentials" "$bundle/backup-credentials"; fi
-  (cd "$bundle" && tar -c --owner=0 --group=0 --numeric-owner -- *) >"$work/bundle.tar"
-  put_file "$work/bundle.tar" "$dir/bundles/$1.tar" -m 0600
-  echo "Wrote $dir/bundles/$1.tar for ${addresses[$1]}."
+  if keeps_own_certificate peer-certs "$1" peer; then
+    echo 2 >"$bundle/format"
+  else
+    echo 1 >"$bundle/format"
+    cp -- "$client"/server{,-key}.pem "$peer"/peer{,-key}.pem "$bundle/tls/"
+  fi
+  if [[ -n ${cluster[BACKUP_URL]} ]]; then active_keys "$dir/keys" >"$bundle/backup-keys"; fi
+  copy_shared_files "$bundle"
+}
+
+write_bundles() {
+  local name
+  for name in $(member_names); do
+    stage_bundle "$name"
+    add_to_history "$work/bundles/$name"
+  done
+  mkdir -p -- "$dir/bundles"
+  for name in "${removals[@]}"; do rm -f -- "$dir/bundles/$name.tar"; done
+  for name in $(member_names); do
+    print_history >"$work/bundles/$name/history"
+    (cd "$work/bundles/$name" && tar -c --owner=0 --group=0 --numeric-owner -- *) >"$work/bundle.tar"
+    put_file "$work/bundle.tar" "$dir/bundles/$name.tar" -m 0600
+    echo "Wrote $dir/bundles/$name.tar for ${addresses[$name]}."
+  done
 }
 
 write_admin_settings() {
@@ -268,33 +165,54 @@ write_admin_settings() {
   client=$(realpath -- "$dir")/certs/clients/root
   for name in $(member_names); do endpoints+=,$(url_of https "${addresses[$name]}" 2379); done
   print_assignments "ETCDCTL_ENDPOINTS=${endpoints#,}" "ETCDCTL_CACERT=$client/ca.pem" \
-    "ETCDCTL_CERT=$client/client.pem" "ETCDCTL_KEY=$client/client-key.pem" |
-    sed 's/^/export /' >"$work/admin.env"
+    "ETCDCTL_CERT=$client/client.pem" "ETCDCTL_KEY=$client/client-key.pem" \
+    "KVORUM_MEMBERS=${cluster[MEMBERS]//,/ }" | sed 's/^/export /' >"$work/admin.env"
   put_file "$work/admin.env" "$dir/admin.env" -m 0600
   echo "Wrote $dir/admin.env for kvorumctl and etcdctl."
 }
 
+# Names what the removed hosts have that only the operator can replace.
+report_removal() {
+  local secrets=("$dir"/files/*)
+  echo "A revocation takes effect when every host has its new bundle."
+  ((${#addresses[@]} >= 3)) || warn "two members tolerate no failure; add a host"
+  if [[ -e $work/credentials && -z $credentials ]]; then
+    warn "a removed host can still delete the backup with its S3 keys. Unless you erase it, give new keys" \
+      "with --backup-credentials, install the bundles, and delete the old keys"
+  fi
+  if [[ -e ${secrets[0]} ]]; then warn "a removed host has the files in $dir/files; replace any secret there"; fi
+}
+
+report_next_steps() {
+  if [[ -z ${cluster[BACKUP_URL]} ]]; then warn "the cluster has no backup; add --backup-url"; fi
+  if ((${#revoked[@]} > 0)); then report_removal; fi
+  if [[ -e $dir/certs/ca/adopted.pem || -e $dir/peer-certs/ca/adopted.pem ]]; then
+    warn "the lost CAs are still trusted, and their certificates cannot be revoked. Finish the steps in" \
+      "$recovery_page"
+  fi
+  if $has_new_spare_keys && ((${#recorded[@]} > 0)); then
+    warn "$dir/keys has new keys, without which older copies of the directory cannot restore later" \
+      "backups. Make a new copy now"
+  fi
+  echo "Keep a secret copy of the directory $dir on a host that is not a member."
+}
+
 parse_bundle_arguments() {
+  local words
+  split_options '--dir|--backup-url|--backup-credentials|--memory-limit|--remove|--move' "$@"
+  set -- "${words[@]}"
   while (($# > 0)); do
     case $1 in
       --kubernetes) options[KUBERNETES]=true ;;
       --renew) renew=true ;;
-      --dir=* | --backup-url=* | --backup-credentials=* | --memory-limit=* | --remove=* | --move=*)
-        set -- "${1%%=*}" "${1#*=}" "${@:2}"
-        continue
-        ;;
-      --dir | --backup-url | --backup-credentials | --memory-limit | --remove | --move)
-        [[ -n ${2:-} && $2 != --* ]] || die "$1 requires a value"
-        case $1 in
-          --dir) dir=$2 ;;
-          --backup-url) options[BACKUP_URL]=$2 ;;
-          --backup-credentials) credentials=$2 ;;
-          --memory-limit) options[MEMORY_LIMIT]=$2 ;;
-          --remove) removals+=("$2") ;;
-          --move) moves+=("$2") ;;
-        esac
-        shift
-        ;;
+      --new-backup-key) options[NEW_BACKUP_KEY]='' ;;
+      --new-backup-key=?*) options[NEW_BACKUP_KEY]=${1#*=} ;;
+      --dir) dir=$2 && shift ;;
+      --backup-url) options[BACKUP_URL]=$2 && shift ;;
+      --backup-credentials) credentials=$2 && shift ;;
+      --memory-limit) options[MEMORY_LIMIT]=$2 && shift ;;
+      --remove) removals+=("$2") && shift ;;
+      --move) moves+=("$2") && shift ;;
       -*) die "unknown option ${1%%=*} for bundle; see --help" ;;
       *) arguments+=("$1") ;;
     esac
@@ -304,18 +222,19 @@ parse_bundle_arguments() {
 }
 
 command_bundle() {
-  local dir=cluster credentials='' renew=false name arguments=() removals=() moves=() revoked=() added=()
-  local -A options=() recorded=() addresses=()
+  local dir=cluster credentials='' renew=false new_settings='' has_new_spare_keys=false exists=false name
+  local arguments=() removals=() moves=() revoked=() added=() names=()
+  local -A options=() recorded=() addresses=() shared=()
   local -A cluster=([TOKEN]='' [MEMORY_LIMIT]=3GiB [BACKUP_URL]='' [KUBERNETES]=false)
   parse_bundle_arguments "$@"
   require_tools kvorum kvorum-certs openssl flock tar cmp find awk
-  local exists=false
   if [[ -e $dir ]]; then
     exists=true
     read_cluster
   fi
   for name in "${!recorded[@]}"; do cluster[$name]=${recorded[$name]}; done
   for name in "${!options[@]}"; do cluster[$name]=${options[$name]}; done
+  if [[ -z ${cluster[TOKEN]} ]]; then cluster[TOKEN]=kvorum-$(openssl rand -hex 8); fi
   change_members
   check_options
 
@@ -323,18 +242,16 @@ command_bundle() {
     mkdir -- "$dir"
     read_cluster
   fi
-  if ((${#recorded[@]} == 0)); then touch -- "$dir/.unfinished"; fi
-  write_certificates
-  write_cluster
-  mkdir -p -- "$dir/bundles"
-  for name in "${removals[@]}"; do rm -f -- "$dir/bundles/$name.tar"; done
-  for name in $(member_names); do write_bundle "$name"; done
-  write_admin_settings
-  if [[ -z ${cluster[BACKUP_URL]} ]]; then warn "the cluster has no backup; add --backup-url"; fi
-  if ((${#revoked[@]} > 0)); then
-    echo "A revocation takes effect when every host has its new bundle."
-    [[ -z ${cluster[BACKUP_URL]} ]] ||
-      warn "a removed host still has the backup's keys. Erase it, or see docs/backup.md#encryption"
+  if ((${#recorded[@]} == 0)); then
+    touch -- "$dir/.unfinished"
+  elif [[ ${recorded[FORMAT]:-1} == 1 ]]; then
+    start_history_from_bundles
   fi
-  echo "Keep a secret copy of the directory $dir on a host that is not a member."
+  write_certificates
+  if [[ -e $work/keys ]]; then put_file "$work/keys" "$dir/keys" -m 0600; fi
+  write_shared_settings
+  write_cluster
+  write_bundles
+  write_admin_settings
+  report_next_steps
 }

@@ -1,8 +1,8 @@
 # shellcheck shell=bash disable=SC2154 # kvorum-deploy sets $top and $work.
 # Implements `kvorum-deploy install` and `install-programs`. All checks precede the first write.
 #
-# The functions share the local variables of command_install. Three arrays hold settings: `offered`
-# those of the bundle, `previous` those of the last installed bundle, and `current` the host's.
+# The functions share the local variables of command_install. Four arrays hold settings: `offered` those
+# of the bundle, `previous` those of the last installed one, `current` the host's, and `merged` its next.
 #
 # The settings always have --cluster-exists. For --new-cluster, a second environment file overrides
 # it, and systemd deletes that file when the member reports readiness, which requires a quorum. An
@@ -10,12 +10,10 @@
 # on all listed members, so the first deletion protects the cluster. Both the override and the marker
 # that prevents its return are in /etc, where they outlast the data and only root can write them.
 
-readonly config=/etc/kvorum
 readonly last_bundle=$config/bundle new_cluster_file=$config/new-cluster served_file=$config/has-served
 # Exists from a change that needs a restart until the next start, so a repeated run still knows.
 readonly restart_file=$config/needs-restart
-readonly started_file=$config/has-started
-readonly tls_files=(tls/{ca.pem,peer-ca.pem,crl.der,peer-crl.der} tls/{server,peer}{-key,}.pem)
+readonly started_file=$config/has-started default_data_dir=/var/lib/kvorum/data
 
 require_systemd_host() {
   ((EUID == 0)) || die "run this command as root"
@@ -37,6 +35,7 @@ install_programs() (
   local file target
   umask 022
   cd "$top" || exit
+  if [[ -d $last_bundle ]] && ! cmp -s kvorum /usr/local/bin/kvorum; then install -m 0600 /dev/null "$restart_file"; fi
   install -D -t /usr/local/bin kvorum kvorumctl kvorumutl etcdctl \
     deploy/*/kvorum-{backup,certs,deploy,migrate}
   install -D -m 0644 -t /usr/local/lib/kvorum deploy/lib/*.bash
@@ -68,22 +67,16 @@ command_install_programs() {
   install_programs
 }
 
-# Copies only the known files to $bundle, so an archive cannot create links or other paths.
 unpack_bundle() { # <file>
-  local file name
-  head -c 16M -- "$1" >"$work/bundle.tar" || die "cannot read the bundle"
-  tar -tf "$work/bundle.tar" >"$work/files" 2>/dev/null || die "$1 is not a complete bundle"
-  if grep -qx format "$work/files" && [[ $(tar -xOf "$work/bundle.tar" format | head -c 8) != 1 ]]; then
-    die "$1 has a later format; use the kvorum-deploy that wrote it"
-  fi
-  mkdir -p "$bundle/tls"
-  for file in kvorum.env created "${tls_files[@]}" backup-keys backup-credentials; do
-    if [[ $file == backup-* ]] && ! grep -qxF "$file" "$work/files"; then continue; fi
-    if ! tar -xOf "$work/bundle.tar" "$file" >"$bundle/$file" 2>/dev/null || [[ ! -s $bundle/$file ]]; then
-      die "$1 is not a complete bundle: it lacks $file"
-    fi
-  done
-  [[ $(<"$bundle/created") =~ ^[1-9][0-9]{18}$ ]] || die "$1 has no valid creation time"
+  local name format=1
+  open_archive "$1" "a complete bundle" ''
+  if archive_has format; then format=$(tar -xOf "$work/archive.tar" format | head -c 8); fi
+  [[ $format == [12] ]] || die "$1 has a later format; use the kvorum-deploy that wrote it"
+  extract "$bundle" kvorum.env created "${trust_files[@]}"
+  if ((format == 1)); then extract "$bundle" "${member_files[@]}"; fi
+  extract_optional "$bundle" history backup-keys backup-credentials
+  echo "$format" >"$bundle/format"
+  [[ $(<"$bundle/created") =~ $creation_time ]] || die "$1 has no valid creation time"
   read_environment_file "$bundle/kvorum.env" settings offered || exit 1
   for name in ETCD_{NAME,INITIAL_CLUSTER_TOKEN,INITIAL_ADVERTISE_PEER_URLS,MEMORY_LIMIT_BYTES}; do
     [[ -n ${offered[$name]:-} ]] || die "the bundle's settings lack $name"
@@ -95,31 +88,72 @@ unpack_bundle() { # <file>
 }
 
 check_bundle() { # <server>
-  local name assignments=()
+  local name file warnings assignments=()
   for name in "${!offered[@]}"; do
     [[ $name == ETCD_* || $name == AWS_* ]] || die "the bundle has the unknown setting $name"
-    assignments+=("$name=${offered[$name]/#"$config"/"$bundle"}")
+    assignments+=("$name=${offered[$name]}")
   done
-  check_config "the bundle" "$1" "${assignments[@]}"
+  cp -r "$bundle" "$work/checked"
+  for file in "${member_files[@]}"; do
+    [[ -e $bundle/$file ]] || cp "$config/$file" "$work/checked/$file" 2>/dev/null ||
+      die "the bundle comes from a recovered directory, and has no certificates for a new host. Finish" \
+        "the steps in $recovery_page"
+  done
+  warnings=$(check_settings "the bundle" "$1" "$work/checked" "${assignments[@]}") || exit 1
+  sed -e '/^$/d' -e 's/^/kvorum-deploy: warning: /' <<<"${warnings//"$work/checked"/"$config"}" >&2
 }
 
 # Debian maps a host's own name to 127.0.1.1, so a name that resolves to loopback is local too.
 check_address() {
-  local host=${offered[ETCD_INITIAL_ADVERTISE_PEER_URLS]#*://} address own
+  local host=${offered[ETCD_INITIAL_ADVERTISE_PEER_URLS]#*://} address
   host=${host%:*} host=${host#[} host=${host%]}
-  own=" $(hostname -I) "
   for address in "$host" $(getent ahosts "$host" | cut -d ' ' -f 1); do
-    if [[ $own == *" $address "* || $address =~ ^127\.[0-9.]+$ ]]; then return; fi
+    if [[ $address =~ ^127\.[0-9.]+$ || -n $(ip -o address show to "$address" 2>/dev/null) ]]; then return; fi
   done
   die "the bundle is for ${offered[ETCD_NAME]} at $host, which is not an address of this host"
 }
 
-has_data() {
-  local data=${current[ETCD_DATA_DIR]:-/var/lib/kvorum/data} file
-  for file in "${current[ETCD_WAL_DIR]:-$data/member/wal}"/*.wal "$data"/member/{STORE,snap/db}; do
-    if [[ -e $file ]]; then return 0; fi
-  done
-  return 1
+has_wal() { # <name of an array of settings>
+  local -n paths=$1
+  local segments=("${paths[ETCD_WAL_DIR]:-${paths[ETCD_DATA_DIR]:-$default_data_dir}/member/wal}"/*.wal)
+  [[ -e ${segments[0]} ]]
+}
+
+has_backend() { # <name of an array of settings>
+  local -n paths=$1
+  local member=${paths[ETCD_DATA_DIR]:-$default_data_dir}/member
+  [[ -e $member/STORE || -e $member/snap/db ]]
+}
+
+has_data() { has_wal "${1:-current}" || has_backend "${1:-current}"; } # [<name of an array of settings>]
+
+check_data_paths() {
+  if { has_wal current && ! has_wal merged; } || { has_backend current && ! has_backend merged; }; then
+    die "the bundle changes ETCD_DATA_DIR or ETCD_WAL_DIR, so the member would start without its data." \
+      "Stop the member, move the data, and repeat this command. To keep a path, set it in $settings"
+  fi
+}
+
+check_snapshot() {
+  [[ -n $snapshot ]] || return 0
+  [[ -f $snapshot ]] || die "--snapshot $snapshot is not a file"
+  ! $new_cluster || die "--snapshot and --new-cluster exclude each other"
+  ! has_data merged || die "--snapshot requires a host without data; see docs/restore.md#on-existing-hosts"
+  [[ $(systemctl is-active kvorum) != activ* ]] || die "--snapshot requires that you stop the member first"
+}
+
+# The cluster's ID depends on the token. With the snapshot's checksum in it, the members do not mix
+# with those of the original cluster, or with any that have restored another snapshot.
+restore_snapshot() { # <kvorumutl>
+  local data=${merged[ETCD_DATA_DIR]:-$default_data_dir} wal=${merged[ETCD_WAL_DIR]:-} token
+  token=${merged[ETCD_INITIAL_CLUSTER_TOKEN]}-$(sha256sum <"$snapshot" | head -c 16)
+  "$1" snapshot restore --data-dir "$data" ${wal:+--wal-dir "$wal"} --bump-revision 1000000000 --mark-compacted \
+    --name "${merged[ETCD_NAME]}" --initial-advertise-peer-urls "${merged[ETCD_INITIAL_ADVERTISE_PEER_URLS]}" \
+    --initial-cluster "${merged[ETCD_INITIAL_CLUSTER]}" --initial-cluster-token "$token" -- "$snapshot" \
+    2>"$work/restore.log" || die "cannot restore $snapshot: $(tail -n 1 "$work/restore.log")"
+  chown -R kvorum: -- "$data" ${wal:+"$wal"}
+  rm -f "$served_file" "$started_file" "$new_cluster_file"
+  echo "Restored $snapshot to $data."
 }
 
 check_identity() {
@@ -129,12 +163,10 @@ check_identity() {
       die "the bundle is for another cluster than this host's. $remedy"
     [[ ${previous[ETCD_NAME]} == "${offered[ETCD_NAME]}" ]] ||
       die "the bundle is for ${offered[ETCD_NAME]}, but this host is ${previous[ETCD_NAME]}. $remedy"
-    (($(<"$bundle/created") >= $(<"$last_bundle/created"))) ||
-      die "the bundle is older than the installed one, and could undo a revocation; write a new one"
     return
   fi
   for name in "${!offered[@]}"; do
-    [[ ${current[$name]-${offered[$name]}} == "${offered[$name]}" ]] ||
+    ! is_identity "$name" || [[ ${current[$name]-${offered[$name]}} == "${offered[$name]}" ]] ||
       die "$settings already sets $name to another value, so the host may be in another cluster. $remedy"
   done
   [[ -z ${current[ETCD_CONFIG_FILE]:-} ]] || die "$settings sets ETCD_CONFIG_FILE, which overrides a bundle"
@@ -144,7 +176,7 @@ check_identity() {
       die "$file configures the member by hand; move those settings to $settings"
     fi
   done
-  if [[ -e $bundle/backup-keys && -e $config/backup-keys ]] && ! may_replace backup-keys; then
+  if ! keeps_first_key; then
     die "$config/backup-keys has a key that the bundle lacks. If a backup still needs that key, add it" \
       "to the cluster's file \`keys\`, whose first line encrypts, and write new bundles." \
       "Otherwise, move the host's file away"
@@ -159,7 +191,6 @@ check_identity() {
 # the previous bundle's value. The names of the others go to `edited`, and the changes to `changed`.
 merge_settings() {
   local name old new text=$'\n' appended='' line=$'\n'
-  local -A merged=()
   if [[ -e $settings ]]; then text+=$(<"$settings")$line; fi
   for name in $({ cut -s -d = -f 1 "$bundle/kvorum.env" && printf '%s\n' "${!offered[@]}" "${!previous[@]}"; } |
     grep '^[A-Z]' | awk '!seen[$0]++'); do
@@ -185,6 +216,9 @@ merge_settings() {
     [[ ${merged[$name]-(unset)} == "${offered[$name]-(unset)}" ]] ||
       die "cannot set $name in $settings; check that file for an unterminated quote"
   done
+  for name in $(printf '%s\n' "${!current[@]}" | sort); do
+    [[ -v offered[$name] || -v previous[$name] ]] || edited+=("$name")
+  done
   backup_url=${merged[ETCD_BACKUP_URL]:-}
 }
 
@@ -198,37 +232,18 @@ check_backup_directory() {
     die "$path is not a directory; mount the backup's shared volume there, writable for the user kvorum"
 }
 
-# The factor is that of docs/limits.md#sizing-rules. In a container, the cgroup's limit applies.
-warn_of_small_memory() {
-  local limit memory cgroup
-  limit=$(mebibytes "${offered[ETCD_MEMORY_LIMIT_BYTES]}") || return 0
-  memory=$(awk '/^MemTotal:/ {print int($2 / 1024)}' /proc/meminfo)
-  cgroup=$(cat /sys/fs/cgroup/memory.max 2>/dev/null) || true
-  if [[ $cgroup =~ ^[0-9]+$ ]] && ((cgroup >> 20 < memory)); then memory=$((cgroup >> 20)); fi
-  if ((memory < limit * 5 / 4)); then
-    warn "this host has $memory MiB of memory, but the limit of ${offered[ETCD_MEMORY_LIMIT_BYTES]}" \
-      "requires $((limit * 5 / 4)) MiB. Use a larger host, or lower --memory-limit for all members"
-  fi
-}
-
-# Returns true if the bundle may replace this file of the host. No encryption key is ever dropped.
-may_replace() { # <path in the bundle>
-  case $1 in
-    backup-keys) ! grep -qvxFf "$bundle/$1" <(sed -E '/^[[:space:]]*(#|$)/d' "$config/$1") ;;
-    backup-credentials) cmp -s "$config/$1" "$last_bundle/$1" ;;
-  esac
-}
-
 install_secrets() {
   local file written=()
-  install -d -o root -g kvorum -m 0750 "$config" "$config/tls"
-  for file in "${tls_files[@]}" backup-keys backup-credentials; do
-    if [[ ! -e $bundle/$file ]] || cmp -s "$bundle/$file" "$config/$file"; then continue; fi
-    if [[ -e $config/$file ]] && ! may_replace "$file"; then
+  install -d -o root -g kvorum -m 0750 "$config" "$config/tls" "$config/files"
+  keep_host_keys
+  for file in $(existing_files "$bundle" "${trust_files[@]}" "${member_files[@]}" backup-{keys,credentials}); do
+    if cmp -s "$bundle/$file" "$config/$file"; then continue; fi
+    if [[ $file == backup-credentials && -e $config/$file ]] && ! cmp -s "$config/$file" "$last_bundle/$file"; then
       warn "kept $config/$file, which was edited and differs from the cluster's copy"
       continue
     fi
-    if [[ $file == backup-* ]]; then touch "$restart_file"; fi
+    # The member rereads the other files.
+    if [[ $file == files/* ]]; then touch "$restart_file"; fi
     put_file "$bundle/$file" "$config/$file" -g kvorum -m 0640
     written+=("${file#tls/}")
   done
@@ -254,7 +269,7 @@ install_settings() {
   fi
   if ((${#edited[@]} > 0)); then
     echo "Kept your edits in $settings: ${edited[*]}"
-    echo "The bundle's values are in $last_bundle/kvorum.env."
+    echo "They apply only to this host. The bundle's values are in $last_bundle/kvorum.env."
   fi
 }
 
@@ -262,7 +277,7 @@ install_settings() {
 record_bundle() {
   local file
   install -d -m 0700 "$last_bundle"
-  for file in created backup-credentials kvorum.env; do
+  for file in created format history backup-credentials kvorum.env; do
     if [[ -e $bundle/$file ]]; then put_file "$bundle/$file" "$last_bundle/$file" -m 0600; fi
   done
 }
@@ -337,24 +352,34 @@ start_member() {
   fi
 }
 
-command_install() {
-  local file='' new_cluster=false keep_data=false bundle=$work/bundle argument
-  local unit server=$top/kvorum settings=/etc/default/kvorum backup_url changed=() edited=()
-  local -A offered=() previous=() current=()
-  for argument in "$@"; do
-    case $argument in
+parse_install_arguments() {
+  local words
+  split_options --snapshot "$@"
+  set -- "${words[@]}"
+  while (($# > 0)); do
+    case $1 in
       --new-cluster) new_cluster=true ;;
       --keep-data) keep_data=true ;;
-      -?*) die "unknown option ${argument%%=*} for install; see --help" ;;
+      --force) force=true ;;
+      --snapshot) snapshot=$2 && shift ;;
+      -?*) die "unknown option ${1%%=*} for install; see --help" ;;
       *)
         [[ -z $file ]] || die "install accepts only one bundle"
-        file=$argument
+        file=$1
         ;;
     esac
+    shift
   done
   [[ -n $file ]] || die "install requires a bundle, or - for standard input"
+}
+
+command_install() {
+  local file='' snapshot='' new_cluster=false keep_data=false force=false bundle=$work/bundle
+  local unit server=$top/kvorum settings=/etc/default/kvorum backup_url changed=() edited=()
+  local -A offered=() previous=() current=() merged=()
+  parse_install_arguments "$@"
   require_systemd_host
-  require_tools hostname getent awk
+  require_tools ip getent awk
   unit=$(find_unit)
   if [[ -n $unit ]]; then
     server=$(sed -n 's/^ExecStart=//p' "$unit") settings=$(sed -n 's/^EnvironmentFile=-\?//p' "$unit")
@@ -370,10 +395,12 @@ command_install() {
   fi
   check_address
   check_identity
+  if ! $force; then check_history; fi
   merge_settings
+  check_data_paths
+  check_snapshot
   check_backup_directory
   check_bundle "$server"
-  warn_of_small_memory
 
   if [[ -z $unit ]]; then
     install_programs
@@ -384,6 +411,7 @@ command_install() {
   install_settings
   record_bundle
   install_drop_in
+  if [[ -n $snapshot ]]; then restore_snapshot "${server%/*}/kvorumutl"; fi
   if $new_cluster; then allow_new_cluster; fi
   start_member
 }

@@ -13,7 +13,7 @@ License: Apache-2.0 AND LGPL-2.1-or-later AND BSD-2-Clause AND BSD-3-Clause AND 
 AutoReqProv: no
 Requires: bash
 Requires(post): systemd
-Recommends: ca-certificates curl diffutils findutils gzip tar util-linux
+Recommends: ca-certificates curl diffutils findutils gzip iproute tar util-linux
 Suggests: openssl
 
 %description

@@ -388,5 +388,30 @@ TEST_F(CertsTest, OverviewMarksRevokedAndOldCertificates) {
   }
 }
 
+TEST_F(CertsTest, ACertificateWithoutACommonNameIsRenewedAndRevokedByItsName) {
+  Init();
+  MustCerts({"client", "--no-common-name", "patroni"});
+  const std::string certificate = "clients/patroni/client.pem";
+  const std::string first = Serial(certificate);
+  MustCerts({"renew", "--all"});
+  EXPECT_THAT(Text(certificate), HasSubstr("Subject: O = kvorum, OU = patroni\n"));
+  EXPECT_THAT(Certs({"client", "patroni"}).err, HasSubstr("of the other kind"));
+  MustCerts({"revoke", "clients/patroni/client"});
+  EXPECT_THAT(List(), AllOf(HasSubstr(first), HasSubstr(Serial(certificate))));
+}
+
+TEST_F(CertsTest, ExpiryDoesNotDependOnTheExitCodeOfCheckend) {
+  const std::string wrapper = Path("bin/openssl");
+  MustCerts({"--days", "5", "--ca-days", "10", "init", "m1=10.0.0.1"});
+  fs::create_directory(Path("bin"));
+  std::ofstream(wrapper) << "#!/bin/sh\ncase \"$*\" in *-checkend*) exit 0 ;; esac\n"
+                            "PATH=${PATH#*:} exec openssl \"$@\"\n";
+  fs::permissions(wrapper, fs::perms::owner_all);
+  const CommandResult result =
+      RunCommand({"sh", "-c", R"(PATH="$1/bin:$PATH" exec "$0" --dir "$1" client root)",
+                  KVORUM_SOURCE_DIR "/deploy/certs/kvorum-certs", dir()});
+  EXPECT_THAT(result.err, HasSubstr("the CA expires within 365 days"));
+}
+
 }  // namespace
 }  // namespace kvorum::e2e

@@ -46,25 +46,27 @@ func TestBundleChecksItsInput(t *testing.T) {
 		threeMembers + "root=10.0.0.4":                                    "named root",
 		threeMembers + "m4=10.0.0.256":                                    "invalid address",
 		threeMembers + "m4=10.0.0.4:2380":                                 "invalid address",
-		threeMembers + "m4=fd00::0:4":                                     "invalid address",
+		threeMembers + "m4=fd00::0::4":                                    "invalid address",
+		threeMembers + "m4=fd00::4 m5=fd00:0::0:4":                        "same address",
+		threeMembers + "m4=0:0:0:0:0:0:0:1":                               "cannot reach",
 		threeMembers + "'m4=a;b'":                                         "invalid address",
 		threeMembers + "m4=224.0.0.1":                                     "cannot reach",
 		threeMembers + "m4=fe80::1":                                       "cannot reach",
 		threeMembers + "m4=127.0.0.1":                                     "cannot reach",
 		threeMembers + "--remove 'a[$(touch x)]'":                         "no such member",
-		threeMembers + "--memory-limit 3":                                 "invalid memory limit",
+		threeMembers + "--memory-limit 3":                                 "at least 134217728",
 		threeMembers + "--memory-limit":                                   "requires a value",
 		threeMembers + "--dir .":                                          "not empty",
-		threeMembers + "--backup-url https://bucket":                      "invalid backup URL",
+		threeMembers + "--backup-url https://bucket":                      "must be file:///DIR",
 		threeMembers + "--backup-url s3://bucket/a":                       "requires --backup-credentials",
 		threeMembers + "--backup-credentials credentials":                 "requires an s3",
-		threeMembers + s3Backup + " --backup-url s3://user:secret@bucket": "contains a user",
+		threeMembers + s3Backup + " --backup-url s3://user:secret@bucket": "no valid bucket name",
 		threeMembers + s3Backup + " --backup-url 's3://bucket/a?bogus=1'": "unknown parameter",
 		threeMembers + s3Backup + " --backup-credentials missing":         "cannot read",
-		threeMembers + s3Backup + " --backup-credentials SHA256SUMS":      "no aws_access_key_id",
+		threeMembers + s3Backup + " --backup-credentials SHA256SUMS":      "has no profile",
 	})
 
-	const lasting = "cat cluster/{cluster.env,keys,{,peer-}certs/ca/authority.pem}"
+	const lasting = "cat cluster/{cluster.env,settings.env,keys,{,peer-}certs/ca/authority.pem}"
 	shell.run(threeMembers + s3Backup + " && " + lasting + " >lasting")
 	shell.expect(threeMembers, "Issued 0 ")
 	shell.expect("kvorum-deploy bundle --renew", "Issued 7 ")
@@ -72,7 +74,7 @@ func TestBundleChecksItsInput(t *testing.T) {
 	shell.run("! find cluster -perm /077 ! -name '*.pem' ! -name '*.der' | grep .")
 	shell.run("! tar -xOf cluster/bundles/m1.tar | grep -F \"$(sed -sn 2p cluster/*certs/ca/authority.pem | cut -c 45-)\"")
 
-	const replace = "kvorum-deploy bundle --remove m3 m3=fd00::3"
+	const replace = "kvorum-deploy bundle --remove m3 m3=fd00:0:0:1::10"
 	shell.expect(replace, "Issued 2 certificates, and revoked 4")
 	shell.expectRefusals(files, map[string]string{
 		replace:                            "already has that address",
@@ -91,30 +93,6 @@ func TestBundleChecksItsInput(t *testing.T) {
 	shell.run("mv index.txt cluster/peer-certs/ca/")
 	shell.run("rm cluster/keys")
 	shell.expectRefusals(files, map[string]string{"kvorum-deploy bundle --renew": "keys is missing"})
-}
-
-// The fixture of format 1: a cluster.env, and the files of a bundle.
-const (
-	clusterFormat1 = "FORMAT=1\nTOKEN=kvorum-0123456789abcdef\nMEMBERS=m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3\n" +
-		"MEMORY_LIMIT=3GiB\nBACKUP_URL=\nKUBERNETES=true\n"
-	bundleFormat1 = "created format kvorum.env tls/ tls/ca.pem tls/crl.der tls/peer-ca.pem tls/peer-crl.der " +
-		"tls/peer-key.pem tls/peer.pem tls/server-key.pem tls/server.pem"
-)
-
-func TestDeployReadsFormat1AndRefusesLaterOnes(t *testing.T) {
-	t.Parallel()
-	shell := newWorkstation(t)
-	shell.run(threeMembers + "&& cat >cluster/cluster.env <<END\n" + clusterFormat1 + "END")
-	shell.expect("kvorum-deploy bundle", "Issued 0 ")
-	shell.expect("tar -xOf cluster/bundles/m1.tar kvorum.env", "(?s)kvorum-0123456789abcdef.*3GiB.*/registry/=40%")
-	shell.expect("tar -tf cluster/bundles/m1.tar | LC_ALL=C sort | xargs", bundleFormat1+"\n")
-
-	shell.run("mkdir later && tar -x -C later -f cluster/bundles/m1.tar && echo 2 >later/format && " +
-		"(cd later && tar -c -- *) >later.tar && sed -i s/FORMAT=1/FORMAT=2/ cluster/cluster.env")
-	shell.expectRefusals("cat cluster/cluster.env; ssh 10.0.0.1 find /etc -type f", map[string]string{
-		"kvorum-deploy bundle": "later format",
-		"ssh 10.0.0.1 kvorum/kvorum-deploy install - <later.tar": "later format",
-	})
 }
 
 func TestInstallKeepsWhatTheHostHas(t *testing.T) {
@@ -146,7 +124,7 @@ func TestInstallKeepsWhatTheHostHas(t *testing.T) {
 	m.Run(1, "rm /etc/systemd/system/kvorum.service.d/own.conf")
 	shell.expectRefusals(files, map[string]string{own: "has a key that the bundle lacks"})
 	m.Run(1, "rm -r /etc/kvorum")
-	shell.expect(own, `(?s)warning: this host has \d+ MiB.*Started m1`)
+	shell.expect(own, `(?s)warning: this host has too little memory.*Started m1`)
 	shell.awaitWaiting(1, "cluster_exists")
 	m.Run(1, `test -z "$(find /etc/kvorum /etc/default/kvorum -perm /007)"
 		sed -i -e s/9999GiB/1GiB/ -e /^ETCD_AUTO_MAINTENANCE=/d /etc/default/kvorum
@@ -154,7 +132,7 @@ func TestInstallKeepsWhatTheHostHas(t *testing.T) {
 		echo '# edited' >>/etc/kvorum/backup-credentials
 		cat /etc/kvorum/backup-* >secrets`)
 	shell.run("kvorum-deploy bundle --kubernetes --memory-limit 2GiB")
-	shell.expect(own, "Kept your edits in /etc/default/kvorum: ETCD_MEMORY_LIMIT_BYTES ETCD_AUTO_MAINTENANCE\n")
+	shell.expect(own, "Kept your edits in /etc/default/kvorum: ETCD_MEMORY_LIMIT_BYTES ETCD_AUTO_MAINTENANCE ETCD_SNAPSHOT_COUNT\n")
 	m.Run(1, "cat /etc/kvorum/backup-* | cmp - secrets")
 	settings := m.Run(1, "cat /etc/default/kvorum")
 	for text, want := range map[string]bool{

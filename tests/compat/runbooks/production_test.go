@@ -213,18 +213,17 @@ func TestProductionPath(t *testing.T) {
 
 	const servers = "for n in 1 2 3; do ssh 10.0.0.$n cat /var/lib/kvorum.pid; done"
 	shell.run(servers + " >pids")
-	shell.run(productionBlocks(t, "Add or replace a host")[0])
+	shell.run(productionBlocks(t, "Add a host")[0])
 	shell.awaitVoters(4)
 	shell.run(asM4)
 	shell.run("! " + peerPort + "--cert server.pem --key server-key.pem'")
 
 	renew := productionBlocks(t, "Renew the certificates")[0]
-	shell.expect(renew, `(?s)(Replaced in /etc/kvorum: server.pem peer.pem\n.*needs no restart.*){3}`)
+	shell.expect(renew, `(?s)(Replaced in /etc/kvorum: server.pem peer.pem\n.*needs no restart.*){4}`)
 	shell.run("openssl s_client -connect 10.0.0.2:2379 -cert $ETCDCTL_CERT -key $ETCDCTL_KEY </dev/null | " +
 		"openssl x509 | cmp - cluster/certs/members/m2/server.pem")
 
-	shell.await(peers.CodeBlocks(t, "cluster.md", "Remove a member")[0], `exited with 0\.`)
-	shell.expect(strings.Replace(renew, "--renew", "--remove m4", 1), `(?s)(peer-crl.der.*){3}`)
+	shell.await(productionBlocks(t, "Retire a host")[0], `(?s)(peer-crl.der backup-keys.*){3}exited with 0\.`)
 	shell.run("! " + asM4)
 	shell.awaitVoters(3)
 	shell.run(servers + " | cmp - pids")

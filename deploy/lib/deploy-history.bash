@@ -1,0 +1,136 @@
+# shellcheck shell=bash disable=SC2154 # The variables are those of command_bundle and command_install.
+# Keeps an outdated copy of the cluster's directory from undoing a change.
+#
+# The directory records each version of each file that it has put into a bundle, as a line of
+# sha256sum, and every bundle carries that history. A host replaces a file only if the history has
+# the installed version. Otherwise another copy of the directory has changed the file, for example by
+# a revocation, and this copy does not know it. A creation time cannot show that, because an old copy
+# writes new bundles.
+#
+# Each CA's directory has the lines of its own files, so restoring only that one is detected too.
+# The line `since TIME` covers the bundles up to that creation time, which format 1 did not record.
+
+readonly history_files=({,certs/,peer-certs/}history)
+
+print_versions() { # <directory of a bundle> <path>...
+  (cd -- "$1" && sha256sum -- "${@:2}")
+}
+
+print_history() {
+  local file
+  for file in "${history_files[@]}"; do
+    if [[ -e $dir/$file ]]; then cat -- "$dir/$file"; fi
+  done
+}
+
+# Adds the lines on standard input to the directory's history, unless it has them.
+record_versions() {
+  local file
+  awk -v to="$work/new-" '{ print >(to ($2 ~ /^tls\/peer/ ? "peer-certs" : $2 ~ /^tls\// ? "certs" : "") "history") }'
+  for file in "${history_files[@]}"; do
+    [[ -e $work/new-${file/\//} ]] || continue
+    { cat -- "$dir/$file" 2>/dev/null || true; cat "$work/new-${file/\//}"; } | awk '!seen[$0]++' >"$work/history"
+    rm "$work/new-${file/\//}"
+    cmp -s "$work/history" "$dir/$file" || put_file "$work/history" "$dir/$file" -m 0600
+  done
+}
+
+add_to_history() { # <directory of a bundle>
+  local files
+  mapfile -t files < <(existing_files "$1" kvorum.env backup-credentials "${trust_files[@]}" "${member_files[@]}")
+  print_versions "$1" "${files[@]}" | record_versions
+}
+
+# A directory of format 1 knows only its last bundles.
+start_history_from_bundles() {
+  local file
+  for file in "$dir"/bundles/*.tar; do
+    [[ -e $file ]] || continue
+    rm -rf "$work/last"
+    open_archive "$file" "a complete bundle; delete it" ''
+    extract_optional "$work/last" created kvorum.env backup-credentials "${trust_files[@]}" "${member_files[@]}"
+    add_to_history "$work/last"
+    echo "since $(<"$work/last/created")" | record_versions
+  done
+}
+
+# Members and clients would reject certificates from a CA that they have not received.
+check_new_cas_are_bundled() {
+  local port
+  [[ ${recorded[FORMAT]:-} == 2 ]] || return 0
+  for port in certs peer-certs; do
+    if (($(grep -c 'BEGIN CERTIFICATE' "$dir/$port/ca/trusted.pem") > 1)) &&
+      ! grep -qs "^$(sha256sum <"$dir/$port/ca/trusted.pem" | cut -d ' ' -f 1) " "$dir/$port/history"; then
+      die "no host has the new CA in $dir/$port yet. First write and install the bundles without --renew," \
+        "and give the clients their ca.pem"
+    fi
+  done
+}
+
+# ---- On a host ----
+
+is_in_history() { # <directory> <path>
+  grep -qsxF -- "$(print_versions "$1" "$2")" "$bundle/history"
+}
+
+# Prints the files that the bundle would replace although it does not know their installed versions.
+# Those that the host's owner may edit are compared as the last bundle had them.
+replaced_unknown_files() { # <path>...
+  local file installed
+  for file in "$@"; do
+    installed=$config
+    if [[ $file == kvorum.env || $file == backup-credentials ]]; then installed=$last_bundle; fi
+    if [[ -e $installed/$file && -e $bundle/$file ]] && ! cmp -s "$installed/$file" "$bundle/$file" &&
+      ! is_in_history "$installed" "$file"; then
+      echo "$file"
+    fi
+  done
+}
+
+history_covers_installation() {
+  local since
+  [[ -e $bundle/history ]] || { [[ ! -e $last_bundle/history ]] && return; } || return 1
+  since=$(sed -n 's/^since //p' "$bundle/history" | sort | tail -n 1)
+  [[ $since =~ $creation_time ]] && (($(<"$last_bundle/created") <= since))
+}
+
+describe_undone() { # <path>
+  case $1 in
+    *crl.der) echo "a revocation" ;;
+    *ca.pem) echo "a CA rotation" ;;
+    *-key.pem | backup-*) echo "a key change" ;;
+    kvorum.env) echo "a change of the members or settings" ;;
+    *) echo "a change" ;;
+  esac
+}
+
+# Refuses a bundle from a copy of the directory that has missed a change on this host.
+check_history() {
+  local file files unknown_certificates='' undone=''
+  if ((${#previous[@]} == 0)); then return; fi
+  (($(<"$bundle/created") >= $(<"$last_bundle/created"))) ||
+    die "the bundle is older than the installed one, and could undo a revocation; write a new one"
+  if ! keeps_first_key; then undone=", a key change (backup-keys)"; fi
+  if ! history_covers_installation; then
+    mapfile -t files < <(existing_files "$bundle" "${trust_files[@]}" backup-credentials kvorum.env)
+    # A recovered directory has never seen the certificates that the host has kept.
+    if ! grep -qsx 2 "$last_bundle/format" "$bundle/format"; then
+      files+=(tls/{server,peer}-key.pem)
+      for file in tls/{server,peer}.pem; do
+        [[ ! -e $config/$file ]] || is_in_history "$config" "$file" || unknown_certificates=yes
+      done
+    fi
+    for file in $(replaced_unknown_files "${files[@]}"); do undone+=", $(describe_undone "$file") ($file)"; done
+  fi
+  [[ -z $undone ]] || die "the bundle would undo ${undone#, }. $outdated_remedy"
+  [[ -n $unknown_certificates ]] || return 0
+  for file in tls/{,peer-}crl.der; do
+    cmp -s "$config/$file" "$bundle/$file" ||
+      die "the bundle's revocations miss the certificates that another copy has issued. $outdated_remedy"
+  done
+  warn "another copy of the cluster's directory has issued this host's certificates. This copy cannot" \
+    "revoke what the other has issued, so rotate the CAs, and use only one copy"
+}
+
+readonly outdated_remedy="It comes from an outdated copy of the cluster's directory, unless you have \
+changed this host's files by hand. Use the newest copy, or see $recovery_page"
