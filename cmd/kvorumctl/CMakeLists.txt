@@ -1,6 +1,9 @@
 # The online tool, kvorumctl. It must not link the server or RocksDB. Start with ctl.h.
 kvorum_library(kvorum_ctl COLD
   SOURCES
+    bug_report/archive.cc
+    bug_report/collect.cc
+    bug_report/redactor.cc
     client/balancer.cc
     client/client.cc
     client/cluster_check.cc
@@ -12,10 +15,12 @@ kvorum_library(kvorum_ctl COLD
     client/password_prompt.cc
     client/session.cc
     client/stream.cc
+    commands/bug_report_command.cc
     commands/commands.cc
     commands/console_command.cc
     commands/drain_command.cc
     commands/history_command.cc
+    commands/may_stop_command.cc
     commands/restore_keys_command.cc
     commands/status_command.cc
     commands/top_command.cc
@@ -41,6 +46,7 @@ kvorum_library(kvorum_ctl COLD
     status/member_links.cc
     status/probe.cc
     status/report.cc
+    status/stop_check.cc
     status/survey.cc
     top/rates.cc
     top/report.cc
@@ -48,7 +54,8 @@ kvorum_library(kvorum_ctl COLD
   DEPS
     kvorum_base kvorum_build_info kvorum_cli kvorum_mvcc_format kvorum_proto kvorum_dial
     kvorum_tls kvorum_cli_space_report kvorum_mvcc_usage_report kvorum_diagnosis
-    gRPC::grpc++ absl::strings absl::synchronization absl::time nlohmann_json::nlohmann_json)
+    gRPC::grpc++ absl::strings absl::synchronization absl::time nlohmann_json::nlohmann_json
+    ZLIB::ZLIB)
 
 # console/ is a batch of its own, because only it needs Asio's headers.
 kvorum_cold_sources(kvorum_ctl

@@ -1,9 +1,11 @@
 #pragma once
 // kvorumctl is an online companion to etcdctl, with commands that etcdctl does not have.
 //
+//   bug-report    Writes an archive of each member's status, settings and metrics.
 //   console       Serves the web console on loopback, and relays its API calls.
 //   history       Shows the changes of a key, with their authors from the audit logs.
 //   drain         Lets a spare take the place of a member, and then removes that member.
+//   may-stop      Waits until a member may stop without a risk to the quorum.
 //   restore-keys  Puts keys back, from an earlier revision or a snapshot.
 //   status        Shows all members in one table, and then each problem with its remedy.
 //   top           Shows live request rates by prefix and by client.

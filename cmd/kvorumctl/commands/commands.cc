@@ -8,9 +8,11 @@
 #include "cmd/cli/program.h"
 #include "cmd/kvorumctl/client/environment.h"
 #include "cmd/kvorumctl/client/options.h"
+#include "cmd/kvorumctl/commands/bug_report_command.h"
 #include "cmd/kvorumctl/commands/console_command.h"
 #include "cmd/kvorumctl/commands/drain_command.h"
 #include "cmd/kvorumctl/commands/history_command.h"
+#include "cmd/kvorumctl/commands/may_stop_command.h"
 #include "cmd/kvorumctl/commands/online_command.h"
 #include "cmd/kvorumctl/commands/restore_keys_command.h"
 #include "cmd/kvorumctl/commands/status_command.h"
@@ -68,6 +70,12 @@ cli::Command KvorumctlCommands(const Host& host) {
                                    .help = "output format (json, table)",
                                    .choices = {"json", "table"}});
   root.commands = {
+      {.name = "bug-report",
+       .use = "bug-report [file]",
+       .summary =
+           "Writes an archive of each member's status, settings and metrics, without secrets",
+       .examples = {"", "report.tar.gz"},
+       .run = Online(RunBugReport, host)},
       {.name = "console",
        .use = "console",
        .summary = "Serves the web console on a loopback port, and prints a one-time link to it",
@@ -89,6 +97,13 @@ cli::Command KvorumctlCommands(const Host& host) {
        .examples = {"/app/config", "/app/ --prefix --since 2h --by-user alice"},
        .flags = HistoryFlags(),
        .run = Online(RunHistory, host)},
+      {.name = "may-stop",
+       .use = "may-stop <member name, ID or host>",
+       .summary = "Waits until a member may stop without a risk to the quorum",
+       .examples = {"m2", "10.0.0.2 --timeout 30m"},
+       .flags = MayStopFlags(),
+       .exact_args = 1,
+       .run = Online(RunMayStop, host)},
       {.name = "restore-keys",
        .use = "restore-keys [key] [--prefix | --kubernetes-namespace <name>] "
               "(--deleted-at <revision> | --from-revision <revision> | --from-snapshot <file>)",

@@ -58,11 +58,15 @@ StatusOr<MemberState> ReadMemberState(MemberRoute& route, const CallOptions& cal
   return status;
 }
 
-void CompleteMemberState(MemberRoute& route, const CallOptions& call, MemberState* state) {
+void CompleteMemberState(MemberRoute& route, const CallOptions& call, const DescribeFilter& filter,
+                         MemberState* state) {
+  kvorumpb::DescribeRequest request;
+  request.set_with_settings(filter != nullptr);
   kvorumpb::DescribeResponse response;
-  const Status status = route.Call(kDescribeMethod, kvorumpb::DescribeRequest(), &response, call);
+  const Status status = route.Call(kDescribeMethod, request, &response, call);
   Connection* const direct = route.direct();
   if (status.ok()) {
+    if (filter) filter(&response);
     AddDescription(response, state);
   } else if (absl::IsUnimplemented(status) && direct != nullptr) {
     IdentifyWithoutDescribe(*direct, call, state);

@@ -55,7 +55,7 @@ struct Measurement {
 
 class Survey {
  public:
-  explicit Survey(Client& client) : client_(client) {}
+  Survey(Client& client, const DescribeFilter& filter) : client_(client), filter_(filter) {}
 
   StatusOr<ClusterView> Run(MemberRoutes* routes);
 
@@ -101,6 +101,7 @@ class Survey {
   }
 
   Client& client_;
+  const DescribeFilter& filter_;
   std::deque<Contact> contacts_;
   ClusterId cluster_;
   std::map<MemberId, StatusOr<MemberState>> relayed_;
@@ -279,7 +280,8 @@ void Survey::Measure(const std::vector<Member>& members) {
   RunConcurrently(chosen.size(), [&](size_t i) {
     Measurement& measurement = *chosen[i];
     measurement.state = ReadMemberState(measurement.route, call);
-    if (measurement.state.ok()) CompleteMemberState(measurement.route, call, &*measurement.state);
+    if (!measurement.state.ok()) return;
+    CompleteMemberState(measurement.route, call, filter_, &*measurement.state);
   });
 }
 
@@ -439,8 +441,9 @@ Failure Survey::FailureOf(const Contact& contact) const {
 
 }  // namespace
 
-StatusOr<ClusterView> SurveyCluster(Client& client, MemberRoutes* routes) {
-  return Survey(client).Run(routes);
+StatusOr<ClusterView> SurveyCluster(Client& client, MemberRoutes* routes,
+                                    const DescribeFilter& filter) {
+  return Survey(client, filter).Run(routes);
 }
 
 }  // namespace kvorum::ctl

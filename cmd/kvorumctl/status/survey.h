@@ -21,6 +21,7 @@
 #include "base/status.h"
 #include "cmd/kvorumctl/client/client.h"
 #include "cmd/kvorumctl/client/member_route.h"
+#include "cmd/kvorumctl/status/probe.h"
 #include "features/health/cluster_view.h"
 
 namespace kvorum::ctl {
@@ -29,7 +30,8 @@ using MemberRoutes = std::map<MemberId, MemberRoute>;
 
 // Returns an error if the login is rejected, or if no endpoint reveals anything about a cluster.
 // Leaves ClusterView::now unset. If `routes` is not null, it receives the route to each member that
-// has a state.
-StatusOr<health::ClusterView> SurveyCluster(Client& client, MemberRoutes* routes = nullptr);
+// has a state. Several threads may call `filter` at the same time.
+StatusOr<health::ClusterView> SurveyCluster(Client& client, MemberRoutes* routes = nullptr,
+                                            const DescribeFilter& filter = nullptr);
 
 }  // namespace kvorum::ctl
