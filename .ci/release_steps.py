@@ -113,6 +113,7 @@ def release_steps(root: Path) -> list[Step]:
         Step("kubernetes", "./dev compat kubernetes"),
         Step("debian-13", "./dev test-on trixie"),
         Step("conda", "./dev test-on conda"),
+        # This includes the production page on systemd, also from the last release's tarball.
         Step("packages", "./dev release"),
     ]
 

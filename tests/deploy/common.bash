@@ -20,7 +20,7 @@ eventually() { # <command>...
 # Unpacks a bootable Debian system with the NSS modules of systemd.
 unpack_test_system() { # <directory> <suite>
   unpack_debian "$1" "$2" "$2" --variant=minbase \
-    --include=systemd-sysv,adduser,etcd-client,openssl,procps,libnss-myhostname,libnss-resolve
+    --include=systemd-sysv,adduser,etcd-client,iproute2,openssl,procps,libnss-myhostname,libnss-resolve
 }
 
 # Prints the path of the emulator for a foreign architecture, and nothing for the host's.
