@@ -2,7 +2,6 @@ package runbooks
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -54,7 +53,6 @@ func TestDisasterRecovery(t *testing.T) {
 	}
 	t.Cleanup(func() { os.RemoveAll(target) })
 	m := startThree(t, 3)
-	m.Install("kvorumctl", filepath.Join(filepath.Dir(peers.Kvorum(t)), "kvorumctl"))
 	m.Run(1, "chown kvorum: "+target)
 	set := func(block, variable, value string) string {
 		return regexp.MustCompile(`\b`+variable+`=\S+`).ReplaceAllLiteralString(block, variable+"="+value)
@@ -83,6 +81,9 @@ func TestDisasterRecovery(t *testing.T) {
 	for n := 1; n <= 3; n++ {
 		m.Run(n, "cp "+operator+"/{credentials,keys} .")
 		m.MustPaste(n, set(enable[2], "url", url))
+	}
+	if out, ok := rollingRestart(t, m); !ok {
+		t.Fatalf("the rolling restart failed:\n%s", out)
 	}
 	eventually(enable[3])
 

@@ -109,6 +109,28 @@ func TestMembersFindEachOther(t *testing.T) {
 	expectMembers(t, m, 3, "m1", "m2", "m3")
 }
 
+// rollingRestart restarts three members with the manual's loop, and returns the loop's output.
+func rollingRestart(t *testing.T, m *machines.Machines, replacements ...string) (string, bool) {
+	t.Helper()
+	loop := peers.CodeBlocks(t, "configuration.md", "Rolling restart")[0]
+	return m.Paste(0, "export ETCDCTL_ENDPOINTS=10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379\n"+
+		strings.NewReplacer(replacements...).Replace(loop))
+}
+
+func TestRollingRestartSparesTheQuorum(t *testing.T) {
+	t.Parallel()
+	m := startThree(t, 3)
+	const pid = "cat /var/lib/kvorum.pid"
+	before := m.Run(1, pid)
+	m.Run(3, "systemctl stop kvorum")
+	if out, ok := rollingRestart(t, m, "may-stop", "may-stop --timeout 15s"); ok || !strings.Contains(out, "m3") {
+		t.Errorf("the loop did not stop because of m3:\n%s", out)
+	}
+	if m.Run(1, pid) != before {
+		t.Error("m1 was restarted while m3 was down")
+	}
+}
+
 func TestMoveAMember(t *testing.T) {
 	t.Parallel()
 	m := startThree(t, 3)
@@ -185,11 +207,14 @@ func TestSettings(t *testing.T) {
 	}
 	m.Run(1, "ls /srv/wal/log/*.wal; etcdctl get kept | grep 1")
 
-	m.Run(1, peers.CodeBlocks(t, "service.md", "Logs")[0])
+	const restart = "systemctl restart kvorum\n"
+	m.Run(1, peers.CodeBlocks(t, "service.md", "Logs")[0]+restart)
 	m.Run(1, "grep 'ready to serve' /var/lib/kvorum/log/etcd.log; sed -i /_LOG_/d /etc/default/kvorum")
 	m.Run(1, peers.CodeBlocks(t, "tracing.md", "Tracing")[0])
+	metrics := peers.CodeBlocks(t, "metrics.md", "Metrics")
+	m.Run(1, metrics[0]+restart)
 	// Of what they print, `head` shows the first lines.
-	if said := m.Run(1, "set +o pipefail\n"+peers.CodeBlocks(t, "metrics.md", "Metrics")[0]); strings.Count(said, "\n") != 10 {
+	if said := m.Run(1, "set +o pipefail\n"+metrics[1]); strings.Count(said, "\n") != 10 {
 		t.Errorf("not ten lines of metrics:\n%s", said)
 	}
 	if said := m.Run(1, peers.CodeBlocks(t, "space.md", "Disk space")[0]); !strings.Contains(said, "kvorum_disk_free_bytes{") {
@@ -203,7 +228,7 @@ func TestSettings(t *testing.T) {
 	}
 	m.Run(1, peers.CodeBlocks(t, "slow-writes.md", "Benchmark the disk")[0])
 
-	m.Run(1, peers.CodeBlocks(t, "authentication.md", "Tokens")[0])
+	m.Run(1, peers.CodeBlocks(t, "authentication.md", "Tokens")[0]+restart)
 	m.Run(1, "etcdctl user add root:PASSWORD; etcdctl auth enable; etcdctl --user root:PASSWORD get kept | grep 1")
 }
 

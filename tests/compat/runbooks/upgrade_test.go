@@ -159,6 +159,7 @@ func TestProductionUpgradeAndRollback(t *testing.T) {
 		for n := 1; n <= 3; n++ {
 			load.awaitProgress()
 			shell.run(fmt.Sprintf("tar -c %s | ssh 10.0.0.%d tar -x", release, n))
+			shell.run(fmt.Sprintf("current/kvorumctl may-stop 10.0.0.%d", n))
 			m.Run(n, fmt.Sprintf(`systemd-run --quiet --pipe --property=EnvironmentFile=/etc/default/kvorum \
 					%[1]s/kvorum --check-config
 				%[1]s/kvorum-deploy install-programs

@@ -78,6 +78,7 @@ func (m *Machines) install() {
 	m.t.Helper()
 	tools := map[string]string{
 		"kvorum": peers.Kvorum(m.t), "kvorumutl": peers.Kvorumutl(m.t),
+		"kvorumctl":      filepath.Join(filepath.Dir(peers.Kvorum(m.t)), "kvorumctl"),
 		"deploy":         filepath.Join(peers.SourceRoot(), "deploy"),
 		"kvorum-certs":   filepath.Join(peers.SourceRoot(), "deploy", "certs", "kvorum-certs"),
 		"kvorum-backup":  filepath.Join(peers.SourceRoot(), "deploy", "backup", "kvorum-backup"),
