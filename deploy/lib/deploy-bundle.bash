@@ -7,7 +7,7 @@
 # Format 2 of the directory adds settings.env, files/, the spare keys and the history to format 1. An
 # older program must refuse it, because that would drop the settings and give hosts the spare keys.
 
-readonly lost_file_remedy="restore it from your copy of the directory, or see $recovery_page"
+readonly lost_file_remedy="restore the whole directory from its newest copy, or see $recovery_page"
 readonly cluster_variables=(TOKEN MEMBERS MEMORY_LIMIT BACKUP_URL KUBERNETES)
 
 # Locks the directory and reads cluster.env. A lost secret is never regenerated, because the running
@@ -58,6 +58,7 @@ check_backup() {
 check_options() {
   [[ ${cluster[KUBERNETES]} =~ ^(true|false)$ ]] || die "KUBERNETES in cluster.env must be true or false"
   [[ -n ${cluster[MEMORY_LIMIT]} ]] || die "MEMORY_LIMIT in cluster.env is empty"
+  check_against_last_bundles
   check_backup
   read_shared_settings
   check_shared_settings
@@ -190,10 +191,6 @@ report_next_steps() {
     warn "the lost CAs are still trusted, and their certificates cannot be revoked. Finish the steps in" \
       "$recovery_page"
   fi
-  if $has_new_spare_keys && ((${#recorded[@]} > 0)); then
-    warn "$dir/keys has new keys, without which older copies of the directory cannot restore later" \
-      "backups. Make a new copy now"
-  fi
   echo "Keep a secret copy of the directory $dir on a host that is not a member."
 }
 
@@ -248,7 +245,7 @@ command_bundle() {
     start_history_from_bundles
   fi
   write_certificates
-  if [[ -e $work/keys ]]; then put_file "$work/keys" "$dir/keys" -m 0600; fi
+  write_keys
   write_shared_settings
   write_cluster
   write_bundles

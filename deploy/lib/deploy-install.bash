@@ -13,6 +13,7 @@
 readonly last_bundle=$config/bundle new_cluster_file=$config/new-cluster served_file=$config/has-served
 # Exists from a change that needs a restart until the next start, so a repeated run still knows.
 readonly restart_file=$config/needs-restart
+readonly snapshot_file=$last_bundle/snapshot # Identifies the last restored snapshot.
 readonly started_file=$config/has-started default_data_dir=/var/lib/kvorum/data
 
 require_systemd_host() {
@@ -138,6 +139,8 @@ check_snapshot() {
   [[ -n $snapshot ]] || return 0
   [[ -f $snapshot ]] || die "--snapshot $snapshot is not a file"
   ! $new_cluster || die "--snapshot and --new-cluster exclude each other"
+  snapshot_sum=$(sha256sum <"$snapshot" | head -c 16)
+  if has_data merged && grep -qsx "$snapshot_sum" "$snapshot_file"; then return; fi
   ! has_data merged || die "--snapshot requires a host without data; see docs/restore.md#on-existing-hosts"
   [[ $(systemctl is-active kvorum) != activ* ]] || die "--snapshot requires that you stop the member first"
 }
@@ -145,15 +148,20 @@ check_snapshot() {
 # The cluster's ID depends on the token. With the snapshot's checksum in it, the members do not mix
 # with those of the original cluster, or with any that have restored another snapshot.
 restore_snapshot() { # <kvorumutl>
-  local data=${merged[ETCD_DATA_DIR]:-$default_data_dir} wal=${merged[ETCD_WAL_DIR]:-} token
-  token=${merged[ETCD_INITIAL_CLUSTER_TOKEN]}-$(sha256sum <"$snapshot" | head -c 16)
-  "$1" snapshot restore --data-dir "$data" ${wal:+--wal-dir "$wal"} --bump-revision 1000000000 --mark-compacted \
-    --name "${merged[ETCD_NAME]}" --initial-advertise-peer-urls "${merged[ETCD_INITIAL_ADVERTISE_PEER_URLS]}" \
-    --initial-cluster "${merged[ETCD_INITIAL_CLUSTER]}" --initial-cluster-token "$token" -- "$snapshot" \
-    2>"$work/restore.log" || die "cannot restore $snapshot: $(tail -n 1 "$work/restore.log")"
-  chown -R kvorum: -- "$data" ${wal:+"$wal"}
-  rm -f "$served_file" "$started_file" "$new_cluster_file"
-  echo "Restored $snapshot to $data."
+  local data=${merged[ETCD_DATA_DIR]:-$default_data_dir} wal=${merged[ETCD_WAL_DIR]:-}
+  if has_data merged; then
+    echo "Kept the data, which was restored from the same snapshot."
+  else
+    rm -f "$served_file" "$started_file" "$new_cluster_file"
+    echo "$snapshot_sum" >"$snapshot_file"
+    "$1" snapshot restore --data-dir "$data" ${wal:+--wal-dir "$wal"} --bump-revision 1000000000 --mark-compacted \
+      --name "${merged[ETCD_NAME]}" --initial-advertise-peer-urls "${merged[ETCD_INITIAL_ADVERTISE_PEER_URLS]}" \
+      --initial-cluster "${merged[ETCD_INITIAL_CLUSTER]}" \
+      --initial-cluster-token "${merged[ETCD_INITIAL_CLUSTER_TOKEN]}-$snapshot_sum" -- "$snapshot" \
+      2>"$work/restore.log" || die "cannot restore $snapshot: $(tail -n 1 "$work/restore.log")"
+    echo "Restored $snapshot to $data."
+  fi
+  if [[ ! -e $started_file ]]; then chown -R kvorum: -- "$data" ${wal:+"$wal"}; fi
 }
 
 check_identity() {
@@ -233,18 +241,20 @@ check_backup_directory() {
 }
 
 install_secrets() {
-  local file written=()
+  local file source written=()
   install -d -o root -g kvorum -m 0750 "$config" "$config/tls" "$config/files"
   keep_host_keys
   for file in $(existing_files "$bundle" "${trust_files[@]}" "${member_files[@]}" backup-{keys,credentials}); do
-    if cmp -s "$bundle/$file" "$config/$file"; then continue; fi
+    source=$bundle/$file
+    if [[ $file == backup-keys && -e $work/all-keys ]]; then source=$work/all-keys; fi
+    if cmp -s "$source" "$config/$file"; then continue; fi
     if [[ $file == backup-credentials && -e $config/$file ]] && ! cmp -s "$config/$file" "$last_bundle/$file"; then
       warn "kept $config/$file, which was edited and differs from the cluster's copy"
       continue
     fi
     # The member rereads the other files.
     if [[ $file == files/* ]]; then touch "$restart_file"; fi
-    put_file "$bundle/$file" "$config/$file" -g kvorum -m 0640
+    put_file "$source" "$config/$file" -g kvorum -m 0640
     written+=("${file#tls/}")
   done
   if ((${#written[@]} == 0)); then
@@ -277,13 +287,13 @@ install_settings() {
 record_bundle() {
   local file
   install -d -m 0700 "$last_bundle"
-  for file in created format history backup-credentials kvorum.env; do
+  for file in created format history backup-{keys,credentials} kvorum.env; do
     if [[ -e $bundle/$file ]]; then put_file "$bundle/$file" "$last_bundle/$file" -m 0600; fi
   done
 }
 
 install_drop_in() {
-  local directory=/etc/systemd/system/kvorum.service.d
+  local directory=/etc/systemd/system/kvorum.service.d log=${merged[ETCD_AUDIT_LOG]:-} path
   cat >"$work/drop-in" <<END
 # Written by kvorum-deploy, which replaces this file. Use \`systemctl edit kvorum\` for your changes.
 [Service]
@@ -295,7 +305,11 @@ ExecStartPost=-+/bin/touch $served_file
 ExecStartPost=+/bin/rm -f $new_cluster_file
 ExecStartPost=-+/bin/sync $config
 END
-  if [[ $backup_url == file://* ]]; then echo "ReadWritePaths=-${backup_url#file://}" >>"$work/drop-in"; fi
+  for path in "${backup_url#file://}" "${merged[ETCD_DATA_DIR]:-}" "${merged[ETCD_WAL_DIR]:-}" "${log%/*}"; do
+    if [[ $path =~ ^/[A-Za-z0-9_./-]+$ && $path/ != /var/lib/kvorum/* ]]; then
+      echo "ReadWritePaths=-$path" >>"$work/drop-in"
+    fi
+  done
   install -d -m 0755 "$directory"
   put_file "$work/drop-in" "$directory/kvorum-deploy.conf" -m 0644
   systemctl daemon-reload
@@ -374,7 +388,7 @@ parse_install_arguments() {
 }
 
 command_install() {
-  local file='' snapshot='' new_cluster=false keep_data=false force=false bundle=$work/bundle
+  local file='' snapshot='' snapshot_sum new_cluster=false keep_data=false force=false bundle=$work/bundle
   local unit server=$top/kvorum settings=/etc/default/kvorum backup_url changed=() edited=()
   local -A offered=() previous=() current=() merged=()
   parse_install_arguments "$@"

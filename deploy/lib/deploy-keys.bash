@@ -43,6 +43,9 @@ plan_keys() {
   if [[ -e $dir/keys ]]; then
     warnings=$(ask_server "$(command -v kvorum)" ETCD_BACKUP_URL=file:///backup "ETCD_BACKUP_KEY_FILE=$dir/keys") ||
       die "$warnings"
+    [[ ${recorded[FORMAT]:-1} == 1 || -z ${recorded[BACKUP_URL]:-} ]] || grep -q "^$spare_marker" "$dir/keys" ||
+      die "$dir/keys lacks the line '$spare_marker', so the hosts would get all keys. Put that line after" \
+        "the keys that the hosts have in $config/backup-keys"
     active_keys "$dir/keys" >"$work/active"
     spare_keys "$dir/keys" >"$work/spare"
   fi
@@ -56,9 +59,22 @@ plan_keys() {
   elif ((count == 0)); then
     return
   fi
-  { head -n "$count" "$work/spare" | tac && sed '1s/^\xef\xbb\xbf//' "$work/active"; } >"$work/next-active"
+  {
+    # The time tells the history apart from that of another copy, which has activated the same key.
+    head -n "$count" "$work/spare" | tac | sed "s/\$/ # activated at $(date -u +%FT%T.%NZ)/"
+    sed '1s/^\xef\xbb\xbf//' "$work/active"
+  } >"$work/next-active"
   tail -n "+$((count + 1))" "$work/spare" >"$work/next-spare"
   print_key_file "$work/next-active" "$work/next-spare" >"$work/keys"
+}
+
+write_keys() {
+  [[ -e $work/keys ]] || return 0
+  if $has_new_spare_keys && ((${#recorded[@]} > 0)); then
+    warn "$dir/keys gets new keys, without which older copies of the directory cannot restore later" \
+      "backups. Make a new copy now"
+  fi
+  put_file "$work/keys" "$dir/keys" -m 0600
 }
 
 # ---- On a host ----
@@ -70,13 +86,14 @@ keeps_first_key() {
   [[ -z $(bare_keys "$config/backup-keys" | sed -n 1p | keys_not_in "$work/offered-keys") ]]
 }
 
-# Appends the host's other keys to the bundle's, because an object may still need them.
+# Writes the bundle's keys and the host's other keys to $work/all-keys, if there are any, because an
+# object may still need them.
 keep_host_keys() {
   [[ -e $bundle/backup-keys && -e $config/backup-keys ]] || return 0
   bare_keys "$bundle/backup-keys" >"$work/offered-keys"
   keys_not_in "$work/offered-keys" <"$config/backup-keys" >"$work/host-keys"
   [[ -s $work/host-keys ]] || return 0
-  warn "kept the keys in $config/backup-keys that the cluster's file \`keys\` lacks; add them there"
+  warn "kept the keys in $config/backup-keys that the cluster's file \`keys\` lacks; add them there," \
+    "above the spare keys"
   awk 1 "$bundle/backup-keys" | cat - "$work/host-keys" >"$work/all-keys"
-  mv "$work/all-keys" "$bundle/backup-keys"
 }

@@ -57,7 +57,7 @@ rebuild_directory() { # <directory> <file of keys>
   local dir new_settings='' names=()
   local -A cluster=() addresses=()
   dir=$(mktemp -d -- "$1.unfinished.XXXXXX")
-  trap 'rm -rf -- "$work" "$dir"' EXIT
+  temporary+=("$dir")
   recover_settings
   recover_keys "$2"
   kvorum-certs --dir "$dir/certs" adopt "$host"/tls/{ca.pem,crl.der} "${names[@]}"
@@ -66,7 +66,6 @@ rebuild_directory() { # <directory> <file of keys>
   add_to_history "$host"
   sync -f -- "$dir"
   mv -T -- "$dir" "$1"
-  trap 'rm -rf -- "$work"' EXIT
 }
 
 command_recover() {

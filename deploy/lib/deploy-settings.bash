@@ -43,8 +43,9 @@ read_shared_settings() {
       die "$file sets $name, which is never safe on all members"
     [[ ${shared[$name]} != *[[:cntrl:]]* ]] || die "$name in $file contains a control character"
   done
-  [[ ! -v options[MEMORY_LIMIT] || ! -v shared[ETCD_MEMORY_LIMIT_BYTES] ]] ||
-    die "$file overrides --memory-limit; change ETCD_MEMORY_LIMIT_BYTES there"
+  if [[ -v options[MEMORY_LIMIT] && -v shared[ETCD_MEMORY_LIMIT_BYTES] ]]; then
+    warn "ETCD_MEMORY_LIMIT_BYTES in $file overrides --memory-limit"
+  fi
   # A running cluster keeps its value, with which its JSON clients work.
   if ((${#recorded[@]} == 0)) && [[ ! -v shared[ETCD_CLIENT_CERT_AUTH] ]]; then
     shared[ETCD_CLIENT_CERT_AUTH]=true new_settings=$'ETCD_CLIENT_CERT_AUTH=true\n'
@@ -65,7 +66,7 @@ write_shared_settings() {
 
 # Checks one member's settings before the directory changes, and therefore with throwaway keys.
 check_shared_settings() {
-  local trial=$work/trial name warnings assignments=()
+  local trial=$work/trial name value warnings assignments=()
   local -A settings=()
   name=$(member_names | sed -n 1p)
   kvorum-certs --dir "$work/trial-certs" init "$name=${addresses[$name]}" >/dev/null
@@ -77,7 +78,10 @@ check_shared_settings() {
   read_environment_file "$trial/kvorum.env" systemd-254 settings || exit 1
   for name in "${!settings[@]}"; do
     # The workstation's user need not be able to write where the server keeps its logs.
-    [[ $name != *_LOG* ]] || settings[$name]=${settings[$name]//\/var\//$work/var/}
+    if [[ $name == ETCD_AUDIT_LOG || $name == ETCD_LOG_OUTPUTS ]]; then
+      value=,${settings[$name]} value=${value//,\//",$work/logs/"}
+      settings[$name]=${value#,}
+    fi
     assignments+=("$name=${settings[$name]}")
   done
   warnings=$(check_settings "an option or a line of $dir/settings.env" "$(command -v kvorum)" "$trial" \

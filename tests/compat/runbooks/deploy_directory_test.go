@@ -64,25 +64,26 @@ func TestAnOutdatedDirectoryUndoesNothing(t *testing.T) {
 		{certs + "renew --new-key members/m1/server", `a key change \(tls/server-key`},
 		{"kvorum-deploy bundle --new-backup-key", `a key change \(backup-keys`},
 		{"echo ETCD_QUOTA_BACKEND_BYTES=8GiB >>cluster/settings.env", "a change of the members or settings"},
+		{"kvorum-deploy bundle --renew", "a renewal"},
 		{certs + "new-ca", "a CA rotation"},
 		{certs + "renew --all && " + certs + "retire-ca", "a CA rotation"},
 	} {
 		shell.run("rm -rf copy && cp -a cluster copy && " + change.command + " && kvorum-deploy bundle && " + installOnM1)
-		shell.expectRefusals(filesOfM1, map[string]string{fromCopy: "would undo (" + change.undone + ")"})
+		shell.expectRefusals(filesOfM1, map[string]string{fromCopy: "would undo [^\n]*(" + change.undone + ")"})
 	}
 
 	// Restoring only one CA's directory is detected too.
 	shell.run("cp -a cluster newest && rm -r cluster/certs && cp -a copy/certs cluster/")
 	shell.expectRefusals(filesOfM1, map[string]string{"kvorum-deploy bundle && " + installOnM1: "a CA rotation"})
 
-	// A copy that has missed only a renewal may renew, but would not revoke the renewed certificates.
-	shell.run("rm -r cluster copy && mv newest cluster && cp -a cluster copy && cp -a cluster other")
-	shell.run("kvorum-deploy bundle --renew && " + installOnM1)
-	shell.expectRefusals(filesOfM1, map[string]string{
-		"kvorum-deploy bundle --dir copy --remove m4 && " + fromCopy: "miss the certificates",
-	})
-	shell.expect("kvorum-deploy bundle --dir other --renew && ssh 10.0.0.1 kvorum-deploy install - <other/bundles/m1.tar",
-		"(?s)warning: another copy.*Replaced in /etc/kvorum: server.pem peer.pem\n")
+	// So is restoring only the list of revocations.
+	shell.run("rm -r cluster && mv newest cluster && sed -i.new /^R/d cluster/certs/ca/index.txt")
+	shell.expectRefusals("cat cluster/bundles/* | cksum", map[string]string{"kvorum-deploy bundle --remove m4": "lacks a revocation"})
+	shell.run("mv cluster/certs/ca/index.txt{.new,}")
+
+	// The copy would activate the key that m4 has just received.
+	shell.run("rm -r copy && cp -a cluster copy && kvorum-deploy bundle --new-backup-key && " + installOnM1)
+	shell.expectRefusals(filesOfM1, map[string]string{"kvorum-deploy bundle --dir copy --remove m4 && " + fromCopy: "a key change"})
 
 	shell.run("kvorum-certs --dir cluster/peer-certs new-ca")
 	shell.expectRefusals("cat cluster/bundles/* | cksum", map[string]string{"kvorum-deploy bundle --renew": "no host has the new CA"})
@@ -94,15 +95,20 @@ func TestARemovedHostLacksTheNextKey(t *testing.T) {
 	const keysOfM1 = "tar -xOf cluster/bundles/m1.tar backup-keys"
 	shell.run(threeMembers + "m4=10.0.0.4 m5=10.0.0.5 " + fileBackup + "&& cp -a cluster copy && cp cluster/bundles/m4.tar .")
 	shell.run("kvorum-deploy bundle --remove m4 && kvorum-deploy bundle --remove m4 && kvorum-deploy bundle --remove m5")
-	shell.expect(keysOfM1+" | tee active | wc -l", "(?m)^3$")
+	shell.expect(keysOfM1+" | cut -c -64 | tee active | wc -l", "(?m)^3$")
 	shell.expect("tar -xOf m4.tar | grep -acFf <(head -n 2 active)", "(?m)^0$")
 	shell.expect("grep -cFf active copy/keys", "(?m)^3$")
 
 	// After a total loss, the copy catches up with the key that the backup requires, and goes one further.
 	shell.run(`kvorum-deploy bundle --dir copy --new-backup-key="$(kvorumutl backup key-ids --key-file active | head -n 1)"`)
-	shell.run("tar -xOf copy/bundles/m1.tar backup-keys | tail -n +2 | cmp - active")
+	shell.run("tar -xOf copy/bundles/m1.tar backup-keys | cut -c -64 | tail -n +2 | cmp - active")
 	shell.expectRefusals("cksum copy/keys", map[string]string{
 		"kvorum-deploy bundle --dir copy --new-backup-key=0123456789abcdef": "no key with the ID",
+	})
+	shell.run("cp cluster/keys copy/ && sed -i '/^#/d' cluster/keys")
+	shell.expectRefusals("cat {cluster,copy}/bundles/* | cksum", map[string]string{
+		"kvorum-deploy bundle --dir copy": "lack the one that the last bundles encrypt with",
+		"kvorum-deploy bundle":            "the hosts would get all keys",
 	})
 }
 
@@ -128,7 +134,10 @@ func TestEveryFormatOfTheDirectoryOpens(t *testing.T) {
 			shell.run("kvorum-certs --dir cluster/certs client app && kvorum-certs --dir cluster/certs revoke clients/app/client")
 			shell.expect("kvorum-deploy bundle --renew && "+installOnM1, "Replaced in /etc/kvorum: crl.der server.pem peer.pem\n")
 			shell.expectRefusals(filesOfM1, map[string]string{
-				"kvorum-deploy bundle --dir before --renew && ssh 10.0.0.1 kvorum-deploy install - <before/bundles/m1.tar": "a revocation",
+				// A bundle that the former release wrote from the copy does not vouch for it.
+				"for n in 1 2 3; do date +%s%N >created; tar -f before/bundles/m$n.tar --delete created; " +
+					"tar -rf before/bundles/m$n.tar created; done; " +
+					"kvorum-deploy bundle --dir before --renew && ssh 10.0.0.1 kvorum-deploy install - <before/bundles/m1.tar": "a revocation",
 			})
 
 			shell.run("mkdir later && tar -x -C later -f cluster/bundles/m1.tar && echo 3 >later/format && " +
