@@ -76,7 +76,9 @@ DrainStep NextDrainStep(const std::string& member, const LeaderView& view,
   const bool is_surplus = view.size == 0 ? voters % 2 == 0 : voters > view.size;
   const std::string successor = DescribeSuccessor(view);
   if (!is_surplus && successor.empty() && !facts.lack_of_spares.empty()) {
-    return refuse(facts.lack_of_spares);
+    return facts.leader_is_new && view.size != 0
+               ? step(Action::kNone, "waiting for a spare to contact the new leader")
+               : refuse(facts.lack_of_spares);
   }
   if (id == view.self && voters > 1) return step(Action::kMoveLeader, "moving the leadership");
   if (is_surplus) return step(Action::kRemove, "");

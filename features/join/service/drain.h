@@ -19,6 +19,7 @@ struct DrainFacts {
   server::PeerMap voters;  // The other voters, with reports that are newer than the request.
   Duration election_timeout{0};
   std::string lack_of_spares;  // Why no spare can take over; empty if one can.
+  bool leader_is_new = false;  // A spare may not have sent its first request to this leader yet.
 };
 
 struct DrainStep {

@@ -98,8 +98,9 @@ std::string ReplacementStatus::LackOfSpares() const {
   absl::MutexLock lock(&mutex_);
   if (CountSpares() > 0) return "";
   const std::vector<std::string> rejections = Rejections();
-  return rejections.empty() ? "no spare is waiting; start a new host first"
-                            : "no newcomer can join: " + rejections.front();
+  if (!rejections.empty()) return "no newcomer can join: " + rejections.front();
+  return newcomers_.empty() ? "no spare is waiting; start a new host first"
+                            : "the leader has not accepted a newcomer as a spare yet";
 }
 
 std::set<std::string> ReplacementStatus::NewcomerUrls() const {

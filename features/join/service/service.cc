@@ -295,6 +295,7 @@ void Service::TakeSample(const raft::RawNode& node) {
   if (node.applied() >= initial_commit_) replaying_ = false;
   FollowerHealth::Sample sample{.term = node.term(), .election_timeout = ElectionTimeout(config_)};
   if (node.role() == raft::Role::kLeader) sample.followers = deps_.peers->WithProgress(node);
+  samples_as_leader_ = node.role() == raft::Role::kLeader ? samples_as_leader_ + 1 : 0;
   absl::MutexLock lock(&mutex_);
   health_.Add(sample);
   if (--draining_samples_ <= 0 || node.role() != raft::Role::kLeader) draining_ = MemberId(0);

@@ -129,6 +129,7 @@ class Service final : public server::Job {
   int steps_without_data_ = 0;                 // Used only by Step, as is the next.
   int steps_without_leader_ = 0;
   std::map<MemberId, std::string> logged_obstacles_;  // Used only on the Raft loop.
+  int64_t samples_as_leader_ = 0;                     // Used only on the Raft loop.
 
   mutable absl::Mutex mutex_;
   FollowerHealth health_ ABSL_GUARDED_BY(mutex_);

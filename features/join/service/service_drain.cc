@@ -55,7 +55,8 @@ void Service::StepDrain(const DrainRequest& drain, const DrainDone& done, raft::
   const LeaderView view = View();
   const DrainFacts facts{.voters = server::VotersAmong(deps_.peers->WithProgress(node)),
                          .election_timeout = ElectionTimeout(config_),
-                         .lack_of_spares = deps_.status->LackOfSpares()};
+                         .lack_of_spares = deps_.status->LackOfSpares(),
+                         .leader_is_new = samples_as_leader_ < startup_samples_};
   DrainStep step = NextDrainStep(drain.member, view, facts);
   const MemberId id = step.state.id;
   switch (step.action) {

@@ -74,6 +74,17 @@ TEST_F(DrainTest, TheLeadershipMovesFirstUnlessTheDrainIsRefused) {
   EXPECT_EQ(Step("1").action, Action::kMoveLeader);
 }
 
+TEST_F(DrainTest, ANewLeaderWaitsForTheSparesInsteadOfRefusing) {
+  facts_.leader_is_new = true;
+  for (const char* const member : {"1", "3"}) {
+    EXPECT_EQ(Step(member).action, Action::kNone);
+    EXPECT_FALSE(Step(member).state.refused);
+    EXPECT_THAT(Step(member).state.detail, testing::HasSubstr("new leader"));
+  }
+  view_.size = 0;  // Such a cluster has no spares.
+  ExpectRefusal("3", "no spare");
+}
+
 TEST_F(DrainTest, RefusesWhileAnotherVoterIsUnfit) {
   Reset(4, 3);
   server::PeerFacts& other = facts_.voters[MemberId(2)];

@@ -25,6 +25,7 @@ TEST(ReplacementStatusTest, CountsOnlySparesThatCouldTakeOver) {
   Request request = JoinRequestOf(4, MemberId(4));
   status.OnRequest(request);
   EXPECT_EQ(summary(), "0");
+  EXPECT_THAT(status.LackOfSpares(), testing::Not(testing::HasSubstr("start a new host")));
   status.OnResponse(request, {.reason = Reason::kUrlUnverified, .detail = "no route"});
   status.OnRequest(request);
   EXPECT_EQ(summary(), "0 m4: url_unverified: no route");
