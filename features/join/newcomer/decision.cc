@@ -613,6 +613,9 @@ std::string_view NextStep(Reason reason) {
     case Reason::kCannotStart:
       return "repair that file or disk, and this member continues by itself; if a flag is wrong, "
              "correct it and restart this member";
+    case Reason::kQuotaTooLow:
+      return "restart this member with the leader's --quota-backend-bytes. It also continues by "
+             "itself once the database fits; see docs/space.md";
     case Reason::kLearnerLimit:
       return "if this persists, promote or remove that learner, or raise --max-learners on all "
              "members";

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/files/durable_dirs.h"
+#include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/sha256.h"
@@ -16,6 +17,7 @@
 #include "server/bootstrap/nearby_data.h"
 #include "server/bootstrap/next_step.h"
 #include "server/bootstrap/start_plan.h"
+#include "server/peer/topics.h"
 #include "server/version.h"
 
 namespace kvorum::join {
@@ -537,11 +539,42 @@ Status Joiner::CheckCanTakePlace() {
   return start_error_;
 }
 
+// A member over its quota raises NOSPACE for the whole cluster. If the leader's quota is no higher,
+// the member changes nothing by that, and the cluster may need it.
+std::string Joiner::CheckQuota(const std::string& leader_url) {
+  const int64_t own = server::EffectiveQuotaBytes(config_.quota_backend_bytes);
+  if (own < 0 || view_.self.phase == Phase::kDamaged) return "";
+  server::peer::Response<server::peer::SpaceReport> space;
+  Notification done;
+  deps_.port->FetchSpace(leader_url, SurveyTimeout(config_), [&](const auto& json) {
+    space = server::peer::ParseSpace(json);
+    done.Notify();
+  });
+  done.Wait();
+  // One lost response must not admit the member, and a leader that never reports must not block it.
+  const TimePoint now = deps_.clock->Now();
+  if (space.error == server::Error::kOk) {
+    leader_space_ = space.value;
+    leader_space_expiry_ = now + MaxJoinerSilence(config_);
+  }
+  const int64_t quota = leader_space_.quota_bytes;
+  if (now >= leader_space_expiry_ || own >= leader_space_.size_bytes) return "";
+  if (quota > 0 && own >= quota) return "";
+  return StrCat("this member's quota of ", HumanBytes(own), " is below the database's size of ",
+                HumanBytes(leader_space_.size_bytes),
+                ", so it would stop all writes; restart it with the leader's "
+                "--quota-backend-bytes=",
+                quota);
+}
+
 StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
   // Any join request may make this member the learner. The surveys report the obstacle instead.
   if (const Status able = CheckCanTakePlace(); !able.ok()) {
     return Wait(absl::IsResourceExhausted(able) ? Reason::kRefused : Reason::kCannotStart,
                 std::string(able.message()));
+  }
+  if (const std::string problem = CheckQuota(decision.leader_url); !problem.empty()) {
+    return Wait(Reason::kQuotaTooLow, problem);
   }
   if (std::exchange(record_is_deferred_, false)) RETURN_IF_ERROR(Save(record_));
   const Request request{.sender = view_.self,

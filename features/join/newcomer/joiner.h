@@ -111,6 +111,8 @@ class Joiner {
   Status AbandonId(const std::string& evidence);
   Status HandleRemoval(const State& leader);
   Status CheckCanTakePlace();
+  // Returns why this member's quota would stop the writes of the cluster, or an empty string.
+  std::string CheckQuota(const std::string& leader_url);
   StatusOr<Duration> AskLeader(const Decision& decision);
   StatusOr<Duration> Wait(Reason reason, const std::string& detail);
   StatusOr<Duration> WaitAsSpare(const std::string& detail);
@@ -138,6 +140,8 @@ class Joiner {
   bool was_spare_ = false;
   Status start_error_;  // The last result of Hooks::check_start.
   TimePoint next_start_check_;
+  server::peer::SpaceReport leader_space_;  // The last report, which is valid until the next field.
+  TimePoint leader_space_expiry_;
   std::optional<Outcome> outcome_;
 
   bool has_restored_log_ = false;  // In kPrepared: BlankLog::restored.

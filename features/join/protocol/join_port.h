@@ -39,6 +39,10 @@ class JoinPort {
   // empty, it selects one of the IP addresses of the URL's host name.
   virtual void SendJoinRequest(const std::string& url, const std::string& address,
                                std::string request, Duration timeout, Done done) = 0;
+  // Like SendJoinRequest, for the member's Topic::kSpace (server/peer/topics.h).
+  virtual void FetchSpace(const std::string& /*url*/, Duration /*timeout*/, const Done& done) {
+    done(absl::UnimplementedError("this port carries only join requests"));
+  }
   // Returns a member's `urls`, starting with the URL that is known to work.
   virtual std::vector<std::string> InDialOrder(const std::vector<std::string>& urls) const {
     return urls;

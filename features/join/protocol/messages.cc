@@ -21,7 +21,7 @@ using Json = nlohmann::json;
 constexpr std::array<std::string_view, 4> kPhaseNames = {"empty", "prepared", "running", "damaged"};
 constexpr std::array<std::string_view, 5> kVerdictNames = {"wait", "confirm_former", "removed",
                                                            "not_a_member", "assigned"};
-constexpr std::array<std::string_view, 23> kReasonNames = {"starting",
+constexpr std::array<std::string_view, 24> kReasonNames = {"starting",
                                                            "no_list",
                                                            "not_listed",
                                                            "single_member",
@@ -43,8 +43,9 @@ constexpr std::array<std::string_view, 23> kReasonNames = {"starting",
                                                            "restoring",
                                                            "cluster_exists",
                                                            "id_unverified",
-                                                           "cannot_start"};
-static_assert(kReasonNames.size() == static_cast<size_t>(Reason::kCannotStart) + 1);
+                                                           "cannot_start",
+                                                           "quota_too_low"};
+static_assert(kReasonNames.size() == static_cast<size_t>(Reason::kQuotaTooLow) + 1);
 
 // Reads the fields of one JSON object. An invalid or missing field sets `*error` and yields a
 // default value.

@@ -109,6 +109,7 @@ enum class Reason {
   kClusterExists,
   kIdUnverified,
   kCannotStart,
+  kQuotaTooLow,
 };
 std::string_view NameOf(Reason reason);
 // Returns the Request::obstacle of a member that waits. It is empty for a spare or a normal start.

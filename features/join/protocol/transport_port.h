@@ -19,6 +19,9 @@ class TransportPort final : public JoinPort {
   void ServeJoins(Handlers handlers) override;
   void SendJoinRequest(const std::string& url, const std::string& address, std::string request,
                        Duration timeout, Done done) override;
+  void FetchSpace(const std::string& url, Duration timeout, const Done& done) override {
+    transport_.Fetch({url}, server::peer::Topic::kSpace, timeout, done);
+  }
   std::vector<std::string> InDialOrder(const std::vector<std::string>& urls) const override {
     return transport_.InDialOrder(urls);
   }

@@ -423,7 +423,9 @@ void PeerClient::FetchFrom(const Urls& urls, size_t index, Topic topic, ClusterI
   const Request request = {
       .method = route.method, .path = std::string(route.path), .max_reply_bytes = kMaxTopicBytes};
   const auto take = [=, this, done = std::move(done)](StatusOr<http::Reply> reply) {
-    if (reply.ok() && route.has_cluster_id && OwnRouteError(*reply, cluster) != Error::kOk) {
+    // A member that has yet to join has no cluster ID to compare.
+    if (reply.ok() && route.has_cluster_id && cluster != ClusterId(0) &&
+        OwnRouteError(*reply, cluster) != Error::kOk) {
       reply = Unusable(kClusterIdMismatch);
     }
     if (reply.ok()) {

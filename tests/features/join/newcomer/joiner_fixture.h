@@ -34,6 +34,7 @@ class JoinerTest : public testing::Test {
                          Duration, Done done) override {
       done(test->Deliver(address.empty() ? url : address, request));
     }
+    void FetchSpace(const std::string&, Duration, const Done& done) override { done(test->space_); }
     server::DataPaths paths() const { return server::DataPaths::Of(config); }
     bool HasWal() { return wal::Exists(*env, paths().wal); }
     wal::Metadata Identity() { return wal::Inspect(*env, paths().wal).value().replay.metadata; }
@@ -255,6 +256,7 @@ class JoinerTest : public testing::Test {
     std::optional<MemberId> leader;
   };
   Status query_error_;
+  StatusOr<std::string> space_ = absl::UnimplementedError("404");  // The leader's Topic::kSpace.
   ManualClock clock_;
   const std::unique_ptr<Random> random_ = NewSeededRandom(1);
   std::array<Host, 6> hosts_;  // By member number, from 1.

@@ -136,6 +136,49 @@ TEST_F(NewcomerTest, IsASpareOnlyOnceItIsAcceptedAndHasDiskSpace) {
   EXPECT_EQ(reports, 1);
 }
 
+std::string SpaceOf(int64_t size, int64_t quota) {
+  return StrCat(R"({"dbSizeInUse":1,"dbSize":)", size, R"(,"dbSizeQuota":)", quota, "}");
+}
+
+TEST_F(NewcomerTest, ASpareWaitsOnceTheDatabaseHasOutgrownItsQuota) {
+  hosts_[4].config.quota_backend_bytes = 1000;
+  space_ = SpaceOf(900, 2000);
+  Start(4);
+  Run();
+  ExpectWaiting(4, "cluster_full");
+  cluster_.size = 5;
+  for (const int64_t quota : {2000, -1}) {
+    space_ = SpaceOf(1470, quota);
+    Run();
+    ExpectWaiting(4, "quota_too_low");
+    EXPECT_THAT(hosts_[4].reason, testing::EndsWith(StrCat("--quota-backend-bytes=", quota)));
+  }
+  space_ = absl::DeadlineExceededError("one lost response");
+  Step(4);
+  ExpectWaiting(4, "quota_too_low");
+  space_ = SpaceOf(900, 2000);
+  Run();
+  ExpectJoined(4);
+}
+
+TEST_F(NewcomerTest, AWipedMemberWaitsOnlyOnProofThatItsQuotaIsTooLow) {
+  for (const StatusOr<std::string>& relief :
+       std::vector<StatusOr<std::string>>{SpaceOf(1470, 1000), "{}", absl::UnavailableError("")}) {
+    Reset();
+    UseDisposableHosts();
+    LoseMember3();
+    hosts_[3].config.quota_backend_bytes = 1000;
+    space_ = SpaceOf(1470, 2000);
+    Start(3);
+    Run();
+    ExpectWaiting(3, "quota_too_low");
+    EXPECT_TRUE(cluster_.table.members.contains(MemberId(3)));
+    space_ = relief;
+    Run();
+    ExpectJoined(3);
+  }
+}
+
 TEST_F(NewcomerTest, InheritsTheReplacedMembersOfAllPeers) {
   running_[1].replaced = {MemberId(7)};
   running_[3].replaced = {MemberId(7), MemberId(8)};
