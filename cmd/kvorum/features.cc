@@ -228,8 +228,8 @@ void Features::Register(api::Registry& registry) {
   audit::Register(registry, audit_log_);
   activity::Register(registry);
   relay_.Register(registry);
-  registry.Add(
-      std::make_unique<health::DiagnosticsService>(context, host.extensions, certificates_));
+  registry.Add(std::make_unique<health::DiagnosticsService>(context, host.extensions, certificates_,
+                                                            flags_.setting_report));
   registry.Add(std::make_unique<lease_keys::LeaseKeysService>(context));
   registry.Add(std::make_unique<traffic::TrafficService>(context));
   registry.Add(

@@ -22,7 +22,7 @@ int CountEntries(const SurveyedMember& surveyed) {
   return conditions + surveyed.describe().prefix_quotas_size() + surveyed.member().peerurls_size() +
          surveyed.member().clienturls_size() + surveyed.status().errors_size() +
          surveyed.describe().disks_size() + surveyed.describe().certificates_size() +
-         surveyed.failures_size();
+         surveyed.describe().shared_settings_size() + surveyed.failures_size();
 }
 
 Status CheckMembers(const kvorumpb::DiagnoseRequest& request) {

@@ -12,7 +12,9 @@ kvorum_library(kvorum_diagnosis COLD
     diagnosis_drill.cc
     diagnosis_placement.cc
     diagnosis_remedies.cc
+    diagnosis_settings.cc
     diagnosis_space.cc
     json_report.cc
+    refusal.cc
     responses.cc
   DEPS kvorum_base kvorum_proto absl::strings absl::time nlohmann_json::nlohmann_json)

@@ -36,6 +36,11 @@ constexpr Fault kFaults[] = {
    .remedy = "Start the member if it is stopped. If it runs, check its server log, or add an "
              "address that works from here to --endpoints.",
    .unready = kYes, .metric = "up", .other_alerts = "etcdMembersDown kvorumAutoJoinWaiting"},
+  {.code = "member-refuses", .severity = kWarning,
+   .page = "docs/kvorumctl.md#how-members-are-found",
+   .meaning = "A member is running, but rejects the credentials that the others accept.",
+   .remedy = "Give it the same authentication settings as the other members.",
+   .needs = kNeedsRestart},
   {.code = "member-unstarted", .severity = kWarning, .page = "docs/cluster.md#add-a-member",
    .meaning = "A member has never run, or is still receiving its first snapshot.",
    .remedy = "If it is already running, it may still be receiving a snapshot. Otherwise start it "
@@ -469,6 +474,16 @@ constexpr Fault kFaults[] = {
    .metric = "kvorum_backup_timelines_differ",
    .alert = {"kvorumBackupTimelinesDiffer", kPerCluster, "> 0", "15m",
              "The members of {{ $labels.job }} use different backup timelines"}},
+  {.code = "trust-differs", .severity = kWarning,
+   .page = "docs/configuration.md#settings-that-must-agree",
+   .meaning = "The members trust different CAs, or revoke different certificates.",
+   .remedy = "Install the current file on every member, which reloads it within seconds. An older "
+             "file may accept a revoked certificate or a retired CA."},
+  {.code = "settings-differ", .severity = kWarning,
+   .page = "docs/configuration.md#settings-that-must-agree",
+   .meaning = "The members differ in another setting that must be equal on all of them.",
+   .remedy = "Set the same value on every member, and restart the changed ones one at a time.",
+   .needs = kNeedsRestart},
   {.code = "replacement-settings-differ", .severity = kWarning,
    .page = "docs/disposable-hosts.md#status",
    .meaning = "The members differ in --auto-join-size or --auto-join-replace-after.",

@@ -19,6 +19,8 @@ Role RoleOf(const Member& member) {
     // A member publishes its name and client URLs when it first starts.
     if (member.name.empty() && member.client_urls.empty()) return Role::kUnstarted;
     if (std::ranges::any_of(member.failures, &Failure::running)) return Role::kRunning;
+    const Refusal* const refusal = FindRefusal(member.failures);
+    if (refusal != nullptr && refusal->is_serving) return Role::kRunning;
     const bool responded = std::ranges::any_of(member.failures, &Failure::leaderless);
     return responded ? Role::kLeaderless : Role::kUnreachable;
   }

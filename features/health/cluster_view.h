@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/types.h"
@@ -117,6 +118,7 @@ struct MemberState {
   std::optional<BackupState> backup;  // Set if the member runs with --backup-url.
   std::vector<Condition> conditions;
   bool audit_strict = false;
+  std::map<std::string, std::string> shared_settings;  // By flag. Empty before release 0.6.
   bool may_read_all_keys = false;  // Whether the caller may. Releases before 0.5 do not tell.
   std::optional<int64_t> uptime_milliseconds;
   std::vector<PrefixQuotaUse> prefix_quotas;
@@ -143,6 +145,14 @@ struct Failure {
   // No tunnel explains the failure, so clients on the observer's host fail too.
   bool affects_clients = false;
 };
+
+struct Refusal {
+  std::string_view cause;  // A part of Failure::cause, from kvorumctl or from the console.
+  std::string_view remedy;
+  bool is_serving = false;  // The member serves clients, and has rejected only this one.
+};
+// Returns the most specific refusal among `failures`, or null if no server has responded.
+const Refusal* FindRefusal(const std::vector<Failure>& failures);
 
 struct Member {
   MemberId id;

@@ -57,6 +57,7 @@ Findings Diagnose(const ClusterView& view) {
   DiagnoseCertificates(view, &findings);
   DiagnoseClusterSize(view, &findings);
   DiagnosePlacement(view, &findings);
+  DiagnoseSettings(view, &findings);
   DiagnoseVersions(view, &findings);
   ReconcileRemedies(view, &findings);
   std::ranges::stable_sort(findings, std::greater(), &Finding::severity);

@@ -147,11 +147,19 @@ bool HasChangedDirectory(const ClusterView& view) {
   });
 }
 
+// Returns true if one of the failures is a refusal, whose remedy has then replaced the finding's.
+bool UseRemedyOfRefusal(const std::vector<Failure>& failures, Finding* finding) {
+  const Refusal* const refusal = FindRefusal(failures);
+  if (refusal != nullptr) finding->remedy = refusal->remedy;
+  return refusal != nullptr;
+}
+
 Finding Unreachable(const ClusterView& view, const Voters& voters, const Member& member) {
   Finding finding = NewFinding(
       "member-unreachable", {member.id},
       StrCat("Member ", NameOf(member), " cannot be reached from this host (",
              member.failures.empty() ? "no client URL" : FailuresText(member.failures), ")."));
+  if (UseRemedyOfRefusal(member.failures, &finding)) return finding;
   // Replacing a member needs a quorum.
   if (!HasQuorum(view, voters) || !CanWrite(view, voters)) return finding;
   if (!member.is_learner && voters.responding < voters.quorum()) {
@@ -183,6 +191,13 @@ Finding Unreachable(const ClusterView& view, const Voters& voters, const Member&
 }
 
 Finding WithoutDetails(const Member& member) {
+  if (const Refusal* refusal = FindRefusal(member.failures); refusal && refusal->is_serving) {
+    Finding finding = NewFinding("member-refuses", {member.id},
+                                 StrCat("Member ", NameOf(member), " is running, but refuses this ",
+                                        "client (", FailuresText(member.failures), ")."));
+    finding.remedy = refusal->remedy;
+    return finding;
+  }
   const auto failure = std::ranges::find_if(member.failures, &Failure::running);
   Finding finding = NewFinding("member-incomplete", {member.id},
                                StrCat("Member ", NameOf(member),
@@ -201,6 +216,7 @@ Finding OnlyRelayed(const Member& member) {
                  StrCat("Member ", NameOf(member), " responds only through another member (",
                         FailuresText(member.failures), ")."));
   if (!affects_clients) finding.severity = Severity::kNotice;
+  UseRemedyOfRefusal(member.failures, &finding);
   return finding;
 }
 
@@ -298,6 +314,7 @@ void DiagnoseEndpoints(const ClusterView& view, Findings* findings) {
     findings->push_back(NewFinding(
         "endpoint-failed", {},
         StrCat("Endpoint ", failure.endpoint, " did not report its status: ", failure.cause, ".")));
+    UseRemedyOfRefusal({failure}, &findings->back());
     if (!failure.leaderless) continue;
     findings->back().remedy =
         "Its server is running. Add the other members to --endpoints, because they may have a "

@@ -15,6 +15,7 @@ void DiagnoseAvailability(const ClusterView& view, Findings* findings);
 void DiagnoseClusterSize(const ClusterView& view, Findings* findings);
 void DiagnoseConditions(const ClusterView& view, Findings* findings);
 void DiagnosePlacement(const ClusterView& view, Findings* findings);
+void DiagnoseSettings(const ClusterView& view, Findings* findings);
 void DiagnoseSpace(const ClusterView& view, Findings* findings);
 void DiagnoseBackup(const ClusterView& view, Findings* findings);
 void DiagnoseDrills(const ClusterView& view, Findings* findings);

@@ -6,6 +6,7 @@
 
 #include "api/rpc/await_server.h"
 #include "base/build_info.h"
+#include "base/go/go_duration.h"
 #include "base/strings.h"
 #include "base/url_credentials.h"
 #include "base/utf8.h"
@@ -17,10 +18,33 @@
 namespace kvorum::health {
 namespace {
 
-void DescribeSettings(const server::Config& config, kvorumpb::DescribeResponse* response) {
+void DescribeSetting(const SettingReport::Flag& flag, kvorumpb::Setting* out) {
+  out->set_name(flag.name);
+  out->set_value(Utf8OrEscaped(flag.value));
+  out->set_is_set(flag.is_set);
+}
+
+void DescribeSettings(const server::Config& config, const SettingReport& report,
+                      kvorumpb::DescribeResponse* response) {
+  std::map<std::string, std::string> shared = report.shared;
   const StatusOr<server::CompactionRetention> retention = server::ParseCompactionRetention(
       config.auto_compaction_mode, config.auto_compaction_retention);
   response->set_auto_compaction(retention.ok() && !retention->off());
+  if (retention.ok()) {
+    shared["auto-compaction-retention"] = retention->revisions > 0
+                                              ? StrCat(retention->revisions, " revisions")
+                                              : FormatGoDuration(retention->period);
+  }
+  const std::vector<tls::FileStatus> files = tls::FileStatuses();
+  for (const auto& [flag, path] : report.trust_files) {
+    if (path.empty()) shared[flag] = "none";
+    for (const tls::FileStatus& file : files) {
+      if (file.path == path && !file.contents.empty()) shared[flag] = file.contents;
+    }
+  }
+  for (const auto& [name, value] : shared) {
+    DescribeSetting({.name = name, .value = value}, response->add_shared_settings());
+  }
 }
 
 void DescribeDisks(const server::ServerStatus& status, kvorumpb::DescribeResponse* response) {
@@ -96,10 +120,11 @@ void MaskAllUrls(google::protobuf::Message* message) {
 
 DiagnosticsService::DiagnosticsService(const api::ServiceContext& context,
                                        const server::Extensions& extensions,
-                                       CertificateSource certificates)
+                                       CertificateSource certificates, SettingReport settings)
     : api::Service(context, "kvorumpb.Diagnostics"),
       extensions_(extensions),
-      certificates_(std::move(certificates)) {
+      certificates_(std::move(certificates)),
+      settings_(std::move(settings)) {
   Add(api::UnaryMethod{.name = "Describe",
                        .handle = Handler(&DiagnosticsService::Describe),
                        .on_learner = api::OnLearner::kServed,
@@ -145,7 +170,10 @@ api::Task<api::Reply> DiagnosticsService::Describe(api::UnaryCall& call) {
     if (error == server::Error::kOk) error = authenticator().Authorize(call.context, &user, check);
     response.set_may_read_all_keys(error == server::Error::kOk);
   }
-  DescribeSettings(server().config(), &response);
+  DescribeSettings(server().config(), settings_, &response);
+  if (request.with_settings() && authenticator().CheckRootNow(call.context) == server::Error::kOk) {
+    for (const auto& flag : settings_.flags) DescribeSetting(flag, response.add_settings());
+  }
   const server::ServerStatus status = server().status();
   DescribeDisks(status, &response);
   for (const server::Condition& condition : server().conditions().Active()) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/rpc/service.h"
+#include "features/health/setting_report.h"
 #include "net/tls/inspect/expiry.h"
 #include "server/conditions.h"
 #include "server/extension/extensions.h"
@@ -19,7 +20,7 @@ class DiagnosticsService final : public api::Service {
  public:
   // `extensions` must outlive this object. `certificates` may be empty.
   DiagnosticsService(const api::ServiceContext& context, const server::Extensions& extensions,
-                     CertificateSource certificates);
+                     CertificateSource certificates, SettingReport settings = {});
 
  private:
   api::Task<api::Reply> Describe(api::UnaryCall& call);
@@ -28,6 +29,7 @@ class DiagnosticsService final : public api::Service {
 
   const server::Extensions& extensions_;
   const CertificateSource certificates_;
+  const SettingReport settings_;
   const TimePoint started_ = std::chrono::steady_clock::now();
 };
 

@@ -123,6 +123,9 @@ void AddDescription(const kvorumpb::DescribeResponse& response, MemberState* sta
     state->priority_obstacle = response.leader_priority().obstacle();
   }
   state->audit_strict = response.audit_strict();
+  for (const kvorumpb::Setting& setting : response.shared_settings()) {
+    state->shared_settings[setting.name()] = setting.value();
+  }
   state->may_read_all_keys = response.may_read_all_keys();
   if (response.uptime_milliseconds() > 0) {
     state->uptime_milliseconds = response.uptime_milliseconds();

@@ -23,6 +23,7 @@ kvorum_library(kvorum_flags COLD
     passwords.cc
     prefix_quota_flag.cc
     removed_flags.cc
+    report_settings.cc
     stray_text.cc
     url_checks.cc
     validate.cc

@@ -111,6 +111,7 @@ Outcome Conclude(Outcome outcome, FlagValues& values, const std::vector<std::str
   const Settings settings = Resolve(values, &outcome.lines);
   outcome.config = settings.config;
   static_cast<ProcessOptions&>(outcome) = settings;
+  outcome.setting_report = ReportSettings(values, settings);
   DoubtValues(values, &outcome.doubts);
   DoubtVariableNames(environment, values, &outcome.doubts);
   outcome.lines.push_back(RunningLine(args));

@@ -29,6 +29,7 @@
 #include "features/audit/options.h"
 #include "features/backup/options.h"
 #include "features/health/doubts.h"
+#include "features/health/setting_report.h"
 #include "features/join/options.h"
 #include "features/leadership/options.h"
 #include "features/prefix_quota/options.h"
@@ -74,6 +75,7 @@ struct Outcome : ProcessOptions {
 
   // Valid if `config` is set. Parse logs them, except with --preflight, whose report has them.
   health::Doubts doubts;
+  health::SettingReport setting_report;  // Valid if `config` is set.
 
   // Parse logs `early_lines` with the default logger, as etcd does, and `lines` with the configured
   // one.

@@ -23,6 +23,8 @@ StatusOr<std::optional<tls::Version>> TlsVersion(const std::string& text);
 // and the fields without a flag of their own are filled in. Appends warnings to `lines`.
 // REQUIRES: `values` is validated.
 Settings Resolve(const FlagValues& values, std::vector<LogLine>* lines);
+// Returns the masked flags and the shared settings. `resolved` is the result of Resolve.
+health::SettingReport ReportSettings(const FlagValues& values, const Settings& resolved);
 
 // Fills in the defaults that depend on other settings. The data directory and the initial cluster
 // are derived from the name. If the server listens on 0.0.0.0, the advertised URLs use

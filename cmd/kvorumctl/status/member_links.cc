@@ -2,6 +2,8 @@
 
 #include <absl/strings/str_join.h>
 
+#include <algorithm>
+
 #include "base/strings.h"
 #include "cmd/kvorumctl/status/survey.h"
 
@@ -14,8 +16,9 @@ Status NoRouteError(const health::Member& member) {
       absl::StrJoin(member.failures, "; ", [](std::string* out, const health::Failure& failure) {
         StrAppend(out, failure.endpoint, ": ", failure.cause);
       });
-  return RoleOf(member) == health::Role::kRunning ? absl::FailedPreconditionError(causes)
-                                                  : absl::UnavailableError(causes);
+  return std::ranges::any_of(member.failures, &health::Failure::running)
+             ? absl::FailedPreconditionError(causes)
+             : absl::UnavailableError(causes);
 }
 
 }  // namespace

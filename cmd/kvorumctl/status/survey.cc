@@ -294,8 +294,9 @@ Status Survey::NoMemberError(const Status& login) const {
     const Status& status = contact.state.status();
     if (status.message() == "etcdserver: user name is empty") {
       if (!login.ok()) return WithContext(login, "cannot log in");
-      return absl::UnauthenticatedError(
-          StrCat(status.message(), " (authentication is enabled; pass --user)"));
+      return absl::UnauthenticatedError(StrCat(status.message(),
+                                               " (authentication is enabled; pass --user, or a "
+                                               "certificate to a member with --client-cert-auth)"));
     }
     leaderless = leaderless || IsNoLeader(status);
     silent = silent || absl::StrContains(status.message(), "within the dial timeout");

@@ -13,14 +13,14 @@ namespace kvorum::tls {
 
 std::vector<FileStatus> FileStatuses() {
   // Several ports can use one file.
-  std::map<std::pair<std::string, std::string>, Status> merged;
+  std::map<std::pair<std::string, std::string>, FileStatus> merged;
   for (const std::shared_ptr<Reloader>& reloader : Reloader::All()) {
     for (const FileStatus& file : reloader->Statuses()) {
-      merged[{file.kind, file.path}].Update(file.status);
+      merged.try_emplace({file.kind, file.path}, file).first->second.status.Update(file.status);
     }
   }
   std::vector<FileStatus> all;
-  for (const auto& [key, status] : merged) all.push_back({key.first, key.second, status});
+  for (const auto& [key, file] : merged) all.push_back(file);
   return all;
 }
 

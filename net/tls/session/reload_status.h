@@ -18,6 +18,9 @@ struct FileStatus {
   std::string kind;  // "key_pair", "ca_bundle" or "crl".
   std::string path;  // For a key pair, the path of the certificate.
   Status status;
+  // For a CA bundle or a CRL, the number and the digest of the CAs or serials that are in use, or
+  // "none". It does not depend on their order, or on when the CRL was signed.
+  std::string contents;
 };
 
 // Returns one status for each file that a Context uses, ordered by kind and path. Does no I/O.

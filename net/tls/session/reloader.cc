@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "base/log/log.h"
+#include "base/sha256.h"
 #include "base/start_thread.h"
+#include "base/strings.h"
 #include "net/tls/session/ciphers.h"
 #include "net/tls/session/open_sessions.h"
 
@@ -31,6 +33,27 @@ StatusOr<KeyPair> LoadUsablePair(const std::vector<std::string>& paths, size_t* 
 }
 
 Status EmptyBundle() { return absl::InvalidArgumentError("the CA file contains no certificates"); }
+
+// These return FileStatus::contents.
+std::string ContentsText(const KeyPair&) { return ""; }
+
+std::string ContentsText(const std::set<std::string>& items) {
+  if (items.empty()) return "none";
+  std::string all;
+  for (const std::string& item : items) StrAppend(&all, item.size(), ":", item);
+  return StrCat(items.size(), items.size() == 1 ? " entry" : " entries", " with digest ",
+                HexSha256(all).substr(0, 12));
+}
+
+std::string ContentsText(const std::vector<X509Ptr>& cas) {
+  std::set<std::string> fingerprints;
+  for (const X509Ptr& ca : cas) {
+    std::string sum(Sha256::kSize, '\0');
+    X509_digest(ca.get(), EVP_sha256(), reinterpret_cast<unsigned char*>(sum.data()), nullptr);
+    fingerprints.insert(std::move(sum));
+  }
+  return ContentsText(fingerprints);
+}
 
 }  // namespace
 
@@ -172,7 +195,8 @@ Materials Reloader::LoadChanged() {
     if (Update(source, load)) outdated = true;
     if (IsTransient(source->status)) next.retry = true;
     next.stamps.insert(next.stamps.end(), source->stamps.begin(), source->stamps.end());
-    next.statuses.push_back({source->kind, source->paths.front(), source->status});
+    next.statuses.push_back(
+        {source->kind, source->paths.front(), source->status, ContentsText(source->contents)});
   };
   // The order is that of `paths_`.
   update(&pair_, LoadUsablePair);

@@ -105,11 +105,14 @@ TEST(FaultCatalogTest, EveryRiskHasAnAlertOnItsMetric) {
                                                    "different-cluster",
                                                    "member-error",
                                                    "member-incomplete",
+                                                   "member-refuses",
                                                    "member-relayed",
                                                    "members-unknown",
                                                    "removed-member",
                                                    "replacement-settings-differ",
-                                                   "size-above-target"};
+                                                   "settings-differ",
+                                                   "size-above-target",
+                                                   "trust-differs"};
   const std::vector<std::string> rules = absl::StrSplit(ReadSource(kAlertsPath), "- alert: ");
   for (const Fault& fault : Faults()) {
     const std::vector<std::string> alerts = AlertsOf(fault);

@@ -71,6 +71,59 @@ class DiagnosisTest : public ::testing::Test {
   Findings findings_;
 };
 
+TEST_F(DiagnosisTest, ComparesOnlyTheSettingsThatMembersReport) {
+  state(0).shared_settings = {{"max-txn-ops", "128"}, {"peer-crl-file", "none"}};
+  state(1).shared_settings = {{"max-txn-ops", "128"}, {"of-a-later-release", "1"}};
+  EXPECT_EQ(Codes(), "");
+  state(2).shared_settings = {{"max-txn-ops", "`9`"}, {"peer-crl-file", "1 entry"}};
+  ASSERT_EQ(Codes(), "settings-differ! trust-differs!");
+  EXPECT_THAT(findings_[0].summary,
+              EndsWith("--max-txn-ops: 128 on members m1 and m2; '9' on member m3."));
+}
+
+TEST_F(DiagnosisTest, MemoryLimitsMayFollowTheHost) {
+  const auto codes = [&](const char* one, const char* other) {
+    state(0).shared_settings["memory-limit-bytes"] = one;
+    state(1).shared_settings["memory-limit-bytes"] = other;
+    return Codes();
+  };
+  EXPECT_EQ(codes("1000", "900 from the cgroup"), "");
+  EXPECT_EQ(codes("1000", "899 from the cgroup"), "settings-differ!");
+  EXPECT_EQ(codes("0", "1000"), "settings-differ!");
+  EXPECT_EQ(codes("0", "1000 from the cgroup"), "settings-differ");
+}
+
+TEST_F(DiagnosisTest, AMemberThatRespondsIsNeverToBeReplaced) {
+  for (size_t i = 0; i < 3; ++i) state(i).auto_join = true;
+  Member& member = view_.members[2];
+  MakeUnreachable(&member);
+  ASSERT_THAT(RemedyOf("member-unreachable"), HasSubstr("empty data directory"));
+  member.failures.push_back({.endpoint = "relay"});
+  for (const char* const cause :
+       {"the server's certificate is not valid for this host name", "etcdserver: request timed out",
+        "the server closed the connection; it may not use TLS",
+        "member a3 did not respond at https://m3:2380: remote error: tls: bad certificate",
+        "member a3 runs etcd or an earlier release of kvorum"}) {
+    member.failures[1].cause = cause;
+    EXPECT_THAT(RemedyOf("member-unreachable"), Not(HasSubstr("data"))) << cause;
+  }
+  for (const auto& [cause, remedy] : {std::pair("user name is empty", "--client-cert-auth"),
+                                      std::pair("invalid auth token", "--auth-token"),
+                                      std::pair("permission denied", "root role")}) {
+    member.failures[1].cause = StrCat("etcdserver: ", cause);
+    EXPECT_EQ(Codes(), "member-refuses!");
+    EXPECT_THAT(RemedyOf("member-refuses"), HasSubstr(remedy));
+  }
+}
+
+TEST_F(DiagnosisTest, ARefusalHasItsRemedyAtAnEndpointAndBesideTheRelay) {
+  view_.failed_endpoints = {{.endpoint = "a:1", .cause = "etcdserver: user name is empty"}};
+  view_.members[1].failures = {
+      {.endpoint = "b:1", .cause = "the server's certificate has expired"}};
+  EXPECT_THAT(RemedyOf("endpoint-failed"), HasSubstr("--client-cert-auth"));
+  EXPECT_THAT(RemedyOf("member-relayed"), HasSubstr("certificates"));
+}
+
 TEST_F(DiagnosisTest, HealthyClustersHaveNoFinding) {
   for (const uint64_t size : {1, 3, 5}) {
     view_ = HealthyView(size);

@@ -290,6 +290,31 @@ TEST_F(ContextTest, NewCrlAppliesAtTheNextHandshake) {
   EXPECT_TRUE(Connected()) << ServerError() << ClientError();
 }
 
+TEST_F(ContextTest, TheStatusIdentifiesTheLoadedCasAndSerials) {
+  const std::string other = ca_.Issue({.common_name = "other"}).cert_pem;
+  const std::string third = ca_.Issue({.common_name = "third"}).cert_pem;
+  server_options_.trusted_ca_file = Write("bundle.pem", other);
+  server_options_.crl_file = Write("list.crl", ca_.RevocationListDer({}));
+  ASSERT_OK_AND_ASSIGN(const auto context, Context::New(server_options_));
+  const auto load = [&](const std::string& path, const std::string& bytes) {
+    Replace(path, bytes);
+    ReloadChangedFiles();
+    const std::vector<FileStatus> files = FileStatuses();
+    return std::ranges::find(files, path, &FileStatus::path)->contents;
+  };
+  const std::string& cas = server_options_.trusted_ca_file;
+  const std::string both = load(cas, other + third);
+  EXPECT_THAT(both, StartsWith("2 entries"));
+  EXPECT_EQ(load(cas, third + other + third), both);
+  EXPECT_EQ(load(cas, ""), both) << "an unusable file leaves the last version in use";
+  EXPECT_NE(load(cas, other), load(cas, third));
+  const std::string& crl = server_options_.crl_file;
+  EXPECT_EQ(load(crl, ca_.RevocationListDer({})), "none");
+  EXPECT_EQ(load(crl, ca_.RevocationListDer({"01", "02"})),
+            load(crl, ca_.RevocationListDer({"02", "01"})));
+  EXPECT_NE(load(crl, ca_.RevocationListDer({"01"})), load(crl, ca_.RevocationListDer({"02"})));
+}
+
 TEST_F(ContextTest, ClientKeyPairTakesPrecedenceWhenDialing) {
   server_options_.trusted_ca_file = dir_ / "ca.pem";
   const CertificatePair own = ca_.Issue({.common_name = "caller"});

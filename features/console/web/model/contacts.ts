@@ -9,6 +9,7 @@ import {
   OtherClusterError,
   causeOf,
   hasCode,
+  isEtcdError,
   isTemporary,
   needsLogin,
   relayCause,
@@ -41,7 +42,10 @@ interface Attempt {
 
 function explainFailure(error: unknown): string {
   if (error instanceof OtherClusterError) return "it belongs to another cluster";
-  if (needsLogin(error)) return "it rejects your token until you log in again";
+  // A member without --client-cert-auth finds no user in a certificate, and no token is involved.
+  if (needsLogin(error) && !isEtcdError(error, "user name is empty")) {
+    return "it rejects your token until you log in again";
+  }
   return causeOf(error);
 }
 

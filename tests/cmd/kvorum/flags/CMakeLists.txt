@@ -18,5 +18,6 @@ kvorum_test(own_settings_test
     doubt_rules_test.cc
     flag_table_test.cc
     prefix_quota_flag_test.cc
+    report_settings_test.cc
   DEPS kvorum_flags kvorum_testing)
 target_compile_definitions(own_settings_test PRIVATE DOCS_DIR="${PROJECT_SOURCE_DIR}/docs")
