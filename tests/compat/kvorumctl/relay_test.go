@@ -164,6 +164,7 @@ func TestRelayIsNotNeededToCheckAnAdvertisedURL(t *testing.T) {
 			c := peers.NewClusterAt(t, plainSite, []peers.Program{program, program}, "--bcrypt-cost=4")
 			m := c.Members
 			if program == ours {
+				m[0].AddFlags("--audit-log=" + auditLog(m[0]))
 				m[1].AddFlags("--audit-log=" + auditLog(m[1]))
 			}
 			c.Start()
