@@ -27,6 +27,7 @@ constexpr int kMetadataUid = 5;
 constexpr int kMetadataDeletionTimestamp = 9;
 constexpr int kMetadataOwnerReferences = 13;
 constexpr int kOwnerUid = 4;
+constexpr int kOwnerController = 6;
 constexpr int kTimeSeconds = 1;
 
 // Calls `visit` for each field that the numbers in `path` lead to. Returns false if a message on
@@ -59,6 +60,9 @@ bool ReadProtobufMetadata(std::string_view envelope, ObjectMetadata* metadata) {
   const auto add_owner = [&](const UnknownField& uid) {
     metadata->owner_uids.emplace_back(uid.length_delimited());
   };
+  const auto add_controller = [&](const UnknownField& controller) {
+    metadata->has_controller |= controller.varint() != 0;
+  };
   const auto set_time = [&](const UnknownField& seconds) {
     metadata->deletion_time = absl::FormatTime(
         "%Y-%m-%dT%H:%M:%SZ", absl::FromUnixSeconds(static_cast<int64_t>(seconds.varint())),
@@ -67,6 +71,8 @@ bool ReadProtobufMetadata(std::string_view envelope, ObjectMetadata* metadata) {
   return visit({kMetadataUid}, UnknownField::TYPE_LENGTH_DELIMITED, set_uid) &&
          visit({kMetadataOwnerReferences, kOwnerUid}, UnknownField::TYPE_LENGTH_DELIMITED,
                add_owner) &&
+         visit({kMetadataOwnerReferences, kOwnerController}, UnknownField::TYPE_VARINT,
+               add_controller) &&
          visit({kMetadataDeletionTimestamp, kTimeSeconds}, UnknownField::TYPE_VARINT, set_time);
 }
 
@@ -96,7 +102,10 @@ class MetadataCollector final : public nlohmann::json::json_sax_t {
   bool start_array(size_t size) override { return start_object(size); }
   bool end_array() override { return end_object(); }
   bool null() override { return true; }
-  bool boolean(bool /*value*/) override { return true; }
+  bool boolean(bool value) override {
+    metadata_->has_controller |= value && IsAt({"metadata", "ownerReferences", "", "controller"});
+    return true;
+  }
   bool number_integer(int64_t /*value*/) override { return true; }
   bool number_unsigned(uint64_t /*value*/) override { return true; }
   bool number_float(double /*value*/, const std::string& /*text*/) override { return true; }

@@ -11,7 +11,8 @@ namespace kvorum::ctl::restore {
 struct ObjectMetadata {
   std::string uid;
   std::vector<std::string> owner_uids;
-  std::string deletion_time;  // In RFC 3339 format. Empty unless the object is terminating.
+  bool has_controller = false;  // True if an owner reference has `controller: true`.
+  std::string deletion_time;    // In RFC 3339 format. Empty unless the object is terminating.
 };
 
 // Parses Protobuf, JSON or CBOR. Returns nullopt if `value` is encrypted, malformed or has no UID.

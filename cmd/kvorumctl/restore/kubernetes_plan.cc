@@ -2,6 +2,7 @@
 
 #include <absl/strings/str_join.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <tuple>
@@ -101,6 +102,24 @@ Status CheckDefinition(Cluster& cluster, const KubernetesNamespace& ns, std::str
   return absl::OkStatus();
 }
 
+// A controller re-creates a skipped Pod with a new UID, so the Pod's dependents lose their owner.
+void WarnAboutOrphans(Plan* plan) {
+  std::set<std::string> skipped;
+  for (const Difference& pod : plan->differences) {
+    if (pod.state != State::kOwnedPod || pod.kind == Kind::kNewer) continue;
+    skipped.insert(ReadObjectMetadata(pod.value).value_or(ObjectMetadata()).uid);
+  }
+  const auto is_skipped = [&](const std::string& uid) { return skipped.contains(uid); };
+  for (const Difference& object : plan->differences) {
+    if (object.state != State::kPending || object.kind == Kind::kNewer) continue;
+    const auto owners = ReadObjectMetadata(object.value).value_or(ObjectMetadata()).owner_uids;
+    if (owners.empty() || !std::ranges::all_of(owners, is_skipped)) continue;
+    plan->warnings.push_back(StrCat("only skipped Pods own ", object.key,
+                                    ", so Kubernetes deletes it again if they are gone; to keep "
+                                    "it, remove its ownerReferences before the controllers start"));
+  }
+}
+
 // Adds the warnings that depend on the objects to be written.
 Status WarnAboutWrites(Cluster& cluster, const KubernetesNamespace& ns, Plan* plan) {
   std::set<std::string_view> resources;
@@ -118,7 +137,7 @@ Status WarnAboutWrites(Cluster& cluster, const KubernetesNamespace& ns, Plan* pl
         StrCat("cannot check the owners of encrypted or unreadable objects (",
                absl::StrJoin(unreadable, ", ", absl::StreamFormatter()),
                "); they are written in the order of their creation",
-               unreadable.contains("pods") ? ", including Pods that have an owner" : ""));
+               unreadable.contains("pods") ? ", including Pods that have a controller" : ""));
   }
   for (const std::string_view resource : resources) {
     if (resource.find('.') == std::string_view::npos) continue;
@@ -161,7 +180,7 @@ StatusOr<Plan> MakeNamespacePlan(Cluster& cluster, const KubernetesNamespace& ns
     for (const auto& [key, entry] : set->keys) {
       if (!key.starts_with(pods)) continue;
       const std::optional<ObjectMetadata> pod = ReadObjectMetadata(entry.value);
-      if (pod && !pod->owner_uids.empty()) owned_pods.insert(key);
+      if (pod && pod->has_controller) owned_pods.insert(key);
     }
     const auto found = set->keys.find(ns.Key());
     if (found == set->keys.end()) continue;
@@ -191,6 +210,7 @@ StatusOr<Plan> MakeNamespacePlan(Cluster& cluster, const KubernetesNamespace& ns
   for (Difference& difference : plan.differences) {
     if (owned_pods.contains(difference.key)) difference.state = State::kOwnedPod;
   }
+  WarnAboutOrphans(&plan);
   RETURN_IF_ERROR(WarnAboutWrites(cluster, ns, &plan));
   return plan;
 }

@@ -17,8 +17,8 @@ namespace kvorum::ctl::restore {
 // recommend.
 Status CheckNamespaceSource(const KubernetesNamespace& ns, const KeySet& source, Cluster* history);
 
-// Like MakePlan, but orders the writes, skips the Pods that have an owner, and adds warnings. Fails
-// if the namespace is terminating in `current`. `source` must have passed CheckNamespaceSource.
+// Like MakePlan, but orders the writes, skips the Pods that have a controller, and adds warnings.
+// Fails if the namespace is terminating in `current`. `source` must pass CheckNamespaceSource.
 StatusOr<Plan> MakeNamespacePlan(Cluster& cluster, const KubernetesNamespace& ns, KeySet source,
                                  KeySet current, const Policy& policy);
 

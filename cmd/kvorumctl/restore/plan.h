@@ -23,7 +23,7 @@ enum class State {
   kConflict,      // Skipped, because the key has changed since it was compared.
   kLeaseExpired,  // Skipped, because the source's lease no longer exists.
   kTooLarge,      // Skipped, because its transaction exceeds a limit.
-  kOwnedPod,      // Skipped, because it is a Kubernetes Pod that has an owner.
+  kOwnedPod,      // Skipped, because it is a Kubernetes Pod that has a controller.
 };
 
 struct Difference {

@@ -278,7 +278,7 @@ func TestRestoreOfADeletedNamespace(t *testing.T) {
 		"encrypted-secrets-and-cbor": {"kubernetes.io", "secrets", []string{"--feature-gates=CBORServingAndStorage=true"},
 			`cannot check the owners of .* \(secrets\)`},
 		"all-encrypted": {"", "*.*", nil,
-			`(?s)cannot check whether the namespace is terminating in the source.*including Pods that have an owner`},
+			`(?s)cannot check whether the namespace is terminating in the source.*including Pods that have a controller`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			allEncrypted := c.encrypted == "*.*"

@@ -302,7 +302,8 @@ func TestRestoreKeysOfAKubernetesNamespace(t *testing.T) {
 		}
 		lease := peers.MustValue(r.client.Grant(peers.WithTimeout(t), 600))(t).ID
 		r.put("/app/events/shop/a", "", clientv3.WithLease(lease))
-		revision := fromRevision(r.put("/app/pods/shop/a", `{"metadata":{"uid":"a","ownerReferences":[{"uid":"b"}]}}`))
+		const pod = `{"metadata":{"uid":"a","ownerReferences":[{"uid":"b","controller":true}]}}`
+		revision := fromRevision(r.put("/app/pods/shop/a", pod))
 		snapshot := "--from-snapshot=" + r.saveSnapshot()
 		peers.MustValue(r.client.Revoke(peers.WithTimeout(t), lease))(t)
 		for _, source := range []string{revision, snapshot} {

@@ -28,10 +28,11 @@ KubernetesNamespace NamespaceNamed(const std::string& name) {
   return KubernetesNamespace::Create("/r", name).value();
 }
 
-std::string JsonObject(const std::string& uid, const std::vector<std::string>& owners = {}) {
+std::string JsonObject(const std::string& uid, const std::vector<std::string>& owners = {},
+                       bool controller = true) {
   nlohmann::json object = {{"metadata", {{"uid", uid}}}};
   for (const std::string& owner : owners) {
-    object["metadata"]["ownerReferences"].push_back({{"uid", owner}});
+    object["metadata"]["ownerReferences"].push_back({{"uid", owner}, {"controller", controller}});
   }
   return object.dump();
 }
@@ -136,6 +137,26 @@ TEST(KubernetesMetadataTest, ReadsEachEncodingAndNoTruncatedValue) {
   }
 }
 
+TEST(KubernetesMetadataTest, OnlyATrueFlagOfAnOwnerIsAController) {
+  for (const bool flag : {false, true}) {
+    // Field 6 is `controller`, and field 7 is `blockOwnerDeletion`.
+    const std::string owner = ProtobufField(4, "a") + '\x30' + static_cast<char>(flag) + "\x38\x01";
+    const std::string protobuf =
+        std::string("k8s\0", 4) +
+        ProtobufField(2, ProtobufField(1, ProtobufField(5, "u") + ProtobufField(13, owner) +
+                                              ProtobufField(13, ProtobufField(4, "b"))));
+    nlohmann::json object = nlohmann::json::parse(JsonObject("u", {"a"}, flag));
+    object["metadata"]["ownerReferences"].push_back(
+        {{"uid", "b"}, {"controller", false}, {"blockOwnerDeletion", true}});
+    object["spec"]["controller"] = true;
+    std::string cbor;
+    nlohmann::json::to_cbor(object, cbor);
+    for (const std::string& value : {protobuf, object.dump(), "\xd9\xd9\xf7" + cbor}) {
+      EXPECT_EQ(ReadObjectMetadata(value).value().has_controller, flag) << value;
+    }
+  }
+}
+
 TEST(KubernetesMetadataTest, OtherValuesAreUnreadable) {
   const std::string cbor = "\xd9\xd9\xf7";
   const std::string protobuf("k8s\0", 4);
@@ -206,7 +227,24 @@ TEST_F(NamespacePlanTest, OwnedPodsAreNeitherCreatedNorRevertedNorDeleted) {
   ASSERT_OK_AND_ASSIGN(const Plan plan, MakeShopPlan({.overwrite = true, .prune = true}));
   EXPECT_THAT(PlanText(plan, true), HasSubstr("create 3, revert 0, delete 0"));
   EXPECT_THAT(PlanJson(plan, true), HasSubstr(R"("owned_pods":3)"));
-  EXPECT_THAT(plan.warnings, Contains(HasSubstr("including Pods that have an owner")));
+  EXPECT_THAT(plan.warnings, Contains(HasSubstr("including Pods that have a controller")));
+}
+
+TEST_F(NamespacePlanTest, APodWithAnOwnerButNoControllerFollowsItsOwner) {
+  source_.Put("/r/pods/shop/p", JsonObject("p", {"m"}, /*controller=*/false));
+  source_.Put("/r/x/shop/m", JsonObject("m"));
+  EXPECT_THAT(PlanText(MakeShopPlan().value(), true), HasSubstr("create 3, revert 0, delete 0"));
+  EXPECT_THAT(Stages(), ElementsAre("shop", "m", "p"));
+}
+
+TEST_F(NamespacePlanTest, WarnsOfObjectsThatOnlySkippedPodsOwn) {
+  source_.Put("/r/pods/shop/p", JsonObject("p", {"set"}));
+  source_.Put("/r/x/shop/set", JsonObject("set"));
+  source_.Put("/r/x/shop/orphan", JsonObject("a", {"p"}));
+  source_.Put("/r/x/shop/shared", JsonObject("b", {"p", "set"}));
+  const Plan plan = MakeShopPlan().value();
+  EXPECT_THAT(plan.warnings, Contains(HasSubstr("only skipped Pods own")).Times(1));
+  EXPECT_THAT(plan.warnings, Contains(HasSubstr("/r/x/shop/orphan")));
 }
 
 TEST_F(NamespacePlanTest, WarnsOfAMissingDefinition) {
