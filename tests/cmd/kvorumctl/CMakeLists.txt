@@ -4,12 +4,14 @@ target_compile_definitions(ctl_tests PRIVATE KVORUM_SOURCE_DIR="${PROJECT_SOURCE
 # tests/compat/kvorumctl runs the program against real clusters.
 kvorum_test(ctl_test PROGRAM ctl_tests
   SOURCES
+    bug_report/redactor_test.cc
     client/connection_errors_test.cc
     client/options_test.cc
     reference_test.cc
     restore/kubernetes_test.cc
     restore/restore_test.cc
     status/report_test.cc
+    status/stop_check_test.cc
   DEPS kvorum_ctl kvorum_mvcc kvorum_testing)
 
 # tests/compat/activity runs these commands against real clusters.
