@@ -114,7 +114,9 @@ void LogCallStats(const CallStats& call) {
               {"request size", stats.request_size},
               {"response count", stats.response_count},
               {"response size", stats.response_size},
-              {"request content", stats.request_content}});
+              {"request content", stats.request_content},
+              {"user", call.user},
+              {"certificate", call.certificate}});
 }
 
 }  // namespace kvorum::api

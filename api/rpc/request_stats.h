@@ -26,6 +26,8 @@ PutSummary Summarize(const etcdserverpb::PutRequest& request, size_t request_siz
 struct CallStats {
   std::string_view method;  // "/etcdserverpb.KV/Put"
   std::string_view remote;  // the client's address, as Go prints it
+  std::string_view user;    // These two are empty if they are unknown.
+  std::string_view certificate;
   WallTime started;
   Duration spent{};
   const ByteBuffer* request = nullptr;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "server/caller.h"
+
 namespace kvorum::api {
 
 bool ObservedCall::has_active_observer() const {
@@ -11,7 +13,11 @@ bool ObservedCall::has_active_observer() const {
 
 std::shared_ptr<const server::Caller> ObservedCall::CallerForProposal() {
   Notify(&RpcObserver::OnPropose);
-  return caller;
+  if (caller != nullptr || context.certificate_name().empty()) return caller;
+  // The log lines of a slow write need the certificate, which the Raft entry does not have.
+  auto named = std::make_shared<server::Caller>();
+  named->certificate_name = context.certificate_name();
+  return named;
 }
 
 void ObservedCall::SetKeys(std::string_view first, std::string_view end, bool is_write) {

@@ -219,6 +219,8 @@ void Service::LogIfSlow(size_t method, const UnaryCall& call, const Reply& reply
   const std::string path = PathOf(unary_[method].name);
   LogCallStats({.method = path,
                 .remote = call.context.client->remote_address,
+                .user = call.context.user,
+                .certificate = call.context.certificate_name(),
                 .started = SystemClock().WallNow() - spent,
                 .spent = spent,
                 .request = &call.request,

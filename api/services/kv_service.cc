@@ -149,7 +149,7 @@ Task<Reply> KvService::Range(UnaryCall& call) {
     call.observed.Notify(&RpcObserver::OnRangeDone, request.key(), reply.bytes.size(),
                          /*last=*/true);
   }
-  WarnIfSlowRange(request, reply, interceptors(), TimeOf(meter));
+  WarnIfSlowRange(call.context, request, reply, interceptors(), TimeOf(meter));
   co_return reply;
 }
 
@@ -266,7 +266,7 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
     error = co_await admission.Admit(measure, Admission::Encoding::kMessage);
     if (*error == Error::kOk) error = server().ReadOnlyTxn(request, &response);
   }
-  WarnIfSlowTxn(request, *error, response, TimeOf(meter));
+  WarnIfSlowTxn(call.context, request, *error, response, TimeOf(meter));
   const auto check = [&] { return CheckReadPermission(server(), user, request); };
   Error outdated = authenticator().Recheck(call.context, &user, check);
   // As in etcd, a txn that names no key requires no user.

@@ -32,8 +32,8 @@ std::string LogText(const grpc::Status& status) {
 
 }  // namespace
 
-void WarnIfSlowRange(const etcdserverpb::RangeRequest& request, const Reply& reply,
-                     const Interceptors& interceptors, const ReadTime& time) {
+void WarnIfSlowRange(const CallContext& context, const etcdserverpb::RangeRequest& request,
+                     const Reply& reply, const Interceptors& interceptors, const ReadTime& time) {
   if (time.took <= time.limit) return;
   std::string response;
   if (reply.status.ok()) {
@@ -46,10 +46,12 @@ void WarnIfSlowRange(const etcdserverpb::RangeRequest& request, const Reply& rep
                                    .response = response,
                                    .error = LogText(reply.status),
                                    .took = time.took,
-                                   .expected = time.limit});
+                                   .expected = time.limit,
+                                   .user = context.user,
+                                   .certificate = context.certificate_name()});
 }
 
-void WarnIfSlowTxn(const etcdserverpb::TxnRequest& request, Error error,
+void WarnIfSlowTxn(const CallContext& context, const etcdserverpb::TxnRequest& request, Error error,
                    const etcdserverpb::TxnResponse& response, const ReadTime& time) {
   if (time.took <= time.limit) return;
   std::string text;
@@ -60,7 +62,9 @@ void WarnIfSlowTxn(const etcdserverpb::TxnRequest& request, Error error,
                                    .response = text,
                                    .error = LogText(ToStatus(error)),
                                    .took = time.took,
-                                   .expected = time.limit});
+                                   .expected = time.limit,
+                                   .user = context.user,
+                                   .certificate = context.certificate_name()});
 }
 
 }  // namespace kvorum::api

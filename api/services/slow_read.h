@@ -19,10 +19,11 @@ struct ReadTime {
 
 // Both functions do nothing for a read within the limit. The header of `reply` must be complete;
 // `interceptors` is used to subtract the fields that it added.
-void WarnIfSlowRange(const etcdserverpb::RangeRequest& request, const Reply& reply,
-                     const Interceptors& interceptors, const ReadTime& time);
+void WarnIfSlowRange(const CallContext& context, const etcdserverpb::RangeRequest& request,
+                     const Reply& reply, const Interceptors& interceptors, const ReadTime& time);
 // The header of `response` must contain only the revision. `response` is ignored on error.
-void WarnIfSlowTxn(const etcdserverpb::TxnRequest& request, server::Error error,
-                   const etcdserverpb::TxnResponse& response, const ReadTime& time);
+void WarnIfSlowTxn(const CallContext& context, const etcdserverpb::TxnRequest& request,
+                   server::Error error, const etcdserverpb::TxnResponse& response,
+                   const ReadTime& time);
 
 }  // namespace kvorum::api

@@ -14,6 +14,7 @@
 #include "server/bootstrap/start_plan.h"
 #include "server/bootstrap/takeover_plan.h"
 #include "server/peer/requests/peer_client.h"
+#include "server/peer/transport/transport.h"
 #include "wal/inspect.h"
 
 namespace kvorum {
@@ -102,7 +103,10 @@ std::unique_ptr<server::peer::PeerClient> NewPeerClient(
   if (!context.ok()) return nullptr;
   return std::make_unique<server::peer::PeerClient>(server::peer::PeerClient::Options{
       .dial_timeout = config.request_timeout(),  // The timeout of each request also applies.
-      .dial = {.local_address = config.member_local_address, .tls = *context, .proxies = proxies}});
+      .dial = {.local_address = config.member_local_address,
+               .sources = server::peer::Transport::SourcesOf(config, *context),
+               .tls = *context,
+               .proxies = proxies}});
 }
 
 void QueryPeers(const server::Config& config, const std::shared_ptr<http::ProxySelector>& proxies,

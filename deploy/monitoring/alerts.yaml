@@ -259,14 +259,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} expires in {{ $value | printf \"%.0f\" }} days"
+          summary: "The certificate {{ $labels.subject }} {{ if $labels.flag }}in --{{ $labels.flag }} of {{ $labels.instance }}{{ else }}of the client at {{ $labels.address }}{{ end }} expires in {{ $value | printf \"%.0f\" }} days"
           description: "Renew the certificate. See docs/tls.md."
       - alert: kvorumCertificateExpiryImminent
         expr: (kvorum_certificate_expiration_timestamp_seconds - time()) / 86400 < 7
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} has expired or expires within 7 days"
+          summary: "The certificate {{ $labels.subject }} {{ if $labels.flag }}in --{{ $labels.flag }} of {{ $labels.instance }}{{ else }}of the client at {{ $labels.address }}{{ end }} has expired or expires within 7 days"
           description: "TLS handshakes fail with an expired certificate. See docs/tls.md."
       # The remaining rules are generated from features/health/catalog.cc.
       - alert: kvorumMemberSlow
@@ -458,6 +458,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its audit log"
           description: "Run `kvorumctl status` for details. Free space on the audit log's disk, or thaw or repair it. If the log goes to standard output, check its reader. The member recovers by itself. See docs/health.md#the-audit-log."
+      - alert: kvorumClientCARetiring
+        expr: kvorum_remote_certificate_problem{problem="certificate_ca_retiring"} == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The client {{ $labels.subject }} at {{ $labels.address }} still uses an old CA"
+          description: "Run `kvorumctl status` for details. Give the client a certificate of the new CA, and restart it or let it reconnect. Do not run `kvorum-certs retire-ca` before that. See docs/tls.md#rotate-the-ca."
+      - alert: kvorumPeerAddressMismatch
+        expr: kvorum_remote_certificate_problem{problem="certificate_address_mismatch"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} rejects {{ $labels.subject }} from {{ $labels.address }}"
+          description: "Run `kvorumctl status` for details. Add that address to the peer's certificate, or correct the DNS records of its names. If the certificate belongs to no member, stop that host or revoke it. See docs/certificates.md#the-source-address-of-a-peer."
       - alert: kvorumTlsReloadFailing
         expr: kvorum_tls_reload_failing{kind!="crl"} == 1
         for: 5m

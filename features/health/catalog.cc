@@ -422,14 +422,15 @@ constexpr Fault kFaults[] = {
   // TLS.
   {.code = "certificate-expired", .severity = kCritical,
    .page = "docs/tls.md#renew-and-revoke-certificates",
-   .meaning = "A certificate has expired. For a CA whose bundle also has a valid one, this is a "
-              "notice.",
+   .meaning = "The certificate of a member, a CA or a connected client has expired. For a CA whose "
+              "bundle also has a valid one, this is a notice.",
    .remedy = "Renew it and replace the file. New connections use it without a restart.",
    .metric = "kvorum_certificate_expiration_timestamp_seconds",
    .other_alerts = "kvorumCertificateExpiryImminent"},
   {.code = "certificate-expiring", .severity = kWarning,
    .page = "docs/tls.md#renew-and-revoke-certificates",
-   .meaning = "A certificate expires within 30 days. Within 7 days, this is critical.",
+   .meaning = "A certificate expires within 30 days. Within 7 days, this is critical, unless it "
+              "belongs to a connected client.",
    .remedy = "Renew it and replace the file. New connections use it without a restart.",
    .metric = "kvorum_certificate_expiration_timestamp_seconds",
    .other_alerts = "kvorumCertificateExpiring kvorumCertificateExpiryImminent"},
@@ -437,6 +438,21 @@ constexpr Fault kFaults[] = {
    .page = "docs/tls.md#renew-and-revoke-certificates",
    .meaning = "A certificate's validity has not begun. For a CA, this is a warning.",
    .remedy = "Check the clocks of this host, the members and the issuer."},
+  {.code = "certificate-ca-retiring", .severity = kWarning, .page = "docs/tls.md#rotate-the-ca",
+   .meaning = "A connected client's certificate depends on a CA that is being retired.",
+   .remedy = "Give the client a certificate of the new CA, and restart it or let it reconnect. Do "
+             "not run `kvorum-certs retire-ca` before that.",
+   .metric = R"(kvorum_remote_certificate_problem{problem="certificate_ca_retiring"})",
+   .alert = {"kvorumClientCARetiring", kPerMember, "== 1", "1h",
+             "The client {{ $labels.subject }} at {{ $labels.address }} still uses an old CA"}},
+  {.code = "certificate-address-mismatch", .severity = kWarning,
+   .page = "docs/certificates.md#the-source-address-of-a-peer",
+   .meaning = "A member rejects a peer whose source address does not match its certificate.",
+   .remedy = "Add that address to the peer's certificate, or correct the DNS records of its names. "
+             "If the certificate belongs to no member, stop that host or revoke it.",
+   .metric = R"(kvorum_remote_certificate_problem{problem="certificate_address_mismatch"})",
+   .alert = {"kvorumPeerAddressMismatch", kPerMember, "== 1", "5m",
+             "{{ $labels.instance }} rejects {{ $labels.subject }} from {{ $labels.address }}"}},
   {.code = "tls-reload-failing", .severity = kWarning, .page = "docs/tls.md#unusable-files",
    .meaning = "A TLS file of {} cannot be loaded.",
    .remedy = "Repair the file, which the member then loads by itself. Do not restart the member "

@@ -10,6 +10,7 @@
 #include "features/health/diagnosis_rules.h"
 #include "features/health/time_text.h"
 #include "net/tls/inspect/expiry.h"
+#include "net/tls/inspect/remote_problems.h"
 
 namespace kvorum::health {
 namespace {
@@ -60,12 +61,36 @@ void DiagnoseCertificate(const ClusterView& view, const CertificateUse& use, Fin
   findings->push_back(finding);
 }
 
+Finding RemoteFinding(const ClusterView& view, const std::string& type, const std::string& detail,
+                      const std::vector<MemberId>& reporters) {
+  const std::string summary =
+      StrCat(QuotedText(detail), " This is reported by ", MembersText(view, reporters), ".");
+  // No member is named as being at fault, because the reporters work.
+  if (type == tls::kPeerAddressMismatch)
+    return NewFinding("certificate-address-mismatch", {}, summary);
+  if (type == tls::kClientCaRetiring) return NewFinding("certificate-ca-retiring", {}, summary);
+  Finding finding = type == tls::kClientExpired ? NewFinding("certificate-expired", {}, summary)
+                                                : NewFinding("certificate-expiring", {}, summary);
+  finding.remedy = "Give the client a renewed certificate, and restart it or let it reconnect.";
+  finding.page = "docs/tls.md#client-certificates";
+  return finding;
+}
+
 }  // namespace
+
+bool IsRemoteCertificateProblem(const Condition& condition) {
+  return condition.type == tls::kClientExpiring || condition.type == tls::kClientExpired ||
+         condition.type == tls::kClientCaRetiring || condition.type == tls::kPeerAddressMismatch;
+}
 
 void DiagnoseCertificates(const ClusterView& view, Findings* findings) {
   std::map<std::tuple<int64_t, int64_t, std::string, bool>, CertificateUse> uses;
+  std::map<std::pair<std::string, std::string>, std::vector<MemberId>> remote;
   for (const Member& member : view.members) {
     if (!member.state) continue;
+    for (const Condition& c : member.state->conditions) {
+      if (IsRemoteCertificateProblem(c)) remote[{c.type, c.detail}].push_back(member.id);
+    }
     for (const Certificate& c : member.state->certificates) {
       CertificateUse& use = uses[{c.not_after, c.not_before, c.subject, c.is_ca}];
       use.certificate = c;
@@ -75,6 +100,9 @@ void DiagnoseCertificates(const ClusterView& view, Findings* findings) {
     }
   }
   for (const auto& [key, use] : uses) DiagnoseCertificate(view, use, findings);
+  for (const auto& [key, reporters] : remote) {
+    findings->push_back(RemoteFinding(view, key.first, key.second, reporters));
+  }
 }
 
 }  // namespace kvorum::health

@@ -107,8 +107,10 @@ void DiagnoseConditions(const ClusterView& view, Findings* findings) {
   for (const Member& member : view.members) {
     if (!member.state) continue;
     for (const Condition& condition : member.state->conditions) {
-      if (condition.type == "peer_unreachable" || IsVerdictOfEmptyMembers(view, condition))
+      if (condition.type == "peer_unreachable" || IsRemoteCertificateProblem(condition) ||
+          IsVerdictOfEmptyMembers(view, condition)) {
         continue;
+      }
       Finding finding = ConditionFinding(view, member, condition);
       const bool is_local = FaultOfCondition(condition.type).anonymous.empty();
       if (reported.emplace(condition.type, finding.members, is_local ? condition.detail : "")

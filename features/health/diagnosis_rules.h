@@ -20,6 +20,8 @@ void DiagnoseSpace(const ClusterView& view, Findings* findings);
 void DiagnoseBackup(const ClusterView& view, Findings* findings);
 void DiagnoseDrills(const ClusterView& view, Findings* findings);
 void DiagnoseCertificates(const ClusterView& view, Findings* findings);
+// Returns true if DiagnoseCertificates reports the condition, instead of DiagnoseConditions.
+bool IsRemoteCertificateProblem(const Condition& condition);
 
 // Adapts each remedy to the members and to the other findings, after all rules have run.
 void ReconcileRemedies(const ClusterView& view, Findings* findings);

@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "base/url_credentials.h"
 #include "base/utf8.h"
+#include "net/tls/inspect/remote_problems.h"
 #include "net/tls/session/reload_status.h"
 #include "proto/kvorum.pb.h"
 #include "server/compaction/auto_compactor.h"
@@ -79,6 +80,12 @@ void DescribeTlsFailures(kvorumpb::DescribeResponse* response) {
                        .detail = StrCat(tls::EffectOfFailure(file.kind), " Loading ", file.path,
                                         " failed: ", file.status.message())},
                       response->add_conditions());
+  }
+  for (const tls::RemoteProblem& problem : tls::RemoteProblems(SystemClock().Now())) {
+    kvorumpb::Condition* const condition = response->add_conditions();
+    condition->set_type(std::string(problem.type));
+    condition->set_subject(problem.subject);
+    condition->set_detail(problem.detail);
   }
 }
 

@@ -22,6 +22,7 @@ kvorum_library(kvorum_http
     server.cc
     server_connection.cc
     socket.cc
+    source_addresses.cc
     tls_handshaker.cc
     url.cc
     websocket_exchange.cc

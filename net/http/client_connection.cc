@@ -18,6 +18,7 @@
 #include "net/http/message_stream.h"
 #include "net/http/proxy_selector.h"
 #include "net/http/socket.h"
+#include "net/http/source_addresses.h"
 #include "net/tls/session/certificate_failure.h"
 
 namespace kvorum::http {
@@ -110,6 +111,22 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   }
 
  private:
+  struct Attempt {
+    asio::generic::stream_protocol::endpoint to;
+    asio::ip::tcp::endpoint tcp;  // Equals `to`, except for a Unix socket.
+    std::string from;             // The address that `sources_` has selected, if any.
+    bool is_fallback = false;     // An attempt with `from` has preceded it.
+  };
+
+  // After a rejection, the next connection uses the other of the two source addresses, because the
+  // peer may resolve this member's name differently.
+  void NoteVerdict(bool accepted) {
+    if (sources_ == nullptr || next_attempt_ == 0) return;
+    const Attempt& attempt = attempts_[next_attempt_ - 1];
+    if (accepted && !attempt.is_fallback) return;
+    sources_->SetPrefersDefault(attempt.tcp, accepted || !attempt.from.empty());
+  }
+
   // Closes the connection on any error, and converts the error to a Status.
   Status Failed(error_code error) {
     if (error && closed_) error = asio::error::operation_aborted;
@@ -117,6 +134,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     Status status = http_.StatusOf(error);
     const tls::Session* const session = absl::IsUnavailable(status) ? http_.session() : nullptr;
     if (session == nullptr || !tls::FailedOnCertificate(*session)) return status;
+    NoteVerdict(false);
     return tls::AsCertificateFailure(std::move(status));
   }
 
@@ -138,10 +156,13 @@ class Connection final : public ClientConnection, public std::enable_shared_from
       self->Close();
     });
     if (url.is_unix()) {
-      endpoints_ = {asio::local::stream_protocol::endpoint(url.socket_path())};
+      attempts_ = {{.to = asio::local::stream_protocol::endpoint(url.socket_path())}};
       TryNext(asio::error::host_not_found);
       return;
     }
+    if (proxy_ == nullptr && url.is_secure()) sources_ = options_.sources.get();
+    if (sources_ != nullptr) sources_->Refresh();
+    sources_by_ = SystemClock().Now() + timeout / 4;
     const bool is_pinned = proxy_ == nullptr && !options_.remote_address.empty();
     if (auto literal = LiteralAddresses(is_pinned ? options_.remote_address : url.hostname());
         !literal.empty()) {
@@ -165,30 +186,44 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   }
 
   void TryAddresses(Resolver::Found found) {
-    PromoteOtherFamily(&found.addresses);
-    for (const asio::ip::address& address : found.addresses) {
-      endpoints_.emplace_back(asio::ip::tcp::endpoint(address, port_));
+    // Only the first connections of a process wait for the addresses of its own names.
+    if (sources_ != nullptr && sources_->resolving() && SystemClock().Now() < sources_by_) {
+      looking_up_ = true;
+      attempt_timer_.After(std::chrono::milliseconds(2),
+                           [self = shared_from_this(), found] { self->OnFound(found); });
+      return;
     }
+    PromoteOtherFamily(&found.addresses);
+    std::vector<Attempt> fallbacks;
+    for (const asio::ip::address& address : found.addresses) {
+      const asio::ip::tcp::endpoint to(address, port_);
+      const auto from = sources_ == nullptr ? std::nullopt : sources_->Select(to);
+      (from ? fallbacks : attempts_)
+          .push_back({.to = to, .tcp = to, .is_fallback = from.has_value()});
+      if (from) attempts_.push_back({.to = to, .tcp = to, .from = from->to_string()});
+    }
+    attempts_.append_range(fallbacks);
     TryNext(found.error ? found.error : asio::error::host_not_found);
   }
 
   void TryNext(error_code error) {
     if (closed_) error = asio::error::operation_aborted;
-    if (closed_ || next_endpoint_ == endpoints_.size()) {
+    if (closed_ || next_attempt_ == attempts_.size()) {
       Connected(error);
       return;
     }
-    const auto& endpoint = endpoints_[next_endpoint_++];
+    const Attempt& attempt = attempts_[next_attempt_++];
+    const auto& endpoint = attempt.to;
     error_code failed;
     std::ignore = http_.socket().close(failed);
     failed = http_.socket().open(endpoint.protocol(), failed);
-    if (!failed) failed = Bind(endpoint);
+    if (!failed) failed = Bind(attempt);
     if (failed) {
       loop_->Post([self = shared_from_this(), failed] { self->TryNext(failed); });
       return;
     }
     // An address that drops packets must leave time for the next one.
-    if (next_endpoint_ < endpoints_.size()) {
+    if (next_attempt_ < attempts_.size()) {
       attempt_timer_.After((connect_by_ - SystemClock().Now()) / 2, [self = shared_from_this()] {
         error_code ignored;
         std::ignore = self->http_.socket().cancel(ignored);
@@ -208,15 +243,16 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     error_code error;
     const int fd = http_.socket().release(error);
     if (error) return error;
-    error = http_.socket().assign(endpoints_[next_endpoint_ - 1].protocol(), fd, error);
+    error = http_.socket().assign(attempts_[next_attempt_ - 1].to.protocol(), fd, error);
     if (error) close(fd);
     return error;
   }
 
-  error_code Bind(const asio::generic::stream_protocol::endpoint& to) {
+  error_code Bind(const Attempt& attempt) {
     error_code failed;
-    if (options_.local_address.empty() || to.protocol().family() == AF_UNIX) return failed;
-    const auto address = asio::ip::make_address(options_.local_address, failed);
+    const std::string& from = attempt.from.empty() ? options_.local_address : attempt.from;
+    if (from.empty() || attempt.to.protocol().family() == AF_UNIX) return failed;
+    const auto address = asio::ip::make_address(from, failed);
     if (!failed) failed = http_.socket().bind(asio::ip::tcp::endpoint(address, 0), failed);
     return failed;
   }
@@ -252,6 +288,10 @@ class Connection final : public ClientConnection, public std::enable_shared_from
 
   void Connected(error_code error) {
     deadline_.Cancel();
+    // A peer that is down may have closed the last connection only because it was stopping.
+    if (error && sources_ != nullptr) {
+      for (const Attempt& attempt : attempts_) sources_->SetPrefersDefault(attempt.tcp, false);
+    }
     refused_ = proxy_ == nullptr && error == asio::error::connection_refused;
     Status status = Failed(error);
     if (!error) SetPeerSocketOptions(http_.socket().native_handle());
@@ -291,6 +331,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
       ReadHead(timeout, done);
       return;
     }
+    if (!error) NoteVerdict(true);
     headers_ = error ? Headers() : http_.parser().TakeHeaders();
     done(Failed(error));
   }
@@ -303,8 +344,10 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   uint16_t port_ = 0;
   std::string where_;
   bool looking_up_ = false;
-  std::vector<asio::generic::stream_protocol::endpoint> endpoints_;
-  size_t next_endpoint_ = 0;
+  std::vector<Attempt> attempts_;
+  size_t next_attempt_ = 0;
+  SourceAddresses* sources_ = nullptr;  // Owned by options_. Null unless it applies.
+  TimePoint sources_by_;
   TimePoint connect_by_;
   Timer deadline_;       // Timeout of Connect.
   Timer attempt_timer_;  // abandons the current address

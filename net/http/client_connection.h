@@ -27,11 +27,14 @@
 namespace kvorum::http {
 
 class ProxySelector;
+class SourceAddresses;
 
 // Options that all connections to other members have in common.
 struct DialOptions {
-  // Source IP address. If empty, the OS chooses.
+  // Source IP address. If empty, `sources` or the kernel chooses.
   std::string local_address;
+  // May be null. Applies only to direct https connections, which fall back to the kernel's choice.
+  std::shared_ptr<SourceAddresses> sources;
   // The IP address to dial instead of those of the URL's host name, which TLS still verifies. A
   // connection through a proxy ignores it.
   std::string remote_address;

@@ -6,6 +6,7 @@
 #include <boost/asio/post.hpp>
 
 #include "base/strings.h"
+#include "net/tls/inspect/remote_problems.h"
 #include "net/tls/session/rejection.h"
 
 namespace kvorum::http {
@@ -93,6 +94,9 @@ void TlsHandshaker::VerifyAddress() {
 
 void TlsHandshaker::OnVerified(const Status& status) {
   if (!done_) return;
+  if (std::string_view(options_.port) == "peer") {
+    tls::NotePeerAddressCheck(stream_.session()->peer(), remote_.ip, status, SystemClock().Now());
+  }
   if (status.ok()) {
     End(true);
   } else {

@@ -14,6 +14,7 @@ kvorum_library(kvorum_tls
     inspect/expiry.cc
     inspect/expiry_monitor.cc
     inspect/flag_errors.cc
+    inspect/remote_problems.cc
     inspect/shared_ca.cc
     session/ciphers.cc
     session/client_hello.cc

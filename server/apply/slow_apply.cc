@@ -10,6 +10,7 @@
 #include "base/log/log.h"
 #include "proto/raft.pb.h"
 #include "server/apply/request_text.h"
+#include "server/caller.h"
 #include "server/error_text.h"
 #include "server/metrics.h"
 
@@ -21,13 +22,6 @@ Message Parse(const LogEntry& entry) {
   Message message;
   ParseLeniently(entry.data.view(), &message);
   return message;
-}
-
-std::string TextOf(const LogEntry& entry) {
-  if (entry.type == EntryType::kNormal) {
-    return EntryText(Parse<etcdserverpb::InternalRaftRequest>(entry));
-  }
-  return RequestText(Parse<raftpb::ConfChange>(entry));
 }
 
 std::string TextOf(const ApplyResponse& response) {
@@ -49,6 +43,8 @@ struct Line {
   std::string_view error;
   Duration took{};
   Duration expected{};
+  std::string_view user;
+  std::string_view certificate;
 };
 
 void Warn(const Line& line) {
@@ -56,26 +52,32 @@ void Warn(const Line& line) {
   slow_apply_total.Add();
   if (line.error.empty()) {
     LOG_WARN(kMessage, {"took", line.took}, {"expected-duration", line.expected},
-             {"prefix", line.prefix}, {"request", line.request}, {"response", line.response});
+             {"prefix", line.prefix}, {"request", line.request}, {"response", line.response},
+             {"user", line.user}, {"certificate", line.certificate});
   } else {
     LOG_WARN(kMessage, {"took", line.took}, {"expected-duration", line.expected},
              {"prefix", line.prefix}, {"request", line.request}, {"response", line.response},
-             {"error", line.error});
+             {"error", line.error}, {"user", line.user}, {"certificate", line.certificate});
   }
 }
 
 }  // namespace
 
 void WarnOfSlowApply(const LogEntry& entry, const WaitList::Result* result, Duration took,
-                     Duration expected) {
+                     Duration expected, const Caller* caller) {
+  const bool is_normal = entry.type == EntryType::kNormal;
+  using Request = etcdserverpb::InternalRaftRequest;
+  const Request request = is_normal ? Parse<Request>(entry) : Request();
   const bool failed = result != nullptr && result->error != Error::kOk;
   const bool responded = result != nullptr && !failed;
   Warn({.prefix = "",
-        .request = TextOf(entry),
+        .request = is_normal ? EntryText(request) : RequestText(Parse<raftpb::ConfChange>(entry)),
         .response = responded ? TextOf(result->response) : "",
         .error = failed ? TextOf(result->error) : "",
         .took = took,
-        .expected = expected});
+        .expected = expected,
+        .user = request.header().username(),
+        .certificate = caller == nullptr ? std::string_view() : caller->certificate_name});
 }
 
 void WarnOfSlowRead(const google::protobuf::Message& request, const SlowRead& read) {
@@ -84,7 +86,9 @@ void WarnOfSlowRead(const google::protobuf::Message& request, const SlowRead& re
         .response = read.response,
         .error = read.error,
         .took = read.took,
-        .expected = read.expected});
+        .expected = read.expected,
+        .user = read.user,
+        .certificate = read.certificate});
 }
 
 }  // namespace kvorum::server

@@ -13,9 +13,10 @@
 
 namespace kvorum::server {
 
-// Warns about a slow Raft entry. `result` is null if the entry has no result.
+// Warns about a slow Raft entry. `result` is null if the entry has no result. `caller` is null
+// unless its client waits at this member.
 void WarnOfSlowApply(const LogEntry& entry, const WaitList::Result* result, Duration took,
-                     Duration expected);
+                     Duration expected, const Caller* caller = nullptr);
 
 // Describes a slow read, which does not go through the Raft log.
 struct SlowRead {
@@ -24,6 +25,8 @@ struct SlowRead {
   std::string_view error;     // Empty on success.
   Duration took{};
   Duration expected{};
+  std::string_view user;  // These two are empty if they are unknown.
+  std::string_view certificate;
 };
 void WarnOfSlowRead(const google::protobuf::Message& request, const SlowRead& read);
 

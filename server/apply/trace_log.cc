@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "server/apply/applier.h"
 #include "server/apply/request_text.h"
+#include "server/caller.h"
 
 namespace kvorum::server {
 namespace {
@@ -58,7 +59,8 @@ void WriteLine(const WaitList::Result& result, const WaitList::SlowCall& call, W
   const std::vector<std::string> steps = StepsOf(result, call);
   LOG_INFO("trace", {"trace_id", result.id & INT32_MAX}, {"operation", described.operation},
            {"detail", described.detail}, {"duration", took}, {"start", end - took}, {"end", end},
-           {"steps", steps}, {"step_count", steps.size()});
+           {"steps", steps}, {"step_count", steps.size()}, {"user", request.header().username()},
+           {"certificate", call.caller == nullptr ? "" : call.caller->certificate_name});
 }
 
 }  // namespace

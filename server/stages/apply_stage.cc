@@ -131,7 +131,8 @@ void ApplyStage::Take(std::vector<LogEntry>& entries) {
     WaitList::Result* const result =
         batch_.results.size() > results ? &batch_.results.back() : nullptr;
     if (end - begin > options_.expected_duration) {
-      WarnOfSlowApply(entry, result, end - begin, options_.expected_duration);
+      const auto caller = result == nullptr ? nullptr : options_.wait_list->CallerOf(result->id);
+      WarnOfSlowApply(entry, result, end - begin, options_.expected_duration, caller.get());
     }
     if (result != nullptr) {
       result->index = batch_index_;

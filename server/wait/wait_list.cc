@@ -53,6 +53,12 @@ bool WaitList::IsWanted(uint64_t id) const {
   return requester == nullptr || !requester->cancelled();  // It takes the connection's lock.
 }
 
+std::shared_ptr<const Caller> WaitList::CallerOf(uint64_t id) const {
+  absl::MutexLock lock(&mutex_);
+  const auto found = entries_.find(id);
+  return found == entries_.end() ? nullptr : found->second.waiter->caller;
+}
+
 void WaitList::RecordReceipt(const Result& result) {
   const auto node = receipts_.extract(result.id);
   if (node.empty()) return;
@@ -104,7 +110,8 @@ std::vector<WaitList::SlowCall> WaitList::Complete(std::vector<Result>& results)
           if (took > kSlow) {
             slow.push_back({.result = static_cast<size_t>(&result - results.data()),
                             .since = it->second.since,
-                            .until = now});
+                            .until = now,
+                            .caller = waiter->caller});
             RecordResponse(result.response, &slow.back());
           }
           waiter->response = std::move(result.response);

@@ -49,8 +49,9 @@ class WaitList {
     size_t result = 0;  // Its position in the results.
     TimePoint since;    // When it began to wait.
     TimePoint until;
-    int64_t revision = 0;  // The revision in its response.
-    int responses = 0;     // The number of responses, for a txn.
+    int64_t revision = 0;                  // The revision in its response.
+    int responses = 0;                     // The number of responses, for a txn.
+    std::shared_ptr<const Caller> caller;  // May be null.
   };
 
   // `clock` must outlive this. `has_timeline` enables the LogTimeline for traced writes.
@@ -77,6 +78,8 @@ class WaitList {
   bool HasWaiter(uint64_t id) const;
   // Like HasWaiter, but also returns false if the deadline has passed or the client has gone.
   bool IsWanted(uint64_t id) const;
+  // Returns the ProposalWaiter::caller of a request that waits for `id`, or null.
+  std::shared_ptr<const Caller> CallerOf(uint64_t id) const;
 
   // Moves the responses from `results` to the remaining waiters and resumes them, in one batch per
   // resumer. Returns the successful requests that took longer than kSlow.

@@ -309,6 +309,34 @@ tests:
             exp_annotations:
               summary: The certificate CN=c in --peer-cert-file of c has expired or expires within 7 days
               description: TLS handshakes fail with an expired certificate. See docs/tls.md.
+  - name: the certificates of clients and peers
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_certificate_expiration_timestamp_seconds{instance="a", address="10.0.0.9", subject="CN=app"}', values: 1728000x70}
+      - {series: 'kvorum_remote_certificate_problem{instance="a", problem="certificate_ca_retiring", address="10.0.0.9", subject="CN=app"}', values: 1x70}
+      - {series: 'kvorum_remote_certificate_problem{instance="a", problem="certificate_address_mismatch", address="10.0.0.8", subject="CN=m2"}', values: 1x70}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: kvorumCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, address: 10.0.0.9, subject: CN=app}
+            exp_annotations:
+              summary: The certificate CN=app of the client at 10.0.0.9 expires in 20 days
+              description: Renew the certificate. See docs/tls.md.
+      - eval_time: 61m
+        alertname: kvorumClientCARetiring
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, problem: certificate_ca_retiring, address: 10.0.0.9, subject: CN=app}
+            exp_annotations:
+              summary: The client CN=app at 10.0.0.9 still uses an old CA
+              description: "Run `kvorumctl status` for details. Give the client a certificate of the new CA, and restart it or let it reconnect. Do not run `kvorum-certs retire-ca` before that. See docs/tls.md#rotate-the-ca."
+      - eval_time: 6m
+        alertname: kvorumPeerAddressMismatch
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, problem: certificate_address_mismatch, address: 10.0.0.8, subject: CN=m2}
+            exp_annotations:
+              summary: a rejects CN=m2 from 10.0.0.8
+              description: "Run `kvorumctl status` for details. Add that address to the peer's certificate, or correct the DNS records of its names. If the certificate belongs to no member, stop that host or revoke it. See docs/certificates.md#the-source-address-of-a-peer."
   - name: a setting without effect
     interval: 1m
     input_series:

@@ -139,6 +139,9 @@ void SetFeatureGates(std::string_view gates, Config* config) {
                                 .stage = beta ? "BETA" : "ALPHA",
                                 .enabled = Enabled(settings, gate)});
   }
+  // Only etcd's fixed address requires the gate. Without a setting, the member selects an address
+  // for each connection (net/http/source_addresses.h).
+  if (!settings.contains("SetMemberLocalAddr")) config->set_member_local_addr = true;
 }
 
 }  // namespace kvorum::flags

@@ -276,7 +276,9 @@ void DeriveDefaults(const std::string& default_host, server::Config* config,
     lines->push_back(
         {log::Level::kInfo, "detected default host for advertise", {{"host", default_host}}});
   }
-  if (config->set_member_local_addr) FindMemberLocalAddress(config, lines);
+  const auto gate =
+      std::ranges::find(config->features, "SetMemberLocalAddr", &server::Feature::name);
+  if (gate != config->features.end() && gate->enabled) FindMemberLocalAddress(config, lines);
   if (config->data_dir.empty()) {
     config->data_dir = config->name + ".etcd";
     lines->push_back({log::Level::kWarn,

@@ -31,11 +31,6 @@ int64_t UnixSeconds(WallTime when) {
   return std::chrono::floor<std::chrono::seconds>(when.time_since_epoch()).count();
 }
 
-std::string UtcText(int64_t seconds) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixSeconds(seconds),
-                          absl::UTCTimeZone());
-}
-
 std::string ShortSubject(const X509* certificate) {
   const BioPtr bio(BIO_new(BIO_s_mem()));
   if (!bio) return "";
@@ -70,15 +65,26 @@ std::string_view ExpiryWarning(const Validity& certificate, int64_t now) {
 StatusOr<std::vector<Validity>> ValiditiesOf(const std::vector<X509Ptr>& certificates) {
   std::vector<Validity> all;
   for (const X509Ptr& certificate : certificates) {
-    Validity validity = {.index = all.size(), .subject = ShortSubject(certificate.get())};
-    ASSIGN_OR_RETURN(validity.not_before, UnixSeconds(X509_get0_notBefore(certificate.get())));
-    ASSIGN_OR_RETURN(validity.not_after, UnixSeconds(X509_get0_notAfter(certificate.get())));
+    ASSIGN_OR_RETURN(Validity validity, ValidityOf(certificate.get()));
+    validity.index = all.size();
     all.push_back(std::move(validity));
   }
   return all;
 }
 
 }  // namespace
+
+StatusOr<Validity> ValidityOf(const X509* certificate) {
+  Validity validity = {.subject = ShortSubject(certificate)};
+  ASSIGN_OR_RETURN(validity.not_before, UnixSeconds(X509_get0_notBefore(certificate)));
+  ASSIGN_OR_RETURN(validity.not_after, UnixSeconds(X509_get0_notAfter(certificate)));
+  return validity;
+}
+
+std::string UtcText(int64_t seconds) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixSeconds(seconds),
+                          absl::UTCTimeZone());
+}
 
 StatusOr<std::vector<Validity>> ReadValidities(const std::string& path) {
   ASSIGN_OR_RETURN(const std::vector<X509Ptr> certificates, LoadCertificates(path));

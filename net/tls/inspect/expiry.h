@@ -10,6 +10,8 @@
 #include "base/clock.h"
 #include "base/status.h"
 
+struct x509_st;  // X509 of OpenSSL.
+
 namespace kvorum::tls {
 
 // Warnings begin this many days before a certificate expires.
@@ -38,6 +40,11 @@ struct CertificateInUse {
   CertificateFile file;
   Validity validity;
 };
+
+// Returns the subject and the validity period, with the index 0.
+StatusOr<Validity> ValidityOf(const x509_st* certificate);
+// Formats seconds since the Unix epoch according to RFC 3339.
+std::string UtcText(int64_t seconds);
 
 // Returns the certificates of a PEM file in order. Reads from the disk.
 StatusOr<std::vector<Validity>> ReadValidities(const std::string& path);

@@ -5,6 +5,7 @@
 
 #include "base/log/log.h"
 #include "base/start_thread.h"
+#include "net/tls/inspect/remote_problems.h"
 #include "net/tls/session/reload_status.h"
 
 namespace kvorum::tls {
@@ -32,6 +33,7 @@ Status ExpiryMonitor::Start(Duration interval) {
 void ExpiryMonitor::Poll() {
   const TimePoint now = clock_->Now();
   ReloadChangedFiles();
+  ExamineClients(clock_->WallNow());
   std::set<std::string> rejected;
   for (const FileStatus& file : FileStatuses()) {
     if (!file.status.ok()) rejected.insert(file.path);
@@ -73,13 +75,31 @@ void ExpiryMonitor::Reload(Watched* watched) {
 
 void ExpiryMonitor::Collect(metrics::Samples* samples) const {
   CollectFileStatuses(samples);
-  for (const auto& [file, certificate] : Certificates()) {
+  const auto add_expiry = [samples](int64_t not_after, const metrics::Labels& labels) {
     samples->AddGauge("kvorum_certificate_expiration_timestamp_seconds",
                       "Time at which a certificate expires, in seconds since the Unix epoch.",
-                      static_cast<double>(certificate.not_after),
-                      {{"flag", file.flag},
-                       {"index", std::to_string(certificate.index)},
-                       {"subject", certificate.subject}});
+                      static_cast<double>(not_after), labels);
+  };
+  for (const auto& [file, certificate] : Certificates()) {
+    add_expiry(certificate.not_after, {{"flag", file.flag},
+                                       {"index", std::to_string(certificate.index)},
+                                       {"subject", certificate.subject}});
+  }
+  // One client may present several certificates with one subject, but a series must be unique.
+  std::set<metrics::Labels> seen;
+  for (const RemoteProblem& one : RemoteProblems(clock_->Now())) {
+    const bool is_expiry = one.type == kClientExpiring || one.type == kClientExpired;
+    metrics::Labels labels = {{"address", one.ip}, {"subject", one.subject}};
+    if (!is_expiry) labels["problem"] = one.type;
+    if (!seen.insert(labels).second) continue;
+    if (is_expiry) {
+      add_expiry(one.not_after, labels);
+    } else {
+      samples->AddGauge("kvorum_remote_certificate_problem",
+                        "1 for each client whose CA is being retired, and for each peer that is "
+                        "rejected because of its address.",
+                        1, labels);
+    }
   }
 }
 

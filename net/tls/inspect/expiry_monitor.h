@@ -6,7 +6,7 @@
 // a scrape never waits for the disk. A file's warnings are logged as soon as they are due, and then
 // daily. If a file becomes unusable, its last values remain, so that alerts do not resolve. Each
 // poll also reloads the changed files of every Context and rechecks its sessions, and Collect adds
-// the results (reload_status.h).
+// the results (reload_status.h, remote_problems.h).
 //
 // Threads: Collect and Certificates are thread-safe. Poll must not be called after Start.
 

@@ -15,6 +15,7 @@
 #include "net/tls/session/key_usage.h"
 #include "net/tls/session/session_impl.h"
 #include "net/tls/x509/chain.h"
+#include "net/tls/x509/names.h"
 
 namespace kvorum::tls {
 namespace {
@@ -91,6 +92,23 @@ Status RequestClientCas(SSL_CTX* ctx, const std::vector<X509Ptr>& cas) {
   return absl::OkStatus();
 }
 
+// `kvorum-certs new-ca` names a CA after the current time, and puts it before its predecessors.
+// Other bundles do not tell a rotation from CAs that coexist permanently.
+StorePtr LastingCas(const std::vector<X509Ptr>& cas) {
+  std::vector<X509Ptr> lasting;
+  std::string newest;
+  for (const X509Ptr& authority : cas) {
+    const std::string name = CommonName(authority.get());
+    if (name.starts_with("kvorum authority ")) {
+      if (name < newest) continue;
+      newest = name;
+    }
+    X509_up_ref(authority.get());
+    lasting.emplace_back(authority.get());
+  }
+  return lasting.size() < cas.size() ? NewStore(lasting) : nullptr;
+}
+
 Status UseCaBundle(const std::vector<X509Ptr>& cas, Material* material) {
   SSL_CTX* const ctx = material->ctx.get();
   if (material->options->trusted_ca_file.empty()) {
@@ -102,6 +120,7 @@ Status UseCaBundle(const std::vector<X509Ptr>& cas, Material* material) {
       return OpenSslFailure("authorities");
     }
   }
+  if (material->server) material->lasting_cas = LastingCas(cas);
   return material->server ? RequestClientCas(ctx, cas) : absl::OkStatus();
 }
 

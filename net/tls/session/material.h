@@ -31,8 +31,10 @@ struct Material {
   // The last valid contents of the CRL and, for a server, the result of its last reload.
   std::set<std::string> revoked_serials;
   Status revoked_status;
-  // Shared by all Materials of a Context. Null if it has neither a CA file nor a CRL.
+  // Shared by all Materials of a Context. Null if it requires no certificate and has no CRL.
   std::shared_ptr<OpenSessions> sessions;
+  // The CAs that `kvorum-certs retire-ca` keeps. Null unless a server's bundle shows a rotation.
+  StorePtr lasting_cas;
 
   // Returns true if the peer must present a certificate that is verified against the CAs.
   bool checks_peer() const;

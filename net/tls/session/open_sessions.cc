@@ -15,11 +15,9 @@ namespace {
 
 std::atomic<int> draining_sessions = 0;
 
-// Returns the error of verifying the chain against the CA bundle, or "" if it is still trusted.
-std::string DistrustOf(const OpenSession& session, const Material& material) {
-  // The system's CAs are not reloaded when they change.
-  if (!material.checks_peer() || material.options->trusted_ca_file.empty()) return "";
-  const ChainContext chain(SSL_CTX_get_cert_store(material.ctx.get()), session.chain);
+// Returns the error of verifying the chain against the CAs, or "" if it is still trusted.
+std::string DistrustOf(const OpenSession& session, X509_STORE* cas) {
+  const ChainContext chain(cas, session.chain);
   X509_STORE_CTX_set_flags(chain.get(), X509_V_FLAG_NO_CHECK_TIME);
   const ChainResult result =
       VerifyChain(chain.get(), session.server ? Usage::kClientAuth : Usage::kServerAuth, "");
@@ -29,6 +27,14 @@ std::string DistrustOf(const OpenSession& session, const Material& material) {
 }  // namespace
 
 bool AnySessionIsDraining() { return draining_sessions.load() > 0; }
+
+bool DependsOnRetiringCa(OpenSession* session, const std::shared_ptr<const Material>& material) {
+  if (std::exchange(session->examined, material).lock() != material) {
+    session->ca_retiring =
+        material->lasting_cas && !DistrustOf(*session, material->lasting_cas.get()).empty();
+  }
+  return session->ca_retiring;
+}
 
 void OpenSessions::Add(std::shared_ptr<OpenSession> session) {
   absl::MutexLock lock(&mutex_);
@@ -41,13 +47,13 @@ void OpenSessions::Remove(const std::shared_ptr<OpenSession>& session) {
   if (session->state == OpenSession::State::kDraining) --draining_sessions;
 }
 
+std::vector<std::shared_ptr<OpenSession>> OpenSessions::All() {
+  absl::MutexLock lock(&mutex_);
+  return {sessions_.begin(), sessions_.end()};
+}
+
 void OpenSessions::Recheck(const Materials& current) {
-  std::vector<std::shared_ptr<OpenSession>> all;
-  {
-    absl::MutexLock lock(&mutex_);
-    all.assign(sessions_.begin(), sessions_.end());
-  }
-  for (const std::shared_ptr<OpenSession>& session : all) {
+  for (const std::shared_ptr<OpenSession>& session : All()) {
     const auto& material = session->server ? current.server : current.client;
     if (material.ok() && session->state != OpenSession::State::kClosed) Recheck(session, *material);
   }
@@ -62,7 +68,10 @@ void OpenSessions::Recheck(const std::shared_ptr<OpenSession>& session,
       const std::string revocation = material->RevocationOf(certificate.get());
       if (!revocation.empty()) return SetState(session, State::kClosed, revocation);
     }
-    session->distrust = DistrustOf(*session, *material);
+    // The system's CAs are not reloaded when they change.
+    if (material->checks_peer() && !material->options->trusted_ca_file.empty()) {
+      session->distrust = DistrustOf(*session, SSL_CTX_get_cert_store(material->ctx.get()));
+    }
   }
   const bool was_open = session->state == State::kOpen;
   if (!session->distrust.empty()) {

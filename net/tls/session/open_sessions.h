@@ -35,13 +35,23 @@ struct OpenSession {
   std::weak_ptr<const Material> checked;  // The last Material that `chain` was checked against.
   std::string distrust;                   // The reason for kDraining.
   std::atomic<State> state = State::kOpen;
+  std::string remote_ip;  // "@" for a Unix socket.
+  int64_t opened = 0;     // In seconds since the Unix epoch.
+  // The last result of DependsOnRetiringCa, and its Material.
+  bool ca_retiring = false;
+  std::weak_ptr<const Material> examined;
 };
+
+// Returns true if the chain is not trusted without the CAs that are being retired. Verifies it once
+// for each Material. Calls must not overlap.
+bool DependsOnRetiringCa(OpenSession* session, const std::shared_ptr<const Material>& material);
 
 class OpenSessions {
  public:
   void Add(std::shared_ptr<OpenSession> session) ABSL_LOCKS_EXCLUDED(mutex_);
   // The session's socket is not used after this returns.
   void Remove(const std::shared_ptr<OpenSession>& session) ABSL_LOCKS_EXCLUDED(mutex_);
+  std::vector<std::shared_ptr<OpenSession>> All() ABSL_LOCKS_EXCLUDED(mutex_);
   // Checks the sessions against the current files, and advances their states.
   void Recheck(const Materials& current) ABSL_LOCKS_EXCLUDED(mutex_);
 

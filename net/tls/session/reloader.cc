@@ -98,7 +98,9 @@ Reloader::Reloader(std::shared_ptr<const Options> options) : options_(std::move(
   for (const auto* paths : {&pair_.paths, &client_pair_.paths, &cas_.paths, &crl_.paths}) {
     paths_.insert(paths_.end(), paths->begin(), paths->end());
   }
-  if (!cas_.paths.empty() || !crl_.paths.empty()) sessions_ = std::make_shared<OpenSessions>();
+  if (!cas_.paths.empty() || !crl_.paths.empty() || o.client_cert_auth) {
+    sessions_ = std::make_shared<OpenSessions>();
+  }
 }
 
 Reloader::~Reloader() {
@@ -136,14 +138,13 @@ StatusOr<std::shared_ptr<const Material>> Reloader::Get(bool server) {
       Material{.options = options_, .server = server, .reload = std::move(reload)});
 }
 
+Materials Reloader::Current() const {
+  absl::MutexLock lock(&mutex_);
+  return published_.materials;
+}
+
 void Reloader::RecheckSessions() {
-  if (sessions_ == nullptr) return;
-  Materials current;
-  {
-    absl::MutexLock lock(&mutex_);
-    current = published_.materials;
-  }
-  sessions_->Recheck(current);
+  if (sessions_ != nullptr) sessions_->Recheck(Current());
 }
 
 std::vector<FileStatus> Reloader::Statuses() const {

@@ -41,6 +41,8 @@ class Reloader {
   // Returns the Material for a new handshake. If a file has changed, it requests a reload and
   // returns a Material that refers to it. Calls only stat(), and never waits for the reload.
   StatusOr<std::shared_ptr<const Material>> Get(bool server) ABSL_LOCKS_EXCLUDED(mutex_);
+  // Returns the Materials of the files as they were last loaded.
+  Materials Current() const ABSL_LOCKS_EXCLUDED(mutex_);
   // Checks the established sessions against the loaded files (open_sessions.h).
   void RecheckSessions() ABSL_LOCKS_EXCLUDED(mutex_);
   // Returns the result of the last attempt to load each file.

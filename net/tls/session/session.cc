@@ -6,6 +6,8 @@
 #include <limits>
 #include <utility>
 
+#include "base/clock.h"
+#include "base/net/socket_address.h"
 #include "net/tls/go_errors.h"
 #include "net/tls/session/certificate_failure.h"
 #include "net/tls/session/session_impl.h"
@@ -139,6 +141,9 @@ void SessionImpl::Register() {
   open_->fd = socket_.fd;
   open_->server = material_->server;
   open_->checked = material_;
+  open_->remote_ip = RemoteAddress(socket_.fd).ip;
+  if (open_->remote_ip.empty()) open_->remote_ip = "@";
+  open_->opened = std::chrono::system_clock::to_time_t(SystemClock().WallNow());
   open_->chain.push_back(std::move(leaf));
   // Only a client's list begins with the leaf.
   const STACK_OF(X509)* const others = SSL_get_peer_cert_chain(ssl_.get());

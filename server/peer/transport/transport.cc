@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/log/log.h"
 #include "net/http/acceptor.h"
+#include "net/http/source_addresses.h"
 #include "server/peer/link/metrics.h"
 
 namespace kvorum::server::peer {
@@ -81,6 +82,7 @@ StatusOr<std::unique_ptr<Transport>> Transport::Listen(
                      .local_address = config.member_local_address};
   options.proxies = proxies;
   ASSIGN_OR_RETURN(options.tls, tls::Context::New(config.peer_tls));
+  options.sources = SourcesOf(config, options.tls);
   LogTls(config);
   ASSIGN_OR_RETURN(std::unique_ptr<http::Port> port,
                    http::Port::Bind(config.listen_peer_urls,
@@ -91,6 +93,17 @@ StatusOr<std::unique_ptr<Transport>> Transport::Listen(
   options.timing.query_timeout = config.request_timeout();
   options.snapshot_send_rate = config.snapshot_send_rate;
   return std::make_unique<Transport>(options, std::move(port));
+}
+
+std::shared_ptr<http::SourceAddresses> Transport::SourcesOf(
+    const Config& config, const std::shared_ptr<tls::Context>& tls) {
+  const tls::Options& peer = config.peer_tls;
+  const bool checked =
+      peer.verify_client_san && (peer.client_cert_auth || !peer.trusted_ca_file.empty());
+  if (!checked || !config.set_member_local_addr || !config.member_local_address.empty()) {
+    return nullptr;
+  }
+  return std::make_shared<http::SourceAddresses>(config.initial_advertise_peer_urls, tls);
 }
 
 Status Transport::Check(const Config& config, http::ProxySelector& proxies) {
@@ -104,6 +117,7 @@ Transport::Transport(const Options& options, std::unique_ptr<http::Port> port)
     : options_(options),
       port_(std::move(port)),
       context_(options.timing, {.local_address = options.local_address,
+                                .sources = options.sources,
                                 .tls = options.tls,
                                 .handshake_timeout = options.timing.handshake_timeout,
                                 .proxies = options.proxies}),

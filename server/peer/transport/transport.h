@@ -78,8 +78,9 @@ class Transport final : public Peers, public UrlOrder, private PeerRegistry {
   struct Options {
     // This member's advertised peer URLs, sent to members that do not know it yet.
     Urls advertise_urls;
-    // Source address of outgoing connections. If empty, the OS chooses.
+    // Source address of outgoing connections. If empty, `sources` or the kernel chooses.
     std::string local_address;
+    std::shared_ptr<http::SourceAddresses> sources;  // May be null.
     // If null, every connection is direct.
     std::shared_ptr<http::ProxySelector> proxies;
     // TLS context for https and unixs URLs. If null, such URLs can be neither served nor dialed.
@@ -92,6 +93,10 @@ class Transport final : public Peers, public UrlOrder, private PeerRegistry {
   // Loads the TLS files and binds --listen-peer-urls. Fails as Port::Bind does.
   static StatusOr<std::unique_ptr<Transport>> Listen(
       const Config& config, const std::shared_ptr<http::ProxySelector>& proxies);
+  // Returns null if the source address is fixed or left to the kernel. That includes a member that
+  // does not check the addresses of its peers, because they usually share its settings.
+  static std::shared_ptr<http::SourceAddresses> SourcesOf(const Config& config,
+                                                          const std::shared_ptr<tls::Context>& tls);
   // Validates the URLs and TLS files as Listen does, without binding.
   static Status Check(const Config& config, http::ProxySelector& proxies);
   Transport(const Options& options, std::unique_ptr<http::Port> port);

@@ -128,7 +128,7 @@ TEST_F(SlowCallTest, IsLogged) {
         "\"time spent\":\"", "\"remote\":\"127.0.0.1:",
         ("\"response type\":\"/etcdserverpb.KV/Put\",\"request count\":1,\"request size\":11,"
          "\"response count\":0,"),
-        "\"request content\":\"key:\\\"a\\\" value_size:6\"}"}) {
+        "\"request content\":\"key:\\\"a\\\" value_size:6\","}) {
     EXPECT_NE(line.find(part), std::string::npos) << part << " in " << line;
   }
 }
@@ -136,7 +136,7 @@ TEST_F(SlowCallTest, IsLogged) {
 TEST_F(SlowCallTest, LargePutIsLoggedAfterItsRequestIsFreed) {
   const std::string line = LogOfPut(Duration::zero(), "a", std::string(100'000, 'x'));
   EXPECT_NE(line.find("\"request size\":100007,"), std::string::npos) << line;
-  EXPECT_NE(line.find("value_size:100000\"}"), std::string::npos) << line;
+  EXPECT_NE(line.find("value_size:100000\","), std::string::npos) << line;
 }
 
 TEST_F(SlowCallTest, RangeReadLogsTheKeyCount) {

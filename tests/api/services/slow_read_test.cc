@@ -78,7 +78,7 @@ TEST_F(SlowReadTest, RangeLogsKeyCountAndSize) {
                 HasSubstr(StrCat(",\"expected-duration\":\"-1ns\",\"prefix\":\"read-only range "
                                  "\",\"request\":\"key:\\\"a\\\" range_end:\\\"z\\\"\","
                                  "\"response\":\"range_response_count:2 size:",
-                                 SizeOfBare(response), "\"}")));
+                                 SizeOfBare(response), "\",")));
   }
 }
 
@@ -88,7 +88,7 @@ TEST_F(SlowReadTest, CountOnlyRangeLogsZeroReturnedKeys) {
   request.set_count_only(true);
   RangeResponse response;
   const std::string line = LinesOfRange(request, &response);
-  EXPECT_THAT(line, HasSubstr(StrCat("range_response_count:0 size:", SizeOfBare(response), "\"}")));
+  EXPECT_THAT(line, HasSubstr(StrCat("range_response_count:0 size:", SizeOfBare(response), "\",")));
 }
 
 TEST_F(SlowReadTest, FailedRangeLogsTheErrorInsteadOfTheResponse) {
@@ -96,7 +96,7 @@ TEST_F(SlowReadTest, FailedRangeLogsTheErrorInsteadOfTheResponse) {
   RangeResponse response;
   EXPECT_THAT(LinesOfRange(List(), &response),
               HasSubstr("\"response\":\"\",\"error\":\"mvcc: required revision has been "
-                        "compacted\"}"));
+                        "compacted\","));
 }
 
 TEST_F(SlowReadTest, TxnLogsEachRange) {
@@ -113,7 +113,7 @@ TEST_F(SlowReadTest, TxnLogsEachRange) {
                                      "request_range:{key:\\\"a\\\" range_end:\\\"z\\\"}> "
                                      "failure:<>\",\"response\":\"responses:<range_response_count:"
                                      "0 range_response_count:0> size:",
-                                     SizeOfBare(response), "\"}")));
+                                     SizeOfBare(response), "\",")));
 }
 
 TEST_F(SlowReadTest, FastReadsAndWritesAreNotLogged) {

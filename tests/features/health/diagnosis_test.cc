@@ -536,6 +536,19 @@ TEST_F(DiagnosisTest, CertificateSeverityRisesTowardsExpiry) {
   EXPECT_EQ(Codes(), "certificate-not-yet-valid!!");
 }
 
+TEST_F(DiagnosisTest, ARemoteCertificateIsReportedOnce) {
+  const std::pair<std::string, std::string> cases[] = {
+      {"certificate_expiring", "certificate-expiring!"},
+      {"certificate_expired", "certificate-expired!!"},
+      {"certificate_ca_retiring", "certificate-ca-retiring!"},
+      {"certificate_address_mismatch", "certificate-address-mismatch!"}};
+  for (const auto& [type, codes] : cases) {
+    state(0).conditions = state(2).conditions = {{.type = type, .detail = "It is `x`."}};
+    ASSERT_EQ(Codes(), codes);
+    EXPECT_EQ(findings_[0].summary, "It is 'x'. This is reported by members m1 and m3.");
+  }
+}
+
 TEST_F(DiagnosisTest, ASharedCaIsReportedOnceAndIsHarmlessOnceReplacedEverywhere) {
   for (size_t i = 0; i < 3; ++i) AddCertificate(i, -1, /*is_ca=*/true);
   for (size_t i = 0; i < 2; ++i) AddCertificate(i, 99 * kSecondsPerDay, /*is_ca=*/true);

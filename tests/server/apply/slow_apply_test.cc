@@ -25,10 +25,10 @@ TEST(SlowApplyTest, LogsTheRequestAndTheResponseSize) {
                 .find("\"msg\":\"apply request took too long\",\"took\":\"250ms\","
                       "\"expected-duration\":\"100ms\",\"prefix\":\"\","
                       "\"request\":\"header:<ID:5> put:<key:\\\"a\\\" value_size:6>\","
-                      "\"response\":\"size:4\"}"),
+                      "\"response\":\"size:4\","),
             std::string::npos)
       << LineOf(entry, &result);
-  EXPECT_NE(LineOf(entry, nullptr).find("\"response\":\"\"}"), std::string::npos);
+  EXPECT_NE(LineOf(entry, nullptr).find("\"response\":\"\","), std::string::npos);
 }
 
 TEST(SlowApplyTest, CoversConfigurationChanges) {
@@ -50,7 +50,7 @@ TEST(SlowApplyTest, LogsTheErrorInsteadOfTheResponse) {
       .id = 5, .error = Error::kCompacted, .response = etcdserverpb::CompactionResponse()};
   EXPECT_NE(LineOf(entry, &result)
                 .find("\"response\":\"\",\"error\":\"mvcc: required revision has been "
-                      "compacted\"}"),
+                      "compacted\","),
             std::string::npos)
       << LineOf(entry, &result);
 }
@@ -69,7 +69,7 @@ TEST(SlowApplyTest, ReadHasItsKindAsPrefix) {
   EXPECT_NE(line.find("\"msg\":\"apply request took too long\",\"took\":\"101ms\","
                       "\"expected-duration\":\"100ms\",\"prefix\":\"read-only range \","
                       "\"request\":\"key:\\\"a\\\"\","
-                      "\"response\":\"range_response_count:0 size:4\"}"),
+                      "\"response\":\"range_response_count:0 size:4\","),
             std::string::npos)
       << line;
   EXPECT_EQ(slow_apply_total.value(), before + 1);

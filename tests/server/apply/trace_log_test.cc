@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "server/caller.h"
 #include "tests/server/member_harness.h"
 
 namespace kvorum::server {
@@ -41,7 +42,21 @@ TEST_F(TraceLogTest, SlowPutLogsItsSteps) {
                             "\"detail\":\"\\{key:a; req_size:11; response_revision:2; \\}\","
                             "\"duration\":\"150ms\",\"start\":\"[^\"]+\",\"end\":\"[^\"]+\","
                             "\"steps\":\\[\"'process raft request'  \\(duration: 150ms\\)\"\\],"
-                            "\"step_count\":1\\}"));
+                            "\"step_count\":1,\"user\":\"\",\"certificate\":\"\"\\}"));
+}
+
+TEST_F(TraceLogTest, NamesTheUserAndTheCertificate) {
+  etcdserverpb::InternalRaftRequest request = MemberHarness::PutRequest("a", "1");
+  request.mutable_header()->set_username("alice");
+  const std::vector<WaitList::Result> results = {
+      {.request = SharedBytes(request.SerializeAsString())}};
+  const auto caller = std::make_shared<Caller>();
+  caller->certificate_name = "app";
+  const std::vector<WaitList::SlowCall> calls = {{.caller = caller}};
+  testing::internal::CaptureStderr();
+  TraceLog().Write(results, calls, member_.clock);
+  EXPECT_THAT(testing::internal::GetCapturedStderr(),
+              HasSubstr(R"("user":"alice","certificate":"app"})"));
 }
 
 TEST_F(TraceLogTest, FastPutLogsNoTrace) {

@@ -333,7 +333,7 @@ TEST(FlagsTest, FeatureGateErrors) {
 TEST(FlagsTest, FeatureGatesReachTheConfig) {
   const server::Config off = Accept({});
   EXPECT_FALSE(off.compact_hash_check || off.initial_corrupt_check || off.lease_checkpoint ||
-               off.lease_checkpoint_persist || off.priority_request || off.set_member_local_addr ||
+               off.lease_checkpoint_persist || off.priority_request ||
                off.stop_grpc_service_on_defrag);
   EXPECT_TRUE(off.fast_lease_keep_alive);
   const server::Config on = Accept({"--feature-gates=PriorityRequest=true", "--feature-gates",
@@ -514,6 +514,13 @@ TEST(FlagsTest, AllAlphaAndAllBetaSetOnlyUnsetGates) {
   EXPECT_FALSE(FeatureEnabled(gates, "FastLeaseKeepAlive"));
   EXPECT_FALSE(FeatureEnabled(gates, "CompactHashCheck"));
   EXPECT_TRUE(FeatureEnabled("", "FastLeaseKeepAlive"));
+}
+
+TEST(FlagsTest, OnlyAnExplicitGateFixesOrDisablesTheSourceAddress) {
+  const server::Config config = Accept({"--initial-advertise-peer-urls=http://10.1.2.3:1"});
+  EXPECT_TRUE(config.set_member_local_addr);
+  EXPECT_EQ(config.member_local_address, "");
+  EXPECT_FALSE(Accept({"--feature-gates=SetMemberLocalAddr=false"}).set_member_local_addr);
 }
 
 TEST(FlagsTest, MemberLocalAddressIsTheFirstRoutableAddress) {
