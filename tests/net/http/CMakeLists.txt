@@ -7,6 +7,7 @@ kvorum_test(http1_test PROGRAM network_tests
     listen_test.cc
     parser_test.cc
     proxy_rules_test.cc
+    source_addresses_test.cc
     tls_handshaker_test.cc
   DEPS kvorum_http
   LABELS unit asan)

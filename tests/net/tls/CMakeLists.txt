@@ -10,6 +10,7 @@ kvorum_test(tls_test PROGRAM network_tests
     pem_test.cc
     components_test.cc
     refusal_test.cc
+    remote_problems_test.cc
     reverse_lookup_test.cc
     self_signed_test.cc
     session_test.cc
