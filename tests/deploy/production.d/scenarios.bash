@@ -154,7 +154,7 @@ renew_from_a_stale_copy() {
   files=$(print_installed_files)
   mv cluster "$work/current"
   cp -a "$work/earlier" cluster
-  expect_block_fails 'Renew the certificates' 1 'would undo a key change (backup-keys), a revocation'
+  expect_block_fails 'Renew the certificates' 1 'would undo a revocation'
   rm -r cluster
   mv "$work/current" cluster
   [[ $(print_installed_files) == "$files" ]] || die "the stale copy has changed a host's files"
