@@ -1,5 +1,6 @@
 #include "features/backup/store/s3_client.h"
 
+#include <absl/strings/escaping.h>
 #include <absl/strings/match.h>
 
 #include <algorithm>
@@ -56,7 +57,9 @@ Status CheckEncryptionConfirmed(const S3Location& location, const http::Reply& r
 
 struct S3Client::Digests {
   std::string sha256;
-  std::string md5;  // Empty if the header is omitted.
+  // These are in base64, and empty if their header is omitted.
+  std::string md5;
+  std::string checksum;
 };
 
 S3Client::S3Client(S3Location location, const GetVariable& variable, S3Options options)
@@ -64,6 +67,7 @@ S3Client::S3Client(S3Location location, const GetVariable& variable, S3Options o
       options_(std::move(options)),
       connection_(ConnectionOptionsOf(location_, variable, options_)),
       variable_(variable),
+      has_md5_(!options_.avoid_md5 && ContentMd5("").ok()),
       timeouts_(options_) {}
 
 S3Client::~S3Client() = default;
@@ -108,10 +112,16 @@ std::string S3Client::Describe(std::string_view name) const {
 }
 
 StatusOr<S3Response> S3Client::Send(S3Request request) {
-  Digests digests = {.sha256 = HexSha256(request.body)};
-  // Without MD5, as in FIPS mode, the signed SHA-256 still protects the body.
-  if (request.method == "PUT" || !request.body.empty()) {
+  Sha256 sum;
+  sum.Update(request.body);
+  const std::string sha256 = sum.Finish();
+  Digests digests = {.sha256 = absl::BytesToHexString(sha256)};
+  // Object Lock requires Content-MD5 or a checksum header on each PUT, despite the signed SHA-256.
+  // Not every service implements the latter, so it is sent only if MD5 is unavailable.
+  if (has_md5_ && (request.method == "PUT" || !request.body.empty())) {
     digests.md5 = ContentMd5(request.body).value_or("");
+  } else if (request.method == "PUT") {
+    digests.checksum = absl::Base64Escape(sha256);
   }
   const TimePoint start = SystemClock().Now();
   Backoff backoff;
@@ -173,6 +183,11 @@ StatusOr<std::string> S3Client::Serialize(const S3Request& request, const Digest
         StrCat("bytes=", range->offset, "-", range->offset + range->bytes - 1);
   }
   if (!digests.md5.empty()) signable.headers["content-md5"] = digests.md5;
+  if (!digests.checksum.empty()) signable.headers["x-amz-checksum-sha256"] = digests.checksum;
+  // S3 accepts the checksums of parts only if the multipart upload has announced their algorithm.
+  if (!has_md5_ && request.creates_object && request.method == "POST") {
+    signable.headers["x-amz-checksum-algorithm"] = "SHA256";
+  }
   if (request.creates_object && !location_.sse.empty()) {
     signable.headers[kSseHeader] = location_.sse;
     if (!location_.sse_kms_key_id.empty()) {
@@ -214,6 +229,7 @@ StatusOr<S3Response> S3Client::Attempt(S3Request& request, const Digests& digest
   absl::MutexLock lock(&mutex_);
   endpoint_found_ |= response.ok() || overloaded;
   RETURN_IF_ERROR(response.status());
+  response->checksum = digests.checksum;
   timeouts_.Record(request.body.size(), latency);
   if (request.creates_object && request.method == "PUT" && !location_.sse.empty()) {
     encryption_error_ = CheckEncryptionConfirmed(location_, response->reply);

@@ -53,7 +53,8 @@ struct S3Request {
 
 struct S3Response {
   http::Reply reply;
-  XmlElement result;  // Set if the request has a result_element.
+  XmlElement result;     // Set if the request has a result_element.
+  std::string checksum;  // The SHA-256 checksum that a PUT has sent instead of an MD5, if any.
 };
 
 class S3Client {
@@ -99,6 +100,7 @@ class S3Client {
   const S3Options options_;
   const ConnectionOptions connection_;
   const GetVariable variable_;
+  const bool has_md5_;
   Cancellation cancellation_;
 
   absl::Mutex mutex_;

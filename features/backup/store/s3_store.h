@@ -22,6 +22,7 @@ struct S3Options {
   bool defer_local_errors = false;
 
   // Only tests change the remaining values.
+  bool avoid_md5 = false;  // Acts as if OpenSSL lacked MD5, as it does in FIPS mode.
   int attempts = 4;
   // The delay doubles with each retry, and jitter shortens it by up to half.
   Duration first_backoff = std::chrono::milliseconds(200);

@@ -181,7 +181,11 @@ class S3Writer final : public ObjectWriter {
       return absl::InternalError("the response has no valid ETag");
     }
     StrAppend(&parts_xml_, "<Part><PartNumber>", parts_, "</PartNumber><ETag>", EscapeXml(*etag),
-              "</ETag></Part>");
+              "</ETag>");
+    if (!response.checksum.empty()) {
+      StrAppend(&parts_xml_, "<ChecksumSHA256>", response.checksum, "</ChecksumSHA256>");
+    }
+    parts_xml_ += "</Part>";
     uploaded_bytes_ += buffer_.size();
     buffer_.clear();
     return absl::OkStatus();

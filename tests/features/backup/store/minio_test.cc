@@ -86,6 +86,16 @@ TEST_F(MinioTest, EncryptsSingleAndMultipartUploads) {
   }
 }
 
+TEST_F(MinioTest, AcceptsSha256ChecksumsInsteadOfMd5) {
+  ASSERT_OK_AND_ASSIGN(const auto store,
+                       OpenS3Store(UrlOf("bucket"), Login(kMinioPassword), {.avoid_md5 = true}));
+  for (const size_t size : {0, 1, 9 << 20}) {
+    const std::string bytes(size, 'x');
+    ASSERT_OK(PutObject(*store, StrCat("object-", size), bytes));
+    EXPECT_TRUE(GetObject(*store, StrCat("object-", size)).value_or("missing") == bytes);
+  }
+}
+
 TEST_F(MinioTest, ListsMoreThanOnePage) { CheckLongListing(*Open(UrlOf("bucket/p"))); }
 
 TEST_F(MinioTest, ExplainsConfigurationErrors) {

@@ -84,6 +84,28 @@ TEST_F(S3StoreTest, RetriesTransientErrorsUpToALimit) {
   EXPECT_EQ(Requests().size(), 4);
 }
 
+TEST_F(S3StoreTest, SendsTheChecksumsThatObjectLockRequiresWithoutMd5) {
+  const std::string abc = "ungWv48Bz+pBQUDeXa4iI7ADYaOWF3qctBD/YfIAFa0=";
+  options_.avoid_md5 = true;
+  options_.min_part_bytes = 3;
+  Reopen();
+  server_.Add(200);
+  ASSERT_OK(PutObject(*store_, "a", "abc"));
+  AddUploadStart(2);
+  server_.Add(200, "<CompleteMultipartUploadResult/>");
+  ASSERT_OK(PutObject(*store_, "b", "abcabc"));
+  const auto received = server_.Take();
+  std::vector<std::string> headers;
+  for (const auto& request : received) {
+    EXPECT_EQ(request.HeaderText("Content-MD5"), "");
+    headers.push_back(StrCat(request.HeaderText("x-amz-checksum-algorithm"), ":",
+                             request.HeaderText("x-amz-checksum-sha256")));
+  }
+  EXPECT_THAT(headers, ElementsAre(":" + abc, "SHA256:", ":" + abc, ":" + abc, ":"));
+  EXPECT_THAT(received.back().body,
+              HasSubstr("</ETag><ChecksumSHA256>" + abc + "</ChecksumSHA256></Part>"));
+}
+
 TEST_F(S3StoreTest, RetryPolicyOutlastsThrottling) {
   int warnings = 0;
   store_->SetRetryPolicy(
