@@ -81,6 +81,8 @@ Status CheckMayHaveRevision(backup::ObjectStore& store, const std::string& timel
       return absl::OkStatus();
     }
   }
+  ASSIGN_OR_RETURN(const auto points, backup::ListRestorePoints(store, timeline));
+  if (std::ranges::contains(points, revision, &backup::BaseName::revision)) return absl::OkStatus();
   return absl::OutOfRangeError(StrCat("revision ", revision.value(), " of timeline ", timeline,
                                       " is not restorable; see `kvorumutl backup list URL`"));
 }
@@ -221,10 +223,11 @@ StatusOr<std::string> BackupBootstrap::ChoosePoint() {
 StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
                                                       const OnProgress& on_progress) {
   join::RestoredFile file{.path = JoinPath(dir, "backend")};
+  const backup::KeyRing keys = target_.keys.Get();
   backup::RestoreRequest request{.env = &env_,
                                  .clock = &clock_,
                                  .store = target_.store.get(),
-                                 .keys = &target_.keys,
+                                 .keys = &keys,
                                  .timeline = timeline_,
                                  .point = point_,
                                  .work_dir = JoinPath(dir, "work"),

@@ -12,6 +12,7 @@
 //   check              Finds damage in a data directory (kvorumutl only).
 //   recover-quorum     Makes a running server continue alone (kvorumutl only).
 //   usage              Shows which prefixes and keys fill a snapshot (kvorumutl only).
+//   backup key-ids     Prints the IDs of the keys in a key file (kvorumutl only).
 //   backup list        Shows what a continuous backup can restore (kvorumutl only).
 //   backup verify      Restores such a backup and compares recorded hashes (kvorumutl only).
 //   backup restore     Writes a snapshot or a data directory from it (kvorumutl only).

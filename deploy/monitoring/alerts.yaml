@@ -415,7 +415,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backup keys of {{ $labels.instance }} do not match its backup"
-          description: "Run `kvorumctl status` for details. Give every member the same --backup-key-file, and restart those whose file has changed. A member that lacks the backup's key uploads nothing. See docs/backup.md#encryption."
+          description: "Run `kvorumctl status` for details. Give every member the same --backup-key-file. Members reread the file within a minute; restart those that lack the flag or run 0.5.0 or earlier. A member that lacks the backup's key uploads nothing. See docs/backup.md#encryption."
       - alert: kvorumBackupTimelineVanished
         expr: max by (job) (kvorum_backup_timeline_vanished) > 0
         for: 1m

@@ -34,14 +34,20 @@ StatusOr<std::unique_ptr<Target>> OpenBackupTarget(const Options& options,
   auto target = std::make_unique<Target>();
   target->schedule = options.schedule;
   target->retired_keys = options.retired_keys;
+  const auto points = RestorePointPolicy::Parse(options.restore_points);
+  RETURN_IF_ERROR(points.status(), "--backup-restore-points");
+  target->restore_points = *points;
   auto store = OpenObjectStore(options.url, access);
   RETURN_IF_ERROR(store.status(), "--backup-url");
   target->store = *std::move(store);
   if (options.key_file.empty()) return target;
+  if (!tls::IsPipe(options.key_file)) {
+    target->reload_keys = [path = options.key_file] { return KeyRing::Load(PosixEnv(), path); };
+  }
   const auto load_keys = [path = options.key_file, keys = &target->keys]() -> Status {
     StatusOr<KeyRing> loaded = LoadBackupKeys(path);
     RETURN_IF_ERROR(loaded.status(), "--backup-key-file");
-    *keys = *std::move(loaded);
+    keys->Set(*std::move(loaded));
     return absl::OkStatus();
   };
   if (const Status status = load_keys(); !status.ok()) {

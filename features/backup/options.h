@@ -50,6 +50,7 @@ struct Options {
   std::string url;       // Empty if there is no continuous backup.
   std::string key_file;  // Empty if the backup is not encrypted.
   std::vector<std::string> retired_keys;
+  std::string restore_points;  // See RestorePointPolicy::Parse.
   Schedule schedule;
   Bootstrap bootstrap;
 };

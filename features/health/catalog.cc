@@ -354,10 +354,11 @@ constexpr Fault kFaults[] = {
              "the warning ends after an hour.",
    .metric = "kvorum_backup_recent_gap", .other_alerts = "kvorumBackupGap"},
   {.code = "backup-key-mismatch", .severity = kWarning, .page = "docs/backup.md#encryption",
-   .meaning = "A member lacks the backup's key and refuses to upload, or another member uploads "
-              "without encryption.",
-   .remedy = "Give every member the same --backup-key-file, and restart those whose file has "
-             "changed. A member that lacks the backup's key uploads nothing.",
+   .meaning = "A member lacks the backup's key and refuses to upload, its key file is unusable, or "
+              "another member uploads without encryption.",
+   .remedy = "Give every member the same --backup-key-file. Members reread the file within a "
+             "minute; restart those that lack the flag or run 0.5.0 or earlier. A member that "
+             "lacks the backup's key uploads nothing.",
    .needs = kNeedsRestart,
    .metric = "kvorum_backup_key_mismatch",
    .alert = {"kvorumBackupKeyMismatch", kPerMember, "> 0", "5m",

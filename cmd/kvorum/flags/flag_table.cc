@@ -275,6 +275,9 @@ std::vector<FlagDefinition> FlagTable(Settings& settings) {
        {.multiline = true}},
       {kBackup, "backup-retention", &backup.schedule.retention,
        "kvorum only: how far back the backup can be restored; 0 keeps everything."},
+      {kBackup, "backup-restore-points", &backup.restore_points,
+       "kvorum only: numbers of snapshots to keep beyond --backup-retention, such as "
+       "daily=7,weekly=4,monthly=12. If empty, none is taken or deleted."},
       {kBackup, "backup-base-interval", &backup.schedule.base_interval,
        "kvorum only: maximum interval between base snapshots while there are writes."},
       {kBackup, "backup-bootstrap", Choice(&settings.backup_bootstrap, "refuse|restore|empty"),

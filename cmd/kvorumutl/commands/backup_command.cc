@@ -108,10 +108,13 @@ cli::Ending RunBackupVerify(const cli::Invocation& invocation, const cli::Comman
     result.Add("bases", "Base snapshots", StrCat(verified.bases));
     result.Add("segments", "Segments", StrCat(verified.segments));
     result.Add("hashes", "Hashes", StrCat(verified.end.hashes_checked));
+    const uint64_t points = verified.restore_points;
+    if (points > 0) result.Add("restorePoints", "Restore points", StrCat(points));
     return result.Print(
         "Verified",
         StrCat("Base snapshots: ", verified.bases, ", segments: ", verified.segments,
-               ", matching hashes: ", verified.end.hashes_checked),
+               ", matching hashes: ", verified.end.hashes_checked,
+               points > 0 ? StrCat(", restore points: ", points) : ""),
         invocation, context);
   };
   if (invocation.flags.Bool("record")) {
@@ -271,8 +274,9 @@ cli::Command BackupVerifyCommand() {
       .flags = {{.name = "all",
                  .kind = cli::FlagKind::kBool,
                  .initial = "false",
-                 .help = "Verify the whole timeline, not only the newest base snapshot and the "
-                         "segments after it"},
+                 .help =
+                     "Verify the whole timeline with its restore points, not only the newest base "
+                     "snapshot and the segments after it"},
                 {.name = "low-priority",
                  .kind = cli::FlagKind::kBool,
                  .initial = "false",

@@ -7,7 +7,9 @@
 #include "base/random.h"
 #include "base/strings.h"
 #include "cmd/kvorumutl/database/backup_archive.h"
+#include "features/backup/catalog/catalog.h"
 #include "features/backup/catalog/drills.h"
+#include "features/backup/format/layout.h"
 
 namespace kvorum::utl {
 namespace {
@@ -32,12 +34,26 @@ Status RecordDrill(BackupSession& session, const std::string& timeline, DrillNam
   return absl::OkStatus();
 }
 
+// Fails if the key file predates a rotation, as on a retired host. The failure of such a drill says
+// nothing about the backup, so the members must not report it.
+Status CheckKeysAreCurrent(BackupSession& session) {
+  const auto changes = backup::ListKeyChanges(session.store());
+  if (!changes.ok()) return absl::OkStatus();  // The drill reports a failing target.
+  const auto change = changes->find(session.keys().FirstId());
+  if (change == changes->end() || session.keys().Has(change->second)) return absl::OkStatus();
+  return absl::FailedPreconditionError(StrCat(
+      "the key file lacks key ", change->second, ", which has superseded key ", change->first,
+      " according to ", backup::kKeyChangeDirectory, ", so no drill was recorded; install the ",
+      "members' key file, or disable the drill on a retired host"));
+}
+
 }  // namespace
 
 cli::Ending RunDrill(BackupSession& session, const DrillSteps& steps,
                      const cli::Invocation& invocation, const cli::CommandContext& context) {
   Status prepared = session.LoadKeys();
   if (const Status opened = session.OpenStore(); !opened.ok()) return session.Failure(opened);
+  if (const Status keys = CheckKeysAreCurrent(session); !keys.ok()) return session.Failure(keys);
   const std::string& wanted = invocation.flags.Text("timeline");
   const StatusOr<std::vector<std::string>> timelines =
       wanted.empty() ? backup::TimelinesToDrill(session.store(), DrillTime(context))

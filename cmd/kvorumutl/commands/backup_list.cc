@@ -28,6 +28,7 @@ struct ListedChain {
 struct ListedTimeline {
   std::string name;
   std::vector<ListedChain> chains;
+  std::vector<backup::BaseName> points;
 };
 
 StatusOr<std::vector<ListedTimeline>> ListBackup(const cli::Invocation& invocation,
@@ -37,6 +38,7 @@ StatusOr<std::vector<ListedTimeline>> ListBackup(const cli::Invocation& invocati
   std::vector<ListedTimeline> timelines;
   for (const std::string& name : names) {
     timelines.push_back({.name = name});
+    ASSIGN_OR_RETURN(timelines.back().points, backup::ListRestorePoints(*store, name));
     ASSIGN_OR_RETURN(const std::vector<Chain> chains, backup::ListChains(*store, name));
     for (const Chain& chain : chains) {
       ASSIGN_OR_RETURN(const auto missing, backup::FindMissingEntries(*store, name, chain.last));
@@ -56,7 +58,14 @@ std::string ListAsText(const std::vector<ListedTimeline>& timelines) {
   std::string text;
   for (const ListedTimeline& timeline : timelines) {
     StrAppend(&text, "timeline ", timeline.name, "\n");
-    if (timeline.chains.empty()) text += "  not restorable: there is no base snapshot\n";
+    for (const backup::BaseName& point : timeline.points) {
+      StrAppend(&text, "  restore point: revision ", point.revision.value(), ", ",
+                TimestampText(point.time), ", kept at least until ", TimestampText(*point.expiry),
+                "\n");
+    }
+    if (timeline.chains.empty() && timeline.points.empty()) {
+      text += "  not restorable: there is no base snapshot\n";
+    }
     for (const auto& [chain, missing] : timeline.chains) {
       const backup::BaseName& first = chain.bases.front();
       StrAppend(&text, "  restorable: revisions ", first.revision.value(), " to ",
@@ -74,6 +83,10 @@ std::string ListAsTable(const std::vector<ListedTimeline>& timelines) {
   const auto range = [](auto first, auto last) { return StrCat(first.value(), "-", last.value()); };
   std::vector<cli::TableRow> rows;
   for (const ListedTimeline& timeline : timelines) {
+    for (const backup::BaseName& point : timeline.points) {
+      rows.push_back({timeline.name, "restore point", StrCat(point.revision.value()),
+                      TimestampText(point.time), "", StrCat(point.index.value()), ""});
+    }
     if (timeline.chains.empty()) rows.push_back({timeline.name, "no base", "", "", "", "", "0"});
     for (const auto& [chain, missing] : timeline.chains) {
       const backup::BaseName& first = chain.bases.front();
@@ -109,6 +122,12 @@ std::string ListAsJson(const std::vector<ListedTimeline>& timelines) {
                       {"recorded", missing->recorded}});
     }
     all.push_back({{"timeline", timeline.name}, {"ranges", ranges}, {"gaps", gaps}});
+    for (const backup::BaseName& point : timeline.points) {
+      all.back()["restorePoints"].push_back({{"revision", point.revision.value()},
+                                             {"time", TimestampText(point.time)},
+                                             {"index", point.index.value()},
+                                             {"expiry", TimestampText(*point.expiry)}});
+    }
   }
   return Json{{"timelines", all}}.dump() + "\n";
 }

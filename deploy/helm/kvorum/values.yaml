@@ -139,6 +139,8 @@ backup:
   url: ""
   # How far back the backup can be restored. "0" keeps everything.
   retention: 168h
+  # The snapshots to keep beyond the retention, such as "daily=7,weekly=4,monthly=12".
+  restorePoints: ""
   baseInterval: 6h
   # For file:///DIR: a PersistentVolumeClaim that every pod mounts at DIR, usually ReadWriteMany.
   existingClaim: ""

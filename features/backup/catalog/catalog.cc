@@ -12,13 +12,13 @@
 namespace kvorum::backup {
 namespace {
 
-template <typename Name>
+template <typename Name, auto Parse = Name::Parse>
 StatusOr<std::vector<Name>> ListNames(ObjectStore& store, const std::string& directory,
                                       const std::string& after = "") {
   ASSIGN_OR_RETURN(const std::vector<ListedObject> children, store.List(directory, after));
   std::vector<Name> names;
   for (const ListedObject& child : children) {
-    const std::optional<Name> name = Name::Parse(child.name);
+    const std::optional<Name> name = Parse(child.name);
     if (name && !child.is_directory) names.push_back(*name);
   }
   return names;
@@ -162,6 +162,10 @@ StatusOr<std::vector<BaseName>> ListBases(ObjectStore& store, const std::string&
   return ListNames<BaseName>(store, BaseDirectory(timeline));
 }
 
+StatusOr<std::vector<BaseName>> ListRestorePoints(ObjectStore& store, const std::string& timeline) {
+  return ListNames<BaseName, BaseName::ParseRestorePoint>(store, RestorePointDirectory(timeline));
+}
+
 StatusOr<std::vector<CheckpointName>> ListCheckpoints(ObjectStore& store,
                                                       const std::string& timeline) {
   return ListNames<CheckpointName>(store, CheckpointDirectory(timeline));
@@ -182,6 +186,17 @@ StatusOr<std::vector<BaseName>> ListAnchors(ObjectStore& store, const std::strin
 
 StatusOr<std::vector<NoticeName>> ListNotices(ObjectStore& store, const std::string& timeline) {
   return ListNames<NoticeName>(store, NoticeDirectory(timeline));
+}
+
+StatusOr<std::map<std::string, std::string>> ListKeyChanges(ObjectStore& store) {
+  ASSIGN_OR_RETURN(const auto records, store.List(kKeyChangeDirectory, ""));
+  std::map<std::string, std::string> changes;
+  for (const ListedObject& record : records) {
+    const size_t dash = record.name.find('-');
+    if (dash == std::string::npos) continue;
+    changes.emplace(record.name.substr(0, dash), record.name.substr(dash + 1));
+  }
+  return changes;
 }
 
 StatusOr<std::vector<SegmentName>> ListSegmentsNear(ObjectStore& store, const std::string& timeline,

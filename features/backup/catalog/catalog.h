@@ -5,6 +5,7 @@
 // A chain is a base snapshot and the segments that follow it without a missing entry. Segments may
 // overlap each other and the base snapshot.
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,6 +24,7 @@ StatusOr<std::vector<std::string>> ListTimelines(ObjectStore& store,
                                                  const std::string& unchecked = "");
 // These return the oldest first.
 StatusOr<std::vector<BaseName>> ListBases(ObjectStore& store, const std::string& timeline);
+StatusOr<std::vector<BaseName>> ListRestorePoints(ObjectStore& store, const std::string& timeline);
 StatusOr<std::vector<CheckpointName>> ListCheckpoints(ObjectStore& store,
                                                       const std::string& timeline);
 StatusOr<std::vector<GapName>> ListGaps(ObjectStore& store, const std::string& timeline);
@@ -32,6 +34,8 @@ StatusOr<std::vector<TimeDoubtName>> ListTimeDoubts(ObjectStore& store,
 StatusOr<std::vector<BaseName>> ListAnchors(ObjectStore& store, const std::string& timeline);
 // Returns the notices in no particular order.
 StatusOr<std::vector<NoticeName>> ListNotices(ObjectStore& store, const std::string& timeline);
+// Returns the ID of each superseded key, with that of its successor.
+StatusOr<std::map<std::string, std::string>> ListKeyChanges(ObjectStore& store);
 
 // Returns the segments whose last index is at least `from`, ordered by it, or only the newest
 // `limit` of them. With a recent `from` it needs two short listings.

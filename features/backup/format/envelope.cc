@@ -505,9 +505,4 @@ StatusOr<std::string> ReadKeyId(ObjectStore& store, const std::string& path) {
   return header.key_id;
 }
 
-StatusOr<bool> UsesCurrentKey(ObjectStore& store, const KeyRing& keys, const std::string& path) {
-  ASSIGN_OR_RETURN(const std::string id, ReadKeyId(store, path));
-  return keys.keys.empty() ? id.empty() : id == keys.keys.front().id;
-}
-
 }  // namespace kvorum::backup

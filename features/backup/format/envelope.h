@@ -7,7 +7,7 @@
 // missing key and for an unencrypted object that the keys reject, Unimplemented for a newer layout,
 // and DataLoss if it was modified, truncated or swapped with another object, or is too large.
 //
-// The store and the keys must outlive a reader or writer, which is not thread-safe.
+// The store must outlive a reader or writer, which is not thread-safe.
 
 #include <cstdint>
 #include <functional>
@@ -58,8 +58,5 @@ StatusOr<std::string> ReadObject(ObjectStore& store, const KeyRing& keys, const 
 
 // Returns the ID of the object's key, or "" if it is not encrypted. It reads only the header.
 StatusOr<std::string> ReadKeyId(ObjectStore& store, const std::string& path);
-// Returns true if the object is encrypted with the ring's first key, or if neither has a key. It
-// reads only the header.
-StatusOr<bool> UsesCurrentKey(ObjectStore& store, const KeyRing& keys, const std::string& path);
 
 }  // namespace kvorum::backup

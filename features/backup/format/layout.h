@@ -14,11 +14,14 @@ namespace kvorum::backup {
 inline constexpr uint16_t kLayout = 1;
 // The directory that holds the timelines.
 inline constexpr std::string_view kLayoutDirectory = "v1";
+// Key changes belong to no timeline, so that a restored cluster does not return to an old key.
+inline constexpr char kKeyChangeDirectory[] = "v1/superseded";
 
 // Returns the number in the name of a layout's directory, or nullopt for another name.
 std::optional<uint32_t> ParseLayoutDirectory(std::string_view name);
 
 std::string BaseDirectory(std::string_view timeline);
+std::string RestorePointDirectory(std::string_view timeline);
 std::string CheckpointDirectory(std::string_view timeline);
 std::string GapDirectory(std::string_view timeline);
 std::string AnchorDirectory(std::string_view timeline);

@@ -80,6 +80,10 @@ std::string BaseDirectory(std::string_view timeline) {
   return StrCat(kLayoutDirectory, "/", timeline, "/base");
 }
 
+std::string RestorePointDirectory(std::string_view timeline) {
+  return StrCat(kLayoutDirectory, "/", timeline, "/point");
+}
+
 std::string CheckpointDirectory(std::string_view timeline) {
   return StrCat(kLayoutDirectory, "/", timeline, "/hash");
 }
@@ -143,9 +147,10 @@ std::optional<Timestamp> TimelineStart(std::string_view timeline) {
 }
 
 std::string BaseName::Path(std::string_view timeline) const {
-  return StrCat(BaseDirectory(timeline), "/",
-                JoinNumbers({index.value(), NumberOf(revision), NumberOf(time),
-                             upload.member.value(), upload.random}));
+  const std::string name = JoinNumbers(
+      {index.value(), NumberOf(revision), NumberOf(time), upload.member.value(), upload.random});
+  if (!expiry) return StrCat(BaseDirectory(timeline), "/", name);
+  return StrCat(RestorePointDirectory(timeline), "/", name, "-", JoinNumbers({NumberOf(*expiry)}));
 }
 
 std::string BaseName::AnchorPath(std::string_view timeline) const {
@@ -157,8 +162,18 @@ std::optional<BaseName> BaseName::Parse(std::string_view name) {
   if (!numbers) return std::nullopt;
   const auto [index, revision, time, member, random] = *numbers;
   if (index > kMaxPosition || revision > kMaxPosition || !IsTimestamp(time)) return std::nullopt;
-  return BaseName{
-      Index(index), ToRevision(revision), ToTimestamp(time), {MemberId(member), random}};
+  return BaseName{.index = Index(index),
+                  .revision = ToRevision(revision),
+                  .time = ToTimestamp(time),
+                  .upload = {MemberId(member), random}};
+}
+
+std::optional<BaseName> BaseName::ParseRestorePoint(std::string_view name) {
+  const auto numbers = SplitNumbers<6>(name);
+  if (!numbers || !IsTimestamp(numbers->back())) return std::nullopt;
+  std::optional<BaseName> point = Parse(name.substr(0, name.rfind('-')));
+  if (point) point->expiry = ToTimestamp(numbers->back());
+  return point;
 }
 
 std::string SegmentName::Path(std::string_view timeline) const {

@@ -3,6 +3,7 @@
 // needed to plan a restore, so that listing a backup reads no object and needs no key.
 //
 //   v1/TIMELINE/base/INDEX-REVISION-TIME-UPLOAD
+//   v1/TIMELINE/point/INDEX-REVISION-TIME-UPLOAD-EXPIRY
 //   v1/TIMELINE/log/BLOCK/LAST-FIRST-REVISION-TIME-REQUEST-UPLOAD
 //   v1/TIMELINE/hash/REVISION-TIME-UPLOAD
 //   v1/TIMELINE/gap/LAST-FIRST-TIME-UPLOAD
@@ -62,10 +63,12 @@ struct BaseName {
   Revision revision;  // The exact revision of the file.
   Timestamp time;     // A time by which the entry was applied.
   UploadId upload;
+  std::optional<Timestamp> expiry;  // Set only for a restore point, which belongs to no chain.
 
   std::string Path(std::string_view timeline) const;
   std::string AnchorPath(std::string_view timeline) const;
   static std::optional<BaseName> Parse(std::string_view name);
+  static std::optional<BaseName> ParseRestorePoint(std::string_view name);
   friend bool operator==(const BaseName&, const BaseName&) = default;
 };
 

@@ -43,6 +43,9 @@ class PointRestorer {
   Status KeepBackend() { return Replica::KeepBackend(std::move(replica_)); }
 
  private:
+  StatusOr<Restored> ReplayChain();
+  // Loads the restore point that has the requested state, or adds the nearest ones to `error`.
+  StatusOr<Restored> LoadRestorePoint(const Status& error);
   // Replays from the last of `bases`, or from an earlier one if that is unreadable.
   StatusOr<Restored> ReplayFrom(std::span<const BaseName> bases);
   StatusOr<BaseName> LoadNewestReadable(std::span<const BaseName> bases);
@@ -138,7 +141,43 @@ StatusOr<Restored> PointRestorer::ReplayFrom(std::span<const BaseName> bases) {
   return end;
 }
 
+StatusOr<Restored> PointRestorer::LoadRestorePoint(const Status& error) {
+  ASSIGN_OR_RETURN(const auto points, ListRestorePoints(*request_.store, request_.timeline));
+  if (points.empty()) return error;
+  const auto after = std::ranges::find_if_not(
+      points, [this](const BaseName& point) { return BasePrecedes(point, point_); });
+  const BaseName* const next = after == points.end() ? nullptr : &*after;
+  const BaseName* const previous = after == points.begin() ? nullptr : &*(after - 1);
+  const BaseName* match = next != nullptr && next->revision == point_.revision ? next : nullptr;
+  if (point_.time && previous != nullptr &&
+      (previous->time == point_.time || (next != nullptr && next->index == previous->index))) {
+    match = previous;
+  }
+  if (match == nullptr) {
+    std::string text(error.message());
+    for (const BaseName* const point : {previous, next}) {
+      if (point == nullptr) continue;
+      StrAppend(&text, "; --to-revision ", point->revision.value(), " selects the ",
+                point == next ? "next" : "previous", " restore point, of ",
+                TimestampText(point->time));
+    }
+    return Status(error.code(), text);
+  }
+  replica_.reset();
+  ASSIGN_OR_RETURN(replica_, Replica::Load(request_, *match));
+  RETURN_IF_ERROR(replica_->Settle());
+  return Restored{
+      .base = *match, .index = match->index, .revision = match->revision, .time = match->time};
+}
+
 StatusOr<Restored> PointRestorer::Run() {
+  StatusOr<Restored> end = ReplayChain();
+  const bool absent =
+      absl::IsOutOfRange(end.status()) || (absl::IsNotFound(end.status()) && bases_.empty());
+  return absent && !request_.base ? LoadRestorePoint(end.status()) : end;
+}
+
+StatusOr<Restored> PointRestorer::ReplayChain() {
   if (request_.base) {
     bases_ = {*request_.base};
   } else {
@@ -184,7 +223,7 @@ StatusOr<Restored> Restore(const RestoreRequest& request) {
     if (!request.output.empty()) RETURN_IF_ERROR(output.Create());
     PointRestorer restorer(request);
     ASSIGN_OR_RETURN(restored, restorer.Run());
-    if (point.time) RETURN_IF_ERROR(CheckTimeIsCertain(request, restored));
+    if (point.time && !restored.base.expiry) RETURN_IF_ERROR(CheckTimeIsCertain(request, restored));
     if (request.on_restored) RETURN_IF_ERROR(request.on_restored(restorer.store()));
     if (!request.backend_output.empty()) return restorer.KeepBackend();
     return request.output.empty() ? absl::OkStatus() : output.Write(restorer.store());

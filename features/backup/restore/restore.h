@@ -9,6 +9,8 @@
 // A restore also fails if two objects belong to different histories, or if the recorded times do
 // not determine the state at the requested time.
 //
+// A revision or time that no chain holds comes from a restore point that has exactly that state.
+//
 // Memory use is that of a member's key index and caches, and a few segments. All functions block,
 // and start no thread unless `parallel_reads` is set.
 

@@ -108,16 +108,29 @@ StatusOr<Verified> ChainVerifier::Run(const std::vector<Chain>& chains, VerifySc
 StatusOr<Verified> Verify(const RestoreRequest& request, VerifyScope scope) {
   ASSIGN_OR_RETURN(const auto recorded, ListCheckpoints(*request.store, request.timeline));
   ASSIGN_OR_RETURN(const std::vector<Chain> chains, ChainsInScope(request, scope));
-  if (chains.empty()) {
+  std::vector<BaseName> points;
+  if (scope == VerifyScope::kAll) {
+    ASSIGN_OR_RETURN(points, ListRestorePoints(*request.store, request.timeline));
+  }
+  if (chains.empty() && points.empty()) {
     return absl::NotFoundError(StrCat("timeline ", request.timeline, " has no base snapshot"));
   }
-  RETURN_IF_ERROR(CheckChainEnds(request, chains));
+  if (!chains.empty()) RETURN_IF_ERROR(CheckChainEnds(request, chains));
   const Index from = scope == VerifyScope::kAll ? Index(0) : chains.front().bases.front().index;
   Verified verified;
   RETURN_IF_ERROR(InWorkDirectory(request, [&]() -> Status {
-    ASSIGN_OR_RETURN(verified, ChainVerifier(request, from).Run(chains, scope));
+    if (chains.empty()) {
+      ReportWarning(request, StrCat("timeline ", request.timeline, " has only restore points"));
+      const BaseName& last = points.back();
+      verified.end = {
+          .base = last, .index = last.index, .revision = last.revision, .time = last.time};
+    } else {
+      ASSIGN_OR_RETURN(verified, ChainVerifier(request, from).Run(chains, scope));
+    }
+    for (const BaseName& point : points) RETURN_IF_ERROR(Replica::Load(request, point).status());
     return absl::OkStatus();
   }));
+  verified.restore_points = points.size();
   if (verified.end.hashes_checked == 0) {
     ReportWarning(request, "no recorded hash could be compared with the restored state");
   }

@@ -13,7 +13,7 @@ namespace kvorum::backup {
 
 enum class VerifyScope {
   kNewest,  // The newest base snapshot and the objects after it.
-  // Every object. Each base snapshot must also equal the state that is replayed up to it.
+  // Every object, also restore points. Each base snapshot must equal the replay up to it.
   kAll,
 };
 
@@ -21,6 +21,7 @@ struct Verified {
   Restored end;  // The end of the newest chain, and the total number of hashes.
   uint64_t bases = 0;
   uint64_t segments = 0;
+  uint64_t restore_points = 0;
 };
 
 // Ignores the request's `point`, `output`, `base` and `check_hashes`.

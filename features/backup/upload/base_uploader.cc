@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/log/log.h"
+#include "features/backup/catalog/catalog.h"
 
 namespace kvorum::backup {
 namespace {
@@ -12,6 +13,8 @@ constexpr size_t kBaseChunkBytes = 1 << 20;
 // Replaying an entry costs about as much as importing this many bytes of a base snapshot.
 constexpr uint64_t kBaseBytesPerEntry = 64;
 constexpr int kPollsPerSegment = 10;
+
+int64_t DayNumberOf(Timestamp time) { return time.time_since_epoch() / std::chrono::days(1); }
 
 }  // namespace
 
@@ -62,16 +65,40 @@ StatusOr<bool> BaseUploader::Work(TimePoint now) {
   const bool audit_first = !housekeeper_.has_audited() && !timeline.NeedsBase();
   // A base snapshot that takes longer than the interval is always due, so it waits for deletions.
   const bool urgent = housekeeper_.base_wanted() || timeline.NeedsBase();
-  if (!BaseIsDue(now, timeline) || audit_first ||
-      (housekeeper_.DeletionIsDue(now) && (failed || !urgent))) {
+  if (audit_first || (housekeeper_.DeletionIsDue(now) && (failed || !urgent))) {
     return housekeeper_.Work(now, timeline);
   }
+  const bool base_due = BaseIsDue(now, timeline);
+  if (!base_due && housekeeper_.Work(now, timeline)) return true;
+  // A restore point precedes a routine base snapshot, unless it may be the cause of a failure.
+  std::optional<Timestamp> expiry;
+  if (!urgent && !(failed && base_due)) {
+    ASSIGN_OR_RETURN(expiry, DuePoint(timeline.name));
+  }
+  if (!base_due && !expiry) return false;
   housekeeper_.OnBaseStarted();
-  transfer_ = {.timeline = timeline.name, .database = member_.export_database()};
-  // After a step back of the clock, the base snapshot must not be dated before its own entries.
-  transfer_->name.time = std::max({TimestampNow(*member_.clock), history_.LatestTime(),
-                                   timeline.tip ? timeline.tip->time : Timestamp()});
+  transfer_ = {.timeline = timeline.name,
+               .name = {.expiry = expiry},
+               .key_id = target_.keys.Get().FirstId(),
+               .database = member_.export_database()};
+  // After a step back of the clock, the base snapshot must not be dated before its own entries. A
+  // restore point has the time of this member's clock, by which it is due.
+  const Timestamp time = TimestampNow(*member_.clock);
+  transfer_->name.time = expiry ? time
+                                : std::max({time, history_.LatestTime(),
+                                            timeline.tip ? timeline.tip->time : Timestamp()});
   return true;
+}
+
+StatusOr<std::optional<Timestamp>> BaseUploader::DuePoint(const std::string& timeline) {
+  const Timestamp now = TimestampNow(*member_.clock);
+  const std::pair today(timeline, DayNumberOf(now));
+  if (!target_.restore_points.enabled() || points_complete_ == today) return std::nullopt;
+  ASSIGN_OR_RETURN(const auto points, ListRestorePoints(*target_.store, timeline));
+  const std::optional<Timestamp> expiry = target_.restore_points.DueExpiry(points, now);
+  if (!expiry) points_complete_ = today;
+  // A member that is cut off or removed must not store its stale state under today's date.
+  return expiry && member_.catch_up() == server::Error::kOk ? expiry : std::nullopt;
 }
 
 bool BaseUploader::BaseIsDue(TimePoint now, const TimelineState& timeline) const {
@@ -96,13 +123,14 @@ bool BaseUploader::BaseIsDue(TimePoint now, const TimelineState& timeline) const
 // because a backlog must not prevent base snapshots.
 bool BaseUploader::AwaitsSegments(TimePoint now) const {
   if (!transfer_ || !transfer_->planned_at || transfer_->writer != nullptr) return false;
+  if (transfer_->name.expiry) return false;
   const TimelineState timeline = progress_.timeline();
   return progress_.uploading() && timeline.base && timeline.end() < transfer_->name.index &&
          now < *transfer_->planned_at + target_.schedule.check_interval;
 }
 
 Status BaseUploader::ContinueTransfer(TimePoint now) {
-  auto& [timeline, name, database, planned_at, writer] = *transfer_;
+  auto& [timeline, name, key_id, database, planned_at, writer] = *transfer_;
   if (!planned_at) {
     bool planned = false;
     RETURN_IF_ERROR(FromDatabaseError(database->Plan(&planned)));
@@ -111,32 +139,43 @@ Status BaseUploader::ContinueTransfer(TimePoint now) {
     name.index = database->index();
     name.revision = database->revision();
     name.upload = NewUploadId();
-    progress_.SetBaseInProgress(name.index);
+    if (!name.expiry) progress_.SetBaseInProgress(name.index);
     return absl::OkStatus();
   }
   const TimelineState current = progress_.timeline();
-  if (current.name != timeline ||
+  const KeyRing keys = target_.keys.Get();
+  if (current.name != timeline || keys.FirstId() != key_id ||
       (writer == nullptr && (!progress_.uploading() || name.index < current.last_missing))) {
     transfer_.reset();
     return absl::OkStatus();
   }
   if (writer == nullptr) {
-    RETURN_IF_ERROR(UploadAnchor(timeline, name));
-    ASSIGN_OR_RETURN(writer, EnvelopeWriter::Create(*target_.store, target_.keys,
-                                                    name.Path(timeline), database->bytes()));
+    if (!name.expiry) RETURN_IF_ERROR(UploadAnchor(timeline, name));
+    ASSIGN_OR_RETURN(writer, EnvelopeWriter::Create(*target_.store, keys, name.Path(timeline),
+                                                    database->bytes()));
   }
   std::string chunk;
   RETURN_IF_ERROR(FromDatabaseError(database->Read(kBaseChunkBytes, &chunk)));
-  if (!chunk.empty()) return writer->Append(chunk);
-  ASSIGN_OR_RETURN(const uint64_t bytes, writer->Commit());
-  LOG_INFO("uploaded a base snapshot", {"timeline", timeline}, {"index", name.index.value()},
+  return chunk.empty() ? FinishTransfer(now) : writer->Append(chunk);
+}
+
+Status BaseUploader::FinishTransfer(TimePoint now) {
+  const std::string& timeline = transfer_->timeline;
+  const BaseName& name = transfer_->name;
+  ASSIGN_OR_RETURN(const uint64_t bytes, transfer_->writer->Commit());
+  LOG_INFO(name.expiry ? "uploaded a restore point" : "uploaded a base snapshot",
+           {"timeline", timeline}, {"index", name.index.value()},
            {"revision", name.revision.value()}, {"size-bytes", bytes});
   if (member_.on_base_snapshot) member_.on_base_snapshot(name.revision);
   progress_.CountUpload(bytes);
-  progress_.Learn({.name = timeline, .base = name});
+  if (name.expiry) {
+    points_complete_ = {timeline, DayNumberOf(name.time)};
+  } else {
+    progress_.Learn({.name = timeline, .base = name});
+    uploaded_at_ = now;
+    housekeeper_.OnBaseUploaded();
+  }
   transfer_.reset();
-  uploaded_at_ = now;
-  housekeeper_.OnBaseUploaded();
   backoff_.Reset();
   progress_.Report(Progress::Activity::kBases, absl::OkStatus());
   return absl::OkStatus();
@@ -147,9 +186,9 @@ Status BaseUploader::UploadAnchor(const std::string& timeline, const BaseName& b
   log_.Close();
   // A base snapshot is the remedy for a WAL that lacks entries, so it cannot depend on the WAL.
   if (!anchor.ok() || !*anchor) return absl::OkStatus();
-  ASSIGN_OR_RETURN(
-      const uint64_t bytes,
-      WriteObject(*target_.store, target_.keys, base.AnchorPath(timeline), (*anchor)->Encode()));
+  ASSIGN_OR_RETURN(const uint64_t bytes,
+                   WriteObject(*target_.store, target_.keys.Get(), base.AnchorPath(timeline),
+                               (*anchor)->Encode()));
   progress_.CountUpload(bytes);
   return absl::OkStatus();
 }

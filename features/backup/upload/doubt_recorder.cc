@@ -74,7 +74,7 @@ Status DoubtRecorder::Record(const std::string& timeline, TimeDoubtName doubt) {
   }
   doubt.upload = {member_.id, random_.Next()};
   const Target& target = *member_.target;
-  RETURN_IF_ERROR(WriteObject(*target.store, target.keys, doubt.Path(timeline), "").status());
+  RETURN_IF_ERROR(WriteObject(*target.store, target.keys.Get(), doubt.Path(timeline), "").status());
   recent_.emplace_back(timeline, doubt);
   if (recent_.size() > kRecentDoubts) recent_.pop_front();
   return absl::OkStatus();

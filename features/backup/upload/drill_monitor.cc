@@ -104,7 +104,8 @@ StatusOr<DrillMonitor::Results> DrillMonitor::Poll(const std::string& timeline) 
 
 std::string DrillMonitor::ErrorOf(const std::string& timeline, const DrillName& name) {
   if (read_failure_ == name) return read_error_;
-  const StatusOr<std::string> error = ReadDrillError(*target_.store, target_.keys, timeline, name);
+  const StatusOr<std::string> error =
+      ReadDrillError(*target_.store, target_.keys.Get(), timeline, name);
   if (absl::IsPermissionDenied(error.status())) {
     return StrCat("it failed, and its key file may differ from this member's: ",
                   error.status().message());

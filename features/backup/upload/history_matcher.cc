@@ -16,7 +16,7 @@ constexpr size_t kMaxTrustedSegments = 512;
 }  // namespace
 
 KeyRing KeysForComparison(const Target& target) {
-  return {.keys = target.keys.keys, .accept_unencrypted = true};
+  return {.keys = target.keys.Get().keys, .accept_unencrypted = true};
 }
 
 HistoryMatcher::HistoryMatcher(const LocalMember& member, const ApplyHistory& history,

@@ -69,7 +69,8 @@ Housekeeper::Housekeeper(const LocalMember& member, const ApplyHistory& history,
 
 bool Housekeeper::Work(TimePoint now, const TimelineState& timeline) {
   if (pending_hash_ && pending_hash_->timeline != timeline.name) pending_hash_.reset();
-  if (now >= audit_.due) {
+  const std::string key_id = target_.keys.Get().FirstId();
+  if (std::exchange(key_id_, key_id) != key_id || now >= audit_.due) {
     const Status status = Audit(timeline);
     Conclude(audit_, status, now + target_.schedule.audit_interval);
     deletion_.due = TimePoint::min();
@@ -138,18 +139,22 @@ Status Housekeeper::Audit(const TimelineState& timeline) {
 }
 
 Status Housekeeper::AuditKey(const std::string& timeline, const BaseName& base) {
-  const StatusOr<bool> current = UsesCurrentKey(*target_.store, target_.keys, base.Path(timeline));
-  if (!current.ok() && !absl::IsDataLoss(current.status())) return current.status();
-  if (current.value_or(false)) return absl::OkStatus();
+  const StatusOr<std::string> id = ReadKeyId(*target_.store, base.Path(timeline));
+  if (!id.ok() && !absl::IsDataLoss(id.status())) return id.status();
+  const KeyRing keys = target_.keys.Get();
+  // An unknown key is a newer one, and the next check of the target ends this member's uploads.
+  const bool unknown = id.ok() && !id->empty() && !keys.Has(*id) &&
+                       !std::ranges::contains(target_.retired_keys, *id);
+  if (unknown || (id.ok() && *id == keys.FirstId())) return absl::OkStatus();
   base_wanted_ = true;
-  if (!current.ok()) {
-    LOG_WARN("the newest base snapshot is damaged; taking a new one", {"error", current.status()});
-  } else if (target_.keys.keys.empty()) {
+  if (!id.ok()) {
+    LOG_WARN("the newest base snapshot is damaged; taking a new one", {"error", id.status()});
+  } else if (keys.keys.empty()) {
     LOG_WARN("the backup's key is retired; taking an unencrypted base snapshot",
              {"timeline", timeline});
   } else {
     LOG_WARN("the newest base snapshot does not use this member's first key; taking a new one",
-             {"timeline", timeline}, {"key-id", target_.keys.keys.front().id});
+             {"timeline", timeline}, {"key-id", keys.FirstId()});
   }
   return absl::OkStatus();
 }
@@ -177,7 +182,7 @@ void Housekeeper::TakeHash(const std::string& timeline) {
 void Housekeeper::UploadHash() {
   const PendingHash hash = *std::exchange(pending_hash_, std::nullopt);
   const StatusOr<uint64_t> bytes =
-      WriteObject(*target_.store, target_.keys, hash.name.Path(hash.timeline), hash.record);
+      WriteObject(*target_.store, target_.keys.Get(), hash.name.Path(hash.timeline), hash.record);
   Conclude(hash_, bytes.status(), hash_.due);
   progress_.CountUpload(bytes.value_or(0));
   // After a failure, a retry is due even if an audit finds an equal hash.
@@ -192,6 +197,14 @@ StatusOr<bool> Housekeeper::DeleteExpired(const std::string& timeline) {
         const uint64_t deleted,
         ApplyRetention(store, timeline, timekeeper_.RetentionCutoff(bases), kDeletionsPerStep));
     if (deleted == kDeletionsPerStep) return true;
+  }
+  if (target_.schedule.retention > Duration::zero() && target_.restore_points.enabled()) {
+    ASSIGN_OR_RETURN(const auto points, ListRestorePoints(store, timeline));
+    const Timestamp now = TimestampNow(*member_.clock);
+    for (const BaseName& point : target_.restore_points.Expired(points, now)) {
+      RETURN_IF_ERROR(store.Delete(point.Path(timeline)));
+      LOG_INFO("deleted an expired restore point", {"object", point.Path(timeline)});
+    }
   }
   RETURN_IF_ERROR(store.DeleteAbandonedUploads(member_.clock->WallNow() - kAbandonedAfter));
   return false;

@@ -73,6 +73,7 @@ class Housekeeper {
   Chore hash_{Progress::Activity::kHashes, TimePoint::min()};
   Chore deletion_{Progress::Activity::kRetention, TimePoint::max()};
   bool base_wanted_ = false;
+  std::string key_id_;  // The key that encrypted at the last step.
   Revision hashed_;
   std::optional<PendingHash> pending_hash_;
 };

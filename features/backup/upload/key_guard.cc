@@ -3,10 +3,13 @@
 #include <absl/strings/escaping.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "features/backup/catalog/catalog.h"
 #include "features/backup/format/envelope.h"
+#include "features/backup/format/layout.h"
 #include "features/backup/upload/files.h"
 
 namespace kvorum::backup {
@@ -21,8 +24,26 @@ Status KeyGuard::Load() {
   return absl::OkStatus();
 }
 
+void KeyGuard::Reload() {
+  if (!target_.reload_keys) return;
+  StatusOr<KeyRing> loaded = target_.reload_keys();
+  const KeyRing used = target_.keys.Get();
+  for (const std::string& id : {remembered(), base_.key_id.value_or("")}) {
+    if (loaded.ok() && used.Has(id) && !loaded->Has(id) &&
+        !std::ranges::contains(target_.retired_keys, id)) {
+      loaded = absl::FailedPreconditionError(
+          StrCat("--backup-key-file no longer has key ", id, ", which the backup needs"));
+    }
+  }
+  file_error_ =
+      loaded.ok() ? "" : StrCat(loaded.status().message(), "; the previous keys stay in use");
+  if (!loaded.ok()) return;
+  preferred_ = loaded->FirstId();
+  Use(*std::move(loaded), used.FirstId());
+}
+
 StatusOr<KeyGuard::Verdict> KeyGuard::Check(const std::optional<TimelineFinder::Found>& found,
-                                            const std::string& newest_listed) {
+                                            const std::string& newest_listed, bool uploads) {
   RETURN_IF_ERROR(Load());
   std::vector<std::string> ids;
   if (found) {
@@ -30,20 +51,55 @@ StatusOr<KeyGuard::Verdict> KeyGuard::Check(const std::optional<TimelineFinder::
   } else if (remembered_->empty() && !newest_listed.empty()) {
     ASSIGN_OR_RETURN(ids, KeysOfOther(newest_listed));
   }
+  const KeyRing keys = target_.keys.Get();
+  if (preferred_.empty()) preferred_ = keys.FirstId();
   Verdict verdict;
-  verdict.unencrypted = found && !target_.keys.keys.empty() && !ids.empty() && ids.back().empty();
+  verdict.unencrypted = found && !keys.keys.empty() && !ids.empty() && ids.back().empty();
   std::erase(ids, "");
   if (ids.empty() && !remembered_->empty()) ids.push_back(*remembered_);
-  std::erase_if(ids, [this](const std::string& id) { return IsRetired(id); });
+  std::erase_if(ids, [&](const std::string& id) {
+    return std::ranges::contains(target_.retired_keys, id) && !keys.Has(id);
+  });
   if (found) Remember(ids.empty() ? "" : ids.back());
   for (const std::string& id : ids) {
-    if (std::ranges::count(target_.keys.keys, id, &Key::id) == 0) verdict.refusal = RefusalFor(id);
+    if (!keys.Has(id)) verdict.refusal = RefusalFor(id);
   }
+  if (!verdict.refusal.empty()) return verdict;
+  ASSIGN_OR_RETURN(verdict.warning, ChooseKey(ids.empty() ? preferred_ : ids.back(), uploads));
+  if (!file_error_.empty()) verdict.warning = file_error_;
   return verdict;
 }
 
+StatusOr<std::string> KeyGuard::ChooseKey(const std::string& current, bool uploads) {
+  Status change;
+  if (current != preferred_) {
+    ASSIGN_OR_RETURN(const auto changes, ListKeyChanges(*target_.store));
+    if (changes.contains(preferred_)) {
+      change = absl::FailedPreconditionError("the backup has superseded it; put another key first");
+    } else if (uploads && !changes.contains(current)) {
+      // A failure is only a warning, because a full target needs an uploader to delete objects.
+      const auto writer = target_.store->NewWriter(
+          StrCat(kKeyChangeDirectory, "/", current, "-", preferred_), /*expected_bytes=*/0);
+      change = writer.ok() ? (*writer)->Commit() : writer.status();
+    }
+  }
+  KeyRing keys = target_.keys.Get();
+  const std::string& chosen = uploads && change.ok() ? preferred_ : current;
+  if (chosen != keys.FirstId()) LOG_INFO("the key of the backup has changed", {"key-id", chosen});
+  Use(std::move(keys), chosen);
+  if (change.ok()) return "";
+  return StrCat("key ", current, " stays in use instead of ", preferred_,
+                ", the first in --backup-key-file: ", change.message());
+}
+
+void KeyGuard::Use(KeyRing keys, const std::string& first_id) {
+  const auto first = std::ranges::find(keys.keys, first_id, &Key::id);
+  if (first != keys.keys.end()) std::iter_swap(keys.keys.begin(), first);
+  target_.keys.Set(std::move(keys));
+}
+
 void KeyGuard::OnUploaded(const std::string& path) {
-  tip_ = {path, target_.keys.keys.empty() ? "" : target_.keys.keys.front().id};
+  tip_ = {path, target_.keys.Get().FirstId()};
   if (remembered_ != tip_.key_id) Remember(*tip_.key_id);
 }
 
@@ -79,17 +135,13 @@ Status KeyGuard::ReadHeader(const std::string& path, Header* cached) {
   return absl::OkStatus();
 }
 
-bool KeyGuard::IsRetired(const std::string& key_id) const {
-  return std::ranges::count(target_.retired_keys, key_id) > 0 &&
-         std::ranges::count(target_.keys.keys, key_id, &Key::id) == 0;
-}
-
 std::string KeyGuard::RefusalFor(const std::string& key_id) const {
   const std::string id = absl::CHexEscape(key_id);
   return StrCat("the backup is encrypted with key ", id,
-                target_.keys.keys.empty() ? ", but --backup-key-file is not set"
-                                          : ", which is not in --backup-key-file",
-                "; to continue without that key, pass --backup-retired-keys=", id);
+                preferred_.empty() ? ", but --backup-key-file is not set"
+                                   : ", which is not in --backup-key-file",
+                "; to continue without that key, pass --backup-retired-keys=", id,
+                file_error_.empty() ? "" : "; ", file_error_);
 }
 
 void KeyGuard::Remember(const std::string& key_id) {

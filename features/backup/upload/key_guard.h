@@ -5,6 +5,9 @@
 // vanished, the key in the file member/BACKUP-KEY counts. A member that has neither a timeline nor
 // that file needs the keys of the newest timeline in the target.
 //
+// It also follows changes of the key file, and chooses the key that encrypts. The uploader moves
+// the backup to the file's first key, unless the backup has already superseded that key.
+//
 // Not thread-safe. All methods block.
 
 #include <optional>
@@ -21,6 +24,7 @@ class KeyGuard {
  public:
   struct Verdict {
     std::string refusal;  // Why the member must not upload, or "".
+    std::string warning;  // A problem of the key file that does not prevent uploads, or "".
     // True if the member has a key, but the newest object of its timeline is not encrypted.
     bool unencrypted = false;
   };
@@ -34,9 +38,12 @@ class KeyGuard {
   std::string remembered() const { return remembered_.value_or(""); }
   void Remember(const std::string& key_id);
 
-  // `found` and `newest_listed` are the results of a TimelineFinder.
+  // Rereads the key file. An unusable file changes no key, and Check reports it.
+  void Reload();
+  // `found` and `newest_listed` are the results of a TimelineFinder. `uploads` is true if the member
+  // becomes or stays the uploader unless it is refused.
   StatusOr<Verdict> Check(const std::optional<TimelineFinder::Found>& found,
-                          const std::string& newest_listed);
+                          const std::string& newest_listed, bool uploads);
   // Records that the member has uploaded the segment at `path`.
   void OnUploaded(const std::string& path);
 
@@ -53,13 +60,17 @@ class KeyGuard {
                                             const std::optional<SegmentName>& tip);
   StatusOr<std::vector<std::string>> KeysOfOther(const std::string& timeline);
   Status ReadHeader(const std::string& path, Header* cached);
-  bool IsRetired(const std::string& key_id) const;
+  // Chooses the key that encrypts, given that of the newest objects. Returns a warning or "".
+  StatusOr<std::string> ChooseKey(const std::string& current, bool uploads);
+  void Use(KeyRing keys, const std::string& first_id);
   std::string RefusalFor(const std::string& key_id) const;
 
   const Target& target_;
   server::StateFile file_;
   std::optional<std::string> remembered_;  // The contents of that file, once it is read.
   bool unsaved_ = false;
+  std::string preferred_;   // The ID of the first key in the file.
+  std::string file_error_;  // Why the last Reload kept the previous keys.
   Header base_;
   Header tip_;
 };

@@ -178,6 +178,7 @@ Status SegmentUploader::Check(bool leads) {
   // A base snapshot that arrives during the listing must not count as lost.
   const TimelineState before = progress_.timeline();
   const Index known = std::min(checked_last_, before.last());
+  keys_.Reload();
   finder_.Reject(progress_.conflicting_timeline());
   std::optional<Found> found;
   bool upload = false;
@@ -188,15 +189,17 @@ Status SegmentUploader::Check(bool leads) {
     if (!upload || !found) break;
     ASSIGN_OR_RETURN(confirmed, finder_.Confirm(*found));
   }
-  ASSIGN_OR_RETURN(const KeyGuard::Verdict keys, keys_.Check(found, finder_.newest_listed()));
+  ASSIGN_OR_RETURN(const KeyGuard::Verdict keys,
+                   keys_.Check(found, finder_.newest_listed(), upload));
   upload = upload && keys.refusal.empty();
   Adopt(before, found);
   if (upload != progress_.uploading()) {
     LOG_INFO(upload ? "started to upload the backup" : "another member uploads the backup");
   }
   progress_.SetUploading(upload);
-  const bool exposed = keys.refusal.empty() && keys.unencrypted && !upload;
-  ReportProblems(found, exposed ? "another member uploads without encryption" : keys.refusal);
+  const bool exposed = keys.unencrypted && !upload;
+  const std::string warning = exposed ? "another member uploads without encryption" : keys.warning;
+  ReportProblems(found, keys.refusal.empty() ? warning : keys.refusal);
   if (!keys.refusal.empty()) return absl::FailedPreconditionError(keys.refusal);
   const std::optional<NoticeName>& notice = finder_.notice();
   if (!upload || !found || !notice || HasNotice(found->notices, *notice)) return absl::OkStatus();
@@ -283,7 +286,7 @@ Status SegmentUploader::UploadNotice(const std::string& timeline, NoticeName not
   notice.time = TimestampNow(*member_.clock);
   notice.upload = NewUploadId();
   const Target& target = *member_.target;
-  return WriteObject(*target.store, target.keys, notice.Path(timeline), "").status();
+  return WriteObject(*target.store, target.keys.Get(), notice.Path(timeline), "").status();
 }
 
 bool SegmentUploader::ShouldYield(const std::vector<SegmentName>& newest, Index known) const {
@@ -426,9 +429,9 @@ Status SegmentUploader::SkipMissingEntries(const TimelineState& timeline) {
   backuppb::Gap record;
   record.set_reason("the uploading member no longer had these entries in its WAL");
   const Target& target = *member_.target;
-  ASSIGN_OR_RETURN(
-      const uint64_t bytes,
-      WriteObject(*target.store, target.keys, gap.Path(timeline.name), SerializeBounded(record)));
+  ASSIGN_OR_RETURN(const uint64_t bytes,
+                   WriteObject(*target.store, target.keys.Get(), gap.Path(timeline.name),
+                               SerializeBounded(record)));
   LOG_WARN("the backup has a gap; taking a new base snapshot", {"timeline", timeline.name},
            {"first-index", gap.first.value()}, {"last-index", gap.last.value()});
   progress_.CountUpload(bytes);
@@ -475,7 +478,7 @@ StatusOr<std::optional<SegmentName>> SegmentUploader::Upload(const std::string& 
                          .upload = NewUploadId()};
   const Target& target = *member_.target;
   matcher_.Trust(name);
-  ASSIGN_OR_RETURN(const uint64_t bytes, WriteObject(*target.store, target.keys,
+  ASSIGN_OR_RETURN(const uint64_t bytes, WriteObject(*target.store, target.keys.Get(),
                                                      name.Path(timeline), EncodeSegment(entries)));
   progress_.CountUpload(bytes);
   keys_.OnUploaded(name.Path(timeline));

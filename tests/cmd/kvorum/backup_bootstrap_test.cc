@@ -200,6 +200,14 @@ TEST_F(BackupBootstrapTest, ACommandRefusesARevisionThatNoChainCanHave) {
   }
 }
 
+TEST_F(BackupBootstrapTest, ACommandAcceptsTheRevisionOfARestorePoint) {
+  Add(backup::BaseName{.index = Index(9), .revision = Revision(7), .expiry = backup::Timestamp()}
+          .Path(kOlder));
+  BackupBootstrap source({}, &target_, &PosixEnv(), &SystemClock());
+  EXPECT_TRUE(source.ForCommand({.flags = {{"to-revision", "7"}}})->ChoosePoint().ok());
+  EXPECT_FALSE(source.ForCommand({.flags = {{"to-revision", "8"}}})->ChoosePoint().ok());
+}
+
 TEST_F(BackupBootstrapTest, TheDescriptionChangesWhenAnyTimelineBeginsOrGrows) {
   BackupBootstrap source({}, &target_, &PosixEnv(), &SystemClock());
   AddSegment(kOlder, 5, 9);

@@ -73,6 +73,7 @@ func TestBadBackupValuesAreRejected(t *testing.T) {
 	t.Parallel()
 	for values, text := range map[string]string{
 		`backup: {url: "s3://id:secret@bucket"}`:       "/backup/url",
+		`backup: {restorePoints: yearly=1}`:            "/backup/restorePoints",
 		`backup: {retention: 7d}`:                      "/backup/retention",
 		`backup: {bootstrap: restore}`:                 "requires backup.url",
 		`backup: {url: "file:///backup"}`:              "requires backup.existingClaim",

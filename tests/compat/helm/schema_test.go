@@ -95,6 +95,7 @@ var samples = map[string]string{
 
 	"backup.url":                 `s3://bucket/prefix`,
 	"backup.retention":           `24h`,
+	"backup.restorePoints":       `daily=7`,
 	"backup.s3.region":           `eu-west-1`,
 	"backup.s3.roleArn":          `arn:aws:iam::123456789012:role/backup`,
 	"backup.s3.tokenAudience":    `minio`,

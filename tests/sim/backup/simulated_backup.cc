@@ -77,10 +77,11 @@ const backup::Target* SimulatedBackup::OnStart(Node& node) {
   Uploader& uploader = uploaders_[node.number()];
   uploader.failing_jobs = 0;
   uploader.search_time_left = kMaxTimelineSearch;
-  targets_.push_back({.store = target_.Connect(node.number()),
-                      .keys = accident_.KeysFor(node),
-                      .schedule = schedule_});
-  return &targets_.back();
+  backup::Target& target = targets_.emplace_back();
+  target.store = target_.Connect(node.number());
+  target.keys.Set(accident_.KeysFor(node));
+  target.schedule = schedule_;
+  return &target;
 }
 
 void SimulatedBackup::OnLogLine(Node& node, std::string_view msg) {
@@ -212,7 +213,7 @@ void SimulatedBackup::CheckReportedTimeline(backup::ObjectStore& store) {
 
 void SimulatedBackup::CheckRestores() {
   for (const auto& [path, bytes] : target_.objects()) {
-    if (backup::UsesCurrentKey(target_.direct(), keys_, path).value()) continue;
+    if (backup::ReadKeyId(target_.direct(), path).value() == keys_.FirstId()) continue;
     scheduler_.Fail(StrCat("backup: ", path, " does not use the cluster's key"));
   }
   const std::unique_ptr<backup::ObjectStore> at_end = target_.Copy();

@@ -54,6 +54,9 @@ NO_PROXY: {{ concat (list ".svc" (print ".svc." $.Values.clusterDomain)) (defaul
 {{- if .Values.backup.url }}
 {{- include "kvorum.backupAccess" . }}
 ETCD_BACKUP_RETENTION: {{ quote .Values.backup.retention }}
+{{- with .Values.backup.restorePoints }}
+ETCD_BACKUP_RESTORE_POINTS: {{ quote . }}
+{{- end }}
 ETCD_BACKUP_BASE_INTERVAL: {{ quote .Values.backup.baseInterval }}
 {{- /* These keys are optional, because an old pod may restart after the backup was disabled. */}}
 ETCD_BACKUP_BOOTSTRAP: {configMapKeyRef: {name: {{ $members }}, key: backupBootstrap, optional: true}}

@@ -99,6 +99,32 @@ TEST_F(BackupCommandTest, NamesTheMissingKeyButNotAThousandOthers) {
   EXPECT_EQ(Backup("verify", {}), 0) << err();
 }
 
+TEST_F(BackupCommandTest, ListsAndVerifiesRestorePoints) {
+  member_->UploadRestorePoint();
+  ASSERT_EQ(Backup("list", {}), 0) << err();
+  EXPECT_THAT(out(), HasSubstr("  restore point: revision 10, 2026-01-01T00:00:10.000Z, kept at "
+                               "least until 2026-01-08T00:00:00.000Z\n"));
+  ASSERT_EQ(Backup("list", {"-w", "json"}), 0);
+  EXPECT_THAT(out(), HasSubstr(R"("restorePoints":[{"revision":10,"time":"2026-01-01T00:00:10)"));
+  ASSERT_EQ(Backup("list", {"-w", "table"}), 0);
+  EXPECT_THAT(out(), HasSubstr("restore point"));
+  ASSERT_EQ(Backup("verify", {"--all"}), 0) << err();
+  EXPECT_THAT(out(), HasSubstr(", restore points: 1\n"));
+}
+
+TEST_F(BackupCommandTest, ADrillWithTheKeyFileOfARetiredHostRecordsNothing) {
+  const std::string newer(64, 'b');
+  const std::string newer_id = backup::KeyRing::Parse(newer)->FirstId();
+  member_->Upload(StrCat("v1/superseded/", keys_.FirstId(), "-", newer_id), "");
+  const std::vector<std::string> drill = {"--record", "--work-dir=" + out_dir_.path()};
+  EXPECT_EQ(Backup("verify", drill), 1);
+  EXPECT_THAT(err(), HasSubstr("lacks key " + newer_id));
+  EXPECT_THAT(backup::ListDrills(*store_, member_->timeline())->records, IsEmpty());
+  // An old copy that has the successor among its spare keys is good for a drill.
+  ASSERT_OK(disk().WriteFile(key_file_, std::string(64, 'a') + "\n" + newer));
+  EXPECT_EQ(Backup("verify", drill), 0) << err();
+}
+
 TEST_F(BackupCommandTest, TellsAnEmptyTargetFromAMissingOne) {
   const std::string empty = "file://" + out_dir_.path();
   EXPECT_EQ(RunOurs({"backup", "list", empty, "-w", "json"}), 0);

@@ -150,7 +150,7 @@ TEST_P(EnvelopeTest, NamesASwappedOrMissingObject) {
   ExpectFailure(ReadStored(keys_, Stored(keys_, "v1/y", "text")), StatusCode::kDataLoss,
                 "was swapped with another object: its header names v1/y");
   ExpectFailure(ReadObject(store_, keys_, kPath, 1), StatusCode::kNotFound, "is missing");
-  EXPECT_CODE(kNotFound, UsesCurrentKey(store_, keys_, kPath));
+  EXPECT_CODE(kNotFound, ReadKeyId(store_, kPath));
 }
 
 TEST_P(EnvelopeTest, AReaderRepeatsItsEndAndItsFailure) {
@@ -180,8 +180,8 @@ TEST(EnvelopeKeys, RotationKeepsOldObjectsReadable) {
   EXPECT_EQ(ReadObject(store, RingOf("ba"), "old", 1).value(), "1");
   EXPECT_EQ(ReadObject(store, RingOf("b"), "new", 1).value(), "2");
   for (const std::string path : {"plain", "old", "new"}) {
-    EXPECT_EQ(UsesCurrentKey(store, RingOf("ba"), path).value(), path == "new");
-    EXPECT_EQ(UsesCurrentKey(store, RingOf(""), path).value(), path == "plain");
+    EXPECT_EQ(ReadKeyId(store, path).value() == RingOf("ba").FirstId(), path == "new");
+    EXPECT_EQ(ReadKeyId(store, path)->empty(), path == "plain");
   }
 }
 

@@ -116,6 +116,12 @@ class RecordedMember {
     if (anchor) Upload(name.AnchorPath(timeline_), anchor->Encode());
     return Upload(name.Path(timeline_), Export());
   }
+  std::string UploadRestorePoint(std::chrono::seconds delay = {}) {
+    BaseName name = NextBaseName();
+    name.time += delay;
+    name.expiry = kStart + std::chrono::days(7);
+    return Upload(name.Path(timeline_), Export());
+  }
   std::string UploadSegment(uint64_t first, uint64_t last, int64_t revision_lag = 0) {
     const SegmentName name{.first = Index(first),
                            .last = Index(last),

@@ -7,6 +7,7 @@ kvorum_test(backup_upload_test PROGRAM backup_tests
     history_matcher_test.cc
     housekeeper_test.cc
     key_guard_test.cc
+    restore_points_test.cc
     segment_uploader_test.cc
     timekeeper_test.cc
     timeline_finder_test.cc

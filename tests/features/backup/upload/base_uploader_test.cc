@@ -122,7 +122,7 @@ TEST_F(BaseUploaderTest, ABaseThatArrivesDuringAListingIsNotLost) {
 }
 
 TEST_F(BaseUploaderTest, ANewKeyCausesOneBase) {
-  a_.target.keys = KeyRing::Parse(std::string(64, '7')).value();
+  a_.target.keys.Set(KeyRing::Parse(std::string(64, '7')).value());
   Restart(a_);
   RunSeconds(2, all_);
   WriteAfterHours(1);

@@ -27,7 +27,7 @@ using Call = MemoryObjectStore::Call;
 class DrillTest : public ::testing::Test {
  protected:
   DrillTest() {
-    target_.keys = keys_;
+    target_.keys.Set(keys_);
     target_.store =
         std::make_unique<MemoryObjectStore>(bucket_, [this](Call call, const std::string& name) {
           ++calls_[call];

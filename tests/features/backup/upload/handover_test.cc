@@ -14,7 +14,7 @@ class HandoverTest : public UploadFixture {
   HandoverTest() {
     reporting_ = all_;
     for (UploadMember* const member : all_) {
-      member->target.keys = KeyRing::Parse(std::string(64, '1')).value();
+      member->target.keys.Set(KeyRing::Parse(std::string(64, '1')).value());
     }
     BackUpTenEntries();
     timeline_ = Timelines().at(0);
@@ -134,7 +134,7 @@ TEST_F(HandoverTest, TheTimelineItsAgeAndItsGapOutliveAllHosts) {
 TEST_F(HandoverTest, ASharedTargetIsReportedByHostsThatCannotCompareTheOtherTimeline) {
   const std::string other = NewTimelineName(TimestampNow(clock_), 1);
   const SegmentName segment{.first = Index(5), .last = Index(5), .request = 999};
-  ASSERT_OK(WriteObject(store_, a_.target.keys, segment.Path(other), ""));
+  ASSERT_OK(WriteObject(store_, a_.target.keys.Get(), segment.Path(other), ""));
   RunSeconds(11);
   ReplaceAll();
   EXPECT_EQ(c_.status().problems.newer_timeline, other);
@@ -144,10 +144,10 @@ TEST_F(HandoverTest, ASharedTargetIsReportedByHostsThatCannotCompareTheOtherTime
 }
 
 TEST_F(HandoverTest, TheKeyStaysRequiredUntilItIsRetired) {
-  const std::string key_id = a_.target.keys.keys[0].id;
+  const std::string key_id = a_.target.keys.Get().FirstId();
   SetOutage(true);
   DeleteObjects("v1/");
-  for (UploadMember* const member : all_) member->target.keys = {};
+  for (UploadMember* const member : all_) member->target.keys.Set({});
   ReplaceAll();
   SetOutage(false);
   RunSeconds(30, all_);

@@ -3,8 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
 #include <set>
 
+#include "features/backup/format/layout.h"
 #include "tests/features/backup/upload/upload_fixture.h"
 
 namespace kvorum::backup {
@@ -25,8 +27,30 @@ class KeyGuardTest : public UploadFixture {
   }
   static std::string Id(std::string_view digit) { return Ring(digit).keys[0].id; }
   void RestartWithKeys(UploadMember& member, std::string_view digits) {
-    member.target.keys = Ring(digits);
+    member.target.keys.Set(Ring(digits));
+    member.target.reload_keys = nullptr;
     Restart(member);
+  }
+  // Replaces the key file of a running member. Without digits, the file is broken.
+  static void Install(UploadMember& member, const std::string& digits) {
+    member.target.reload_keys = [digits] {
+      return digits.empty() ? KeyRing::Parse("broken") : StatusOr<KeyRing>(Ring(digits));
+    };
+  }
+  // Returns the keys of the objects that the members write in `seconds`.
+  std::set<std::string> KeysUsedIn(int seconds, const Members& writers) {
+    const auto before = bucket_->Objects();
+    RunSeconds(seconds, writers);
+    std::set<std::string> ids;
+    for (const auto& [path, bytes] : bucket_->Objects()) {
+      if (!before.contains(path) && !bytes.empty()) ids.insert(*ReadKeyId(store_, path));
+    }
+    return ids;
+  }
+  void ExpectNoProblem() {
+    for (const UploadMember* const member : all_) {
+      EXPECT_EQ(member->status().error + member->status().problems.key, "");
+    }
   }
   std::set<std::string> UsedKeys() {
     std::set<std::string> ids;
@@ -85,6 +109,86 @@ TEST_F(KeyGuardTest, ARollingRotationAndTheRemovalOfTheOldKeyWork) {
     EXPECT_EQ(KeyOfNewestBase(), Id("2"));
     EXPECT_EQ(a_.status().revision, a_.revision);
   }
+}
+
+TEST_F(KeyGuardTest, RunningMembersRotateTheKeyWithoutAStall) {
+  for (UploadMember* const member : {&b_, &a_, &c_}) {
+    Install(*member, "21");
+    RunSeconds(12, all_);
+    EXPECT_EQ(a_.status().revision, a_.revision);
+    EXPECT_EQ(KeyOfNewestBase(), Id(member == &b_ ? "1" : "2"));
+    EXPECT_EQ(b_.status().problems.key, "");
+  }
+  ExpectNoProblem();
+  EXPECT_EQ(KeysUsedIn(30, all_), std::set{Id("2")});
+  EXPECT_EQ(Bases(), 2u);
+  EXPECT_EQ(ListKeyChanges(store_).value(),
+            (std::map<std::string, std::string>{{Id("1"), Id("2")}}));
+}
+
+TEST_F(KeyGuardTest, AnIdleClusterRotatesTheKey) {
+  for (UploadMember* const member : all_) Install(*member, "21");
+  RunSeconds(12);
+  EXPECT_EQ(KeyOfNewestBase(), Id("2"));
+  RunSeconds(70);
+  ExpectNoProblem();
+}
+
+TEST_F(KeyGuardTest, AnUnusableFileKeepsTheKeysAndIsReportedUntilItIsRepaired) {
+  for (const auto& [digits, text] :
+       {std::pair("", "is not a key"), std::pair("2", "no longer has key")}) {
+    Install(a_, digits);
+    EXPECT_EQ(KeysUsedIn(12, all_), std::set{Id("1")});
+    EXPECT_THAT(a_.status().problems.key, ::testing::HasSubstr(text));
+    EXPECT_EQ(a_.status().revision, a_.revision);
+    Install(a_, "1");
+    RunSeconds(12, all_);
+    ExpectNoProblem();
+  }
+}
+
+TEST_F(KeyGuardTest, NoMemberReturnsToASupersededKey) {
+  Install(a_, "21");
+  Install(b_, "12");
+  RunSeconds(25, all_);
+  Elect(all_, b_);
+  EXPECT_EQ(KeysUsedIn(25, all_), std::set{Id("2")});
+  RestartWithKeys(b_, "12");
+  EXPECT_EQ(KeysUsedIn(25, all_), std::set{Id("2")});
+  EXPECT_TRUE(b_.status().uploading);
+  EXPECT_THAT(b_.status().problems.key, ::testing::HasSubstr("superseded"));
+  Elect(all_, c_);  // It lacks the new key.
+  EXPECT_EQ(KeysUsedIn(35, all_), std::set{Id("2")});
+  Install(c_, "21");
+  RunSeconds(12, all_);
+  EXPECT_EQ(c_.status().problems.key, "");
+  EXPECT_EQ(c_.status().revision, c_.revision);
+}
+
+TEST_F(KeyGuardTest, AKeyChangeThatCannotBeRecordedDoesNotStopTheUploads) {
+  fails_ = [](Call call, const std::string& name) {
+    return call == Call::kCommit && name.starts_with(kKeyChangeDirectory);
+  };
+  Install(a_, "21");
+  EXPECT_EQ(KeysUsedIn(25, all_), std::set{Id("1")});
+  EXPECT_EQ(a_.status().revision, a_.revision);
+  EXPECT_THAT(a_.status().problems.key, ::testing::HasSubstr("injected"));
+}
+
+TEST_F(KeyGuardTest, ARemovedUploaderThatStillRunsDoesNotUndoARotation) {
+  a_.leader = MemberId(0);
+  a_.ready = false;  // This delays its next check of the target until after its audit.
+  Install(b_, "21");
+  Install(c_, "21");
+  Elect({&b_, &c_}, b_);
+  RunSeconds(5);
+  ASSERT_EQ(KeyOfNewestBase(), Id("2"));
+  ASSERT_TRUE(a_.status().uploading);
+  clock_.Advance(std::chrono::hours(1));
+  EXPECT_EQ(KeysUsedIn(12, {}), std::set<std::string>());
+  a_.ready = true;
+  RunSeconds(2);
+  EXPECT_FALSE(a_.status().uploading);
 }
 
 TEST_F(KeyGuardTest, RetiringTheKeyTurnsEncryptionOff) {
