@@ -49,7 +49,12 @@ AuthInfo Authenticator::IdentifyNow(const CallContext& context) const {
 // A new password revokes the user's simple tokens before it increments the revision.
 bool Authenticator::Refresh(const CallContext& context, AuthInfo* user) const {
   const AuthInfo current = IdentifyNow(context);
-  if (current.username != user->username || current.revision <= user->revision) return false;
+  if (user->revision == 0 && enabled() && !current.username.empty()) {
+    *user = current;
+    return true;
+  }
+  if (user->revision == 0 || current.username != user->username) return false;
+  if (current.revision <= user->revision) return false;
   user->revision = current.revision;
   return true;
 }

@@ -13,7 +13,8 @@
 //
 // Every auth change outdates the identified users. The user of a simple token or a certificate is
 // then identified again (Refresh), and the check or the proposal is repeated. A JWT cannot be
-// refreshed, because its old revision is its revocation.
+// refreshed, because its old revision is its revocation. An RPC that began just before
+// authentication was enabled has no user yet, and gets that of its certificate in the same way.
 //
 // Thread-safe. Follows etcd server/etcdserver/server.go AuthInfoFromCtx,
 // server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go doSerialize.
@@ -47,6 +48,11 @@ inline constexpr char kForwardedFor[] = "x-forwarded-for";
 // Metadata keys for the token, in order of precedence. etcd clients send the first, HTTP clients
 // the second.
 inline constexpr std::string_view kTokenKeys[] = {"token", "authorization"};
+
+// Returns true for the errors that a refreshed user may avoid.
+inline bool NeedsRefresh(server::Error error) {
+  return error == server::Error::kAuthOldRevision || error == server::Error::kUserEmpty;
+}
 
 // Records `user` in the header of `request`, unless it is empty.
 void SetUser(const server::AuthInfo& user, etcdserverpb::InternalRaftRequest* request);
@@ -104,8 +110,7 @@ class Authenticator {
                           const Check& check) const {
     for (int refreshes = 0;; ++refreshes) {
       const server::Error error = check();
-      if (error != server::Error::kAuthOldRevision || refreshes == kMaxRefreshes ||
-          !Refresh(context, user)) {
+      if (!NeedsRefresh(error) || refreshes == kMaxRefreshes || !Refresh(context, user)) {
         return error;
       }
     }
@@ -115,7 +120,9 @@ class Authenticator {
   template <typename Check>
   server::Error Recheck(const CallContext& context, server::AuthInfo* user,
                         const Check& check) const {
-    if (user->revision == 0 && enabled()) return server::Error::kUserEmpty;
+    if (user->revision == 0 && enabled()) {
+      return Refresh(context, user) ? Authorize(context, user, check) : server::Error::kUserEmpty;
+    }
     if (!IsStale(*user)) return server::Error::kOk;
     if (!Refresh(context, user)) return server::Error::kAuthOldRevision;
     return Authorize(context, user, check);
@@ -147,8 +154,8 @@ class Authenticator {
   const bool by_certificate_;
 };
 
-// Decides whether a write that has failed with kAuthOldRevision is proposed again. The permission
-// check precedes any effect of an entry, so the write is still applied at most once.
+// Decides whether a write whose error NeedsRefresh is proposed again. The permission check precedes
+// any effect of an entry, so the write is still applied at most once.
 class StaleWriteRetry {
  public:
   // The arguments must outlive this object.

@@ -28,9 +28,10 @@ bool IsClientStreaming(const std::string& service, const std::string& method) {
   return found != nullptr && found->client_streaming();
 }
 
-bool HasOldAuthRevision(const grpc::Status& status) {
+bool HasOutdatedUser(const grpc::Status& status) {
   return !status.ok() &&
-         status.error_message() == DescribeError(server::Error::kAuthOldRevision).text;
+         (status.error_message() == DescribeError(server::Error::kAuthOldRevision).text ||
+          status.error_message() == DescribeError(server::Error::kUserEmpty).text);
 }
 
 // Decodes the RPC's request once more, which saves every write a copy. Returns null if the handler
@@ -178,9 +179,12 @@ Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& r
   co_return reply;
 }
 
-// This is not a coroutine, which saves a frame per write while authentication is disabled.
+// This is not a coroutine, which saves a frame per write while authentication is disabled. A write
+// with a certificate may need its user even then, because `auth enable` can overtake it.
 Task<Reply> Service::Propose(UnaryCall& call, RaftRequest request, Admission* admission) {
-  if (authenticator().enabled()) return ProposeAsUser(call, std::move(request), admission);
+  if (authenticator().enabled() || !call.context.certificate_name().empty()) {
+    return ProposeAsUser(call, std::move(request), admission);
+  }
   return api::Propose(server(), interceptors(), call, std::move(request));
 }
 
@@ -203,7 +207,7 @@ Task<Reply> Service::ProposeAsUser(UnaryCall& call, RaftRequest request, Admissi
   for (;;) {
     SetUser(user, request.get());
     Reply reply = co_await api::Propose(server(), interceptors(), call, std::move(request));
-    if (!HasOldAuthRevision(reply.status) || (call.stream != nullptr && call.stream->cancelled()) ||
+    if (!HasOutdatedUser(reply.status) || (call.stream != nullptr && call.stream->cancelled()) ||
         !retry.Next(&user)) {
       co_return reply;
     }

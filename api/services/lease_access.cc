@@ -45,6 +45,7 @@ Task<Error> LeaseAccess::Admit(Call& call, const Check& check) {
       user = authenticator_.IdentifyNow(call.context);
     }
     if (!auth.enabled()) co_return Error::kOk;
+    if (user.revision == 0) authenticator_.Refresh(call.context, &user);
     if (user.revision == 0) co_return refreshes == 0 ? Error::kUserEmpty : Error::kAuthOldRevision;
     const server::Permissions permissions(auth, server_.lessor(), user);
     const Error error = co_await check(permissions);

@@ -178,7 +178,7 @@ Task<Error> WaiterQueue::ProposeAsClient(RaftRequest request, server::ApplyRespo
     // An attempt that is refused leaves the receipt empty, so the next attempt can use it.
     const Error error = co_await ProposeOnce(request, response, receipt);
     if (error == Error::kOk) admission.OnApplied();
-    if (error != Error::kAuthOldRevision || request == nullptr || !retry.Next(&user_)) {
+    if (!NeedsRefresh(error) || request == nullptr || !retry.Next(&user_)) {
       co_return error;
     }
     admission.OnProposedAgain();
@@ -201,9 +201,9 @@ Task<Error> WaiterQueue::ProposeOnce(RaftRequest& request, server::ApplyResponse
   wait.requester = call_.requester();
   wait.receipt = receipt;
   const bool observed = call_.observed.has_active_observer();
-  RaftRequest proposal = observed || user_.revision != 0
-                             ? std::make_unique<InternalRaftRequest>(*request)
-                             : std::exchange(request, nullptr);
+  const bool may_repeat = user_.revision != 0 || !call_.context.certificate_name().empty();
+  RaftRequest proposal = observed || may_repeat ? std::make_unique<InternalRaftRequest>(*request)
+                                                : std::exchange(request, nullptr);
   co_await wait.Until([&] { server_.Propose(std::move(proposal), call_.deadline(), &wait); });
   if (observed && wait.error == Error::kOk) {
     call_.observed.Notify(&RpcObserver::OnComposedWriteDone, *request, wait.response);

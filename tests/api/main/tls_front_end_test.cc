@@ -274,6 +274,41 @@ TEST_F(TlsFrontEndTest, ASharedConnectionKeepsTheCertificateIdentity) {
   }
 }
 
+TEST_F(TlsFrontEndTest, AWriteThatAuthEnableOvertakesIsRepeatedAsItsCertificatesUser) {
+  RowBatch rows;
+  etcdserverpb::AuthUserAddRequest user;
+  user.set_name("root");
+  user.mutable_options()->set_no_password(true);
+  etcdserverpb::AuthUserGrantRoleRequest grant;
+  grant.set_user("root");
+  grant.set_role("root");
+  ASSERT_EQ(server_.users.AddUser(user, rows), server::Error::kOk);
+  ASSERT_EQ(server_.users.GrantRole(grant, rows), server::Error::kOk);
+  options_.tls.trusted_ca_file = client_.trusted_ca_file;
+  options_.tls.client_cert_auth = true;
+  Start();
+  UseForClient(ca_.Issue({.common_name = "root"}));
+  const auto client = Connect({"h2"});
+  const auto http2 = Http2(client.get());
+  etcdserverpb::PutRequest put;
+  put.set_key("a");
+  server_.hold = true;
+  std::thread enabler([&] {
+    server_.AwaitHeld(1);
+    EXPECT_EQ(server_.users.Enable(rows), server::Error::kOk);
+    server_.Release(server::Error::kUserEmpty);
+  });
+  const auto& response =
+      http2->Ask("POST", "/etcdserverpb.KV/Put", Message(put.SerializeAsString()),
+                 {{"content-type", "application/grpc"}});
+  enabler.join();
+  EXPECT_THAT(response.headers, Contains(Pair("grpc-status", "0")));
+  const auto proposals = server_.proposals();
+  ASSERT_EQ(proposals.size(), 2u);
+  EXPECT_EQ(proposals[0].header().username(), "");
+  EXPECT_EQ(proposals[1].header().username(), "root");
+}
+
 TEST_F(TlsFrontEndTest, PingsAreNotCountedOnAPortThatServesHttp) {
   Start();
   EXPECT_EQ(AcknowledgedPings(20), 20);
