@@ -1,5 +1,6 @@
 #include "net/http/tls_handshaker.h"
 
+#include <tuple>
 #include <utility>
 
 #include <boost/asio/buffer.hpp>
@@ -108,9 +109,9 @@ void TlsHandshaker::Reject(const std::string& error) {
   if (!done_ || std::exchange(rejected_, true)) return;
   tls::LogRejected(options_.port, remote_.text, stream_.session(), error);
   Stream::Error ignored;
-  stream_.socket().cancel(ignored);
+  std::ignore = stream_.socket().cancel(ignored);
   stream_.session()->SendEnd();
-  stream_.socket().shutdown(Stream::Socket::shutdown_send, ignored);
+  std::ignore = stream_.socket().shutdown(Stream::Socket::shutdown_send, ignored);
   StartTimer(kTlsRefusedLinger, &TlsHandshaker::Drop);
   Drain();
 }

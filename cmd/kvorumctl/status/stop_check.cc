@@ -56,18 +56,14 @@ bool IsServing(const Member& member) {
   return member.state && member.state->leader != MemberId() && member.state->read_error.empty();
 }
 
-// A member that this host cannot reach may still vote. Its stop is harmless if the others are a
-// quorum, or if it refuses connections and no quorum is left to lose.
+// A member that this host cannot reach may still vote, even if it refuses connections, as behind a
+// firewall. Its stop is therefore harmless only if the others are a quorum.
 bool IsHarmlessOutage(const ClusterView& view, const Member& target, int64_t voters) {
   const health::Role role = RoleOf(target);
   if (role != health::Role::kUnreachable && role != health::Role::kUnstarted) return false;
   const int64_t serving = std::ranges::count_if(
       view.members, [](const Member& member) { return !member.is_learner && IsServing(member); });
-  const bool is_absent = role == health::Role::kUnstarted ||
-                         std::ranges::any_of(target.failures, [](const health::Failure& failure) {
-                           return failure.cause == "connection refused";
-                         });
-  return serving > voters / 2 || (serving == 0 && is_absent);
+  return serving > voters / 2;
 }
 
 // Requires all other members, not only a quorum, so that a loop stops at the first broken host.

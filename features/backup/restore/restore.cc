@@ -157,9 +157,9 @@ StatusOr<Restored> PointRestorer::LoadRestorePoint(const Status& error) {
     std::string text(error.message());
     for (const BaseName* const point : {previous, next}) {
       if (point == nullptr) continue;
-      StrAppend(&text, "; --to-revision ", point->revision.value(), " selects the ",
-                point == next ? "next" : "previous", " restore point, of ",
-                TimestampText(point->time));
+      StrAppend(&text, "; --to-time ", TimestampText(point->time), " selects the ",
+                point == next ? "next" : "previous", " restore point, with revision ",
+                point->revision.value());
     }
     return Status(error.code(), text);
   }

@@ -13,9 +13,17 @@
 #include "features/backup/upload/files.h"
 
 namespace kvorum::backup {
+namespace {
+
+// The installation of a key file on all members takes less than this.
+constexpr Duration kKeyRolloutTime = std::chrono::minutes(2);
+
+}  // namespace
 
 KeyGuard::KeyGuard(const LocalMember& member)
-    : target_(*member.target), file_(*member.env, member.paths.member, kKeyIdFile) {}
+    : target_(*member.target),
+      clock_(*member.clock),
+      file_(*member.env, member.paths.member, kKeyIdFile) {}
 
 Status KeyGuard::Load() {
   if (remembered_) return absl::OkStatus();
@@ -27,18 +35,27 @@ Status KeyGuard::Load() {
 void KeyGuard::Reload() {
   if (!target_.reload_keys) return;
   StatusOr<KeyRing> loaded = target_.reload_keys();
-  const KeyRing used = target_.keys.Get();
-  for (const std::string& id : {remembered(), base_.key_id.value_or("")}) {
-    if (loaded.ok() && used.Has(id) && !loaded->Has(id) &&
-        !std::ranges::contains(target_.retired_keys, id)) {
-      loaded = absl::FailedPreconditionError(
-          StrCat("--backup-key-file no longer has key ", id, ", which the backup needs"));
-    }
+  if (!loaded.ok()) {
+    file_error_ = StrCat(loaded.status().message(), "; the previous keys stay in use");
+    return;
   }
-  file_error_ =
-      loaded.ok() ? "" : StrCat(loaded.status().message(), "; the previous keys stay in use");
-  if (!loaded.ok()) return;
+  // A needed key that has left the file stays in memory, but may exist nowhere else. The backup
+  // therefore moves to the file's first key, so that the file can restore it again.
+  const KeyRing used = target_.keys.Get();
+  const std::vector<std::string> lost_before = std::exchange(lost_, {});
   preferred_ = loaded->FirstId();
+  file_error_.clear();
+  for (const Key& key : used.keys) {
+    const bool needed = key.id == remembered() || key.id == base_.key_id ||
+                        std::ranges::contains(lost_before, key.id);
+    if (!needed || loaded->Has(key.id) || std::ranges::contains(target_.retired_keys, key.id)) {
+      continue;
+    }
+    lost_.push_back(key.id);
+    loaded->keys.push_back(key);
+    file_error_ = StrCat("--backup-key-file no longer has key ", key.id,
+                         ", without which some objects cannot be restored; put it back");
+  }
   Use(*std::move(loaded), used.FirstId());
 }
 
@@ -72,10 +89,19 @@ StatusOr<KeyGuard::Verdict> KeyGuard::Check(const std::optional<TimelineFinder::
 
 StatusOr<std::string> KeyGuard::ChooseKey(const std::string& current, bool uploads) {
   Status change;
-  if (current != preferred_) {
+  const TimePoint now = clock_.Now();
+  if (current == preferred_ || uploads) differs_since_.reset();
+  if (current != preferred_ && !differs_since_) differs_since_ = now;
+  // A new cluster can start with a key that an earlier one has superseded, so each key is looked up.
+  if (current != preferred_ || (!current.empty() && current != not_superseded_)) {
     ASSIGN_OR_RETURN(const auto changes, ListKeyChanges(*target_.store));
     if (changes.contains(preferred_)) {
       change = absl::FailedPreconditionError("the backup has superseded it; put another key first");
+    } else if (current == preferred_) {
+      not_superseded_ = current;
+    } else if (now - *differs_since_ > kKeyRolloutTime) {
+      change = absl::FailedPreconditionError(
+          "the uploader has not changed to it; give it this file, and restart it if it runs 0.5.0");
     } else if (uploads && !changes.contains(current)) {
       // A failure is only a warning, because a full target needs an uploader to delete objects.
       const auto writer = target_.store->NewWriter(
@@ -88,6 +114,10 @@ StatusOr<std::string> KeyGuard::ChooseKey(const std::string& current, bool uploa
   if (chosen != keys.FirstId()) LOG_INFO("the key of the backup has changed", {"key-id", chosen});
   Use(std::move(keys), chosen);
   if (change.ok()) return "";
+  if (current == preferred_) {
+    return StrCat("key ", current,
+                  " is in use, although a retired host may have it: ", change.message());
+  }
   return StrCat("key ", current, " stays in use instead of ", preferred_,
                 ", the first in --backup-key-file: ", change.message());
 }

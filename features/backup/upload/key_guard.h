@@ -66,11 +66,16 @@ class KeyGuard {
   std::string RefusalFor(const std::string& key_id) const;
 
   const Target& target_;
+  const Clock& clock_;
   server::StateFile file_;
   std::optional<std::string> remembered_;  // The contents of that file, once it is read.
   bool unsaved_ = false;
-  std::string preferred_;   // The ID of the first key in the file.
-  std::string file_error_;  // Why the last Reload kept the previous keys.
+  std::string preferred_;          // The ID of the first key in the file.
+  std::string file_error_;         // Why the last Reload kept previous keys.
+  std::vector<std::string> lost_;  // The IDs of the needed keys that have left the file.
+  std::string not_superseded_;     // The last key that was looked up, and has no successor.
+  // When this member first saw that the uploader uses another key than `preferred_`.
+  std::optional<TimePoint> differs_since_;
   Header base_;
   Header tip_;
 };

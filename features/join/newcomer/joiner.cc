@@ -545,13 +545,17 @@ std::string Joiner::CheckQuota(const std::string& leader_url) {
   const int64_t own = server::EffectiveQuotaBytes(config_.quota_backend_bytes);
   if (own < 0 || view_.self.phase == Phase::kDamaged) return "";
   server::peer::Response<server::peer::SpaceReport> space;
-  Notification done;
-  deps_.port->FetchSpace(leader_url, SurveyTimeout(config_), [&](const auto& json) {
-    space = server::peer::ParseSpace(json);
-    done.Notify();
-  });
-  done.Wait();
   // One lost response must not admit the member, and a leader that never reports must not block it.
+  constexpr int kAttempts = 3;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    Notification done;
+    deps_.port->FetchSpace(leader_url, SurveyTimeout(config_), [&](const auto& json) {
+      space = server::peer::ParseSpace(json);
+      done.Notify();
+    });
+    done.Wait();
+    if (space.error == server::Error::kOk) break;
+  }
   const TimePoint now = deps_.clock->Now();
   if (space.error == server::Error::kOk) {
     leader_space_ = space.value;

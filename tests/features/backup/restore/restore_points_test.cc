@@ -48,16 +48,17 @@ TEST_F(RestoreFromPointTest, RestoresAPointByItsRevisionOrTime) {
 }
 
 TEST_F(RestoreFromPointTest, NamesTheNearestPointsInsteadOfGuessing) {
-  EXPECT_THAT(RestoreAt({}), FailsWith("--to-revision 20 selects the previous restore point"));
+  EXPECT_THAT(RestoreAt({}), FailsWith("selects the previous restore point, with revision 20"));
   AddChain();
   constexpr char kNearest[] =
-      "--to-revision 10 selects the previous restore point, of 2026-01-01T00:00:10.000Z; "
-      "--to-revision 20 selects the next restore point, of 2026-01-01T00:00:20.000Z";
+      "--to-time 2026-01-01T00:00:10.000Z selects the previous restore point, with revision 10; "
+      "--to-time 2026-01-01T00:00:20.000Z selects the next restore point, with revision 20";
   EXPECT_THAT(RestoreAt({.time = RecordedMember::TimeOf(15)}), FailsWith(kNearest));
   EXPECT_THAT(RestoreAt({.revision = Revision(15)}), FailsWith(kNearest));
-  EXPECT_THAT(RestoreAt({.time = RecordedMember::TimeOf(5)}), FailsWith("10 selects the next"));
+  EXPECT_THAT(RestoreAt({.time = RecordedMember::TimeOf(5)}),
+              FailsWith("next restore point, with revision 10"));
   EXPECT_THAT(RestoreAt({.time = RecordedMember::TimeOf(27)}),
-              FailsWith("20 selects the previous"));
+              FailsWith("previous restore point, with revision 20"));
 }
 
 TEST_F(RestoreFromPointTest, VerifyAllFindsADamagedPoint) {

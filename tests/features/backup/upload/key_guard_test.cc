@@ -135,16 +135,45 @@ TEST_F(KeyGuardTest, AnIdleClusterRotatesTheKey) {
 }
 
 TEST_F(KeyGuardTest, AnUnusableFileKeepsTheKeysAndIsReportedUntilItIsRepaired) {
-  for (const auto& [digits, text] :
-       {std::pair("", "is not a key"), std::pair("2", "no longer has key")}) {
-    Install(a_, digits);
-    EXPECT_EQ(KeysUsedIn(12, all_), std::set{Id("1")});
-    EXPECT_THAT(a_.status().problems.key, ::testing::HasSubstr(text));
-    EXPECT_EQ(a_.status().revision, a_.revision);
-    Install(a_, "1");
-    RunSeconds(12, all_);
-    ExpectNoProblem();
-  }
+  Install(a_, "");
+  EXPECT_EQ(KeysUsedIn(12, all_), std::set{Id("1")});
+  EXPECT_THAT(a_.status().problems.key, ::testing::HasSubstr("is not a key"));
+  EXPECT_EQ(a_.status().revision, a_.revision);
+  Install(a_, "1");
+  RunSeconds(12, all_);
+  ExpectNoProblem();
+}
+
+TEST_F(KeyGuardTest, TheBackupLeavesAKeyThatExistsOnlyInMemory) {
+  Install(a_, "21");
+  RunSeconds(25, all_);
+  ASSERT_EQ(KeyOfNewestBase(), Id("2"));
+  for (UploadMember* const member : all_) Install(*member, "31");
+  RunSeconds(25, all_);
+  EXPECT_EQ(KeyOfNewestBase(), Id("3"));
+  EXPECT_EQ(KeysUsedIn(25, all_), std::set{Id("3")});
+  EXPECT_THAT(a_.status().problems.key, ::testing::HasSubstr("no longer has key " + Id("2")));
+  Install(a_, "321");
+  RunSeconds(12, all_);
+  ExpectNoProblem();
+}
+
+TEST_F(KeyGuardTest, ARotationThatMissesTheUploaderIsReported) {
+  Install(b_, "21");
+  RunSeconds(150, all_);
+  EXPECT_THAT(b_.status().problems.key, ::testing::HasSubstr("the uploader has not changed"));
+  for (UploadMember* const member : all_) Install(*member, "21");
+  RunSeconds(25, all_);
+  ExpectNoProblem();
+}
+
+TEST_F(KeyGuardTest, AKeyThatAnEarlierClusterHasSupersededIsReported) {
+  const std::string record = StrCat(kKeyChangeDirectory, "/", Id("1"), "-", Id("2"));
+  ASSERT_OK(store_.NewWriter(record, /*expected_bytes=*/0).value()->Commit());
+  RestartWithKeys(a_, "1");
+  RunSeconds(25, all_);
+  EXPECT_THAT(a_.status().problems.key, ::testing::HasSubstr("a retired host may have it"));
+  EXPECT_EQ(a_.status().revision, a_.revision);
 }
 
 TEST_F(KeyGuardTest, NoMemberReturnsToASupersededKey) {
