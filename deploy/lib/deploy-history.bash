@@ -41,9 +41,25 @@ add_to_history() { # <directory of a bundle>
   print_versions "$1" "${files[@]}" | record_versions
 }
 
-# A directory of format 1 knows only its last bundles.
+# Records the bundles that the directory would give without this run's options.
+add_recorded_state_to_history() (
+  local name names=()
+  local -A addresses=() shared=()
+  for name in "${!recorded[@]}"; do cluster[$name]=${recorded[$name]}; done
+  read_members "${recorded[MEMBERS]}"
+  work=$(mktemp -d -p "$work")
+  if [[ -e $dir/credentials ]]; then cp -- "$dir/credentials" "$work/credentials"; fi
+  for name in "${names[@]}"; do
+    [[ -e $dir/certs/members/$name/server.pem && -e $dir/peer-certs/members/$name/peer.pem ]] || continue
+    stage_bundle "$name"
+    add_to_history "$work/bundles/$name"
+  done
+)
+
+# A directory of format 1 knows only its last bundles. If those were deleted, its own files stand in.
 start_history_from_bundles() {
   local file
+  compgen -G "$(printf %q "$dir")/bundles/*.tar" >/dev/null || add_recorded_state_to_history
   for file in "$dir"/bundles/*.tar; do
     [[ -e $file ]] || continue
     rm -rf "$work/last"

@@ -252,8 +252,10 @@ install_secrets() {
       warn "kept $config/$file, which was edited and differs from the cluster's copy"
       continue
     fi
-    # The member rereads the other files.
-    if [[ $file == files/* ]]; then touch "$restart_file"; fi
+    # The member rereads the other files, but a server without restore points, such as 0.5.0, reads its keys once.
+    if [[ $file == files/* || ($file == backup-keys && $("$server" --help 2>&1) != *backup-restore-points*) ]]; then
+      touch "$restart_file"
+    fi
     put_file "$source" "$config/$file" -g kvorum -m 0640
     written+=("${file#tls/}")
   done

@@ -259,14 +259,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate {{ $labels.subject }} {{ if $labels.flag }}in --{{ $labels.flag }} of {{ $labels.instance }}{{ else }}of the client at {{ $labels.address }}{{ end }} expires in {{ $value | printf \"%.0f\" }} days"
+          summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} expires in {{ $value | printf \"%.0f\" }} days"
           description: "Renew the certificate. See docs/tls.md."
       - alert: kvorumCertificateExpiryImminent
         expr: (kvorum_certificate_expiration_timestamp_seconds - time()) / 86400 < 7
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "The certificate {{ $labels.subject }} {{ if $labels.flag }}in --{{ $labels.flag }} of {{ $labels.instance }}{{ else }}of the client at {{ $labels.address }}{{ end }} has expired or expires within 7 days"
+          summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} has expired or expires within 7 days"
           description: "TLS handshakes fail with an expired certificate. See docs/tls.md."
       # The remaining rules are generated from features/health/catalog.cc.
       - alert: kvorumMemberSlow

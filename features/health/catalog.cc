@@ -423,15 +423,14 @@ constexpr Fault kFaults[] = {
   // TLS.
   {.code = "certificate-expired", .severity = kCritical,
    .page = "docs/tls.md#renew-and-revoke-certificates",
-   .meaning = "The certificate of a member, a CA or a connected client has expired. For a CA whose "
-              "bundle also has a valid one, this is a notice.",
+   .meaning = "A certificate has expired. For a CA whose bundle also has a valid one, this is a "
+              "notice.",
    .remedy = "Renew it and replace the file. New connections use it without a restart.",
    .metric = "kvorum_certificate_expiration_timestamp_seconds",
    .other_alerts = "kvorumCertificateExpiryImminent"},
   {.code = "certificate-expiring", .severity = kWarning,
    .page = "docs/tls.md#renew-and-revoke-certificates",
-   .meaning = "A certificate expires within 30 days. Within 7 days, this is critical, unless it "
-              "belongs to a connected client.",
+   .meaning = "A certificate expires within 30 days. Within 7 days, this is critical.",
    .remedy = "Renew it and replace the file. New connections use it without a restart.",
    .metric = "kvorum_certificate_expiration_timestamp_seconds",
    .other_alerts = "kvorumCertificateExpiring kvorumCertificateExpiryImminent"},
@@ -439,6 +438,13 @@ constexpr Fault kFaults[] = {
    .page = "docs/tls.md#renew-and-revoke-certificates",
    .meaning = "A certificate's validity has not begun. For a CA, this is a warning.",
    .remedy = "Check the clocks of this host, the members and the issuer."},
+  {.code = "client-certificate-expiring", .severity = kWarning,
+   .page = "docs/tls.md#client-certificates",
+   .meaning = "A client is connected with a certificate that expires soon or has expired.",
+   .remedy = "Give the client a renewed certificate, and restart it or let it reconnect.",
+   .metric = R"(kvorum_remote_certificate_problem{problem="certificate_expiring"})",
+   .alert = {"kvorumClientCertificateExpiring", kPerMember, "== 1", "10m",
+             "The client {{ $labels.subject }} at {{ $labels.address }} needs a new certificate"}},
   {.code = "certificate-ca-retiring", .severity = kWarning, .page = "docs/tls.md#rotate-the-ca",
    .meaning = "A connected client's certificate depends on a CA that is being retired.",
    .remedy = "Give the client a certificate of the new CA, and restart it or let it reconnect. Do "

@@ -32,7 +32,7 @@ void DiagnoseBackupKeys(const ClusterView& view, Findings* findings) {
   for (const auto& [problem, ids] : MembersByBackupText(view, &BackupState::key_problem)) {
     findings->push_back(NewFinding(
         "backup-key-mismatch", ids,
-        StrCat("The backup keys do not match on ", MembersText(view, ids), ": ", problem, ".")));
+        StrCat("The backup keys have a problem on ", MembersText(view, ids), ": ", problem, ".")));
   }
 }
 

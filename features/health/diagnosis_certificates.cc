@@ -69,18 +69,14 @@ Finding RemoteFinding(const ClusterView& view, const std::string& type, const st
   if (type == tls::kPeerAddressMismatch)
     return NewFinding("certificate-address-mismatch", {}, summary);
   if (type == tls::kClientCaRetiring) return NewFinding("certificate-ca-retiring", {}, summary);
-  Finding finding = type == tls::kClientExpired ? NewFinding("certificate-expired", {}, summary)
-                                                : NewFinding("certificate-expiring", {}, summary);
-  finding.remedy = "Give the client a renewed certificate, and restart it or let it reconnect.";
-  finding.page = "docs/tls.md#client-certificates";
-  return finding;
+  return NewFinding("client-certificate-expiring", {}, summary);
 }
 
 }  // namespace
 
 bool IsRemoteCertificateProblem(const Condition& condition) {
-  return condition.type == tls::kClientExpiring || condition.type == tls::kClientExpired ||
-         condition.type == tls::kClientCaRetiring || condition.type == tls::kPeerAddressMismatch;
+  return condition.type == tls::kClientExpiring || condition.type == tls::kClientCaRetiring ||
+         condition.type == tls::kPeerAddressMismatch;
 }
 
 void DiagnoseCertificates(const ClusterView& view, Findings* findings) {

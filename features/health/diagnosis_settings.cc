@@ -35,6 +35,16 @@ std::optional<Severity> CompareMemoryLimits(const MembersByValue& values) {
   return has_unlimited ? std::optional(Severity::kNotice) : std::nullopt;
 }
 
+// A list of allowed names may omit the member's own, and a member may wait longer before it
+// campaigns. Both work, but a member without a list admits those whom the others reject.
+std::optional<Severity> SeverityOfDifference(const std::string& name,
+                                             const MembersByValue& values) {
+  if (name == "memory-limit-bytes") return CompareMemoryLimits(values);
+  const bool may_differ = name == "election-timeout" || name == "heartbeat-interval" ||
+                          (name.contains("-allowed-") && !values.contains("none"));
+  return may_differ ? Severity::kNotice : Severity::kWarning;
+}
+
 }  // namespace
 
 void DiagnoseSettings(const ClusterView& view, Findings* findings) {
@@ -47,8 +57,7 @@ void DiagnoseSettings(const ClusterView& view, Findings* findings) {
   }
   for (const auto& [name, values] : settings) {
     if (values.size() < 2) continue;
-    const std::optional<Severity> severity =
-        name == "memory-limit-bytes" ? CompareMemoryLimits(values) : Severity::kWarning;
+    const std::optional<Severity> severity = SeverityOfDifference(name, values);
     if (!severity) continue;
     std::vector<std::string> groups;
     for (const auto& [value, ids] : values) {

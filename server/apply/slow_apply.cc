@@ -12,6 +12,7 @@
 #include "server/apply/request_text.h"
 #include "server/caller.h"
 #include "server/error_text.h"
+#include "server/lenient_protobuf.h"
 #include "server/metrics.h"
 
 namespace kvorum::server {

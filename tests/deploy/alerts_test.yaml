@@ -312,17 +312,17 @@ tests:
   - name: the certificates of clients and peers
     interval: 1m
     input_series:
-      - {series: 'kvorum_certificate_expiration_timestamp_seconds{instance="a", address="10.0.0.9", subject="CN=app"}', values: 1728000x70}
+      - {series: 'kvorum_remote_certificate_problem{instance="a", problem="certificate_expiring", address="10.0.0.9", subject="CN=app"}', values: 1x70}
       - {series: 'kvorum_remote_certificate_problem{instance="a", problem="certificate_ca_retiring", address="10.0.0.9", subject="CN=app"}', values: 1x70}
       - {series: 'kvorum_remote_certificate_problem{instance="a", problem="certificate_address_mismatch", address="10.0.0.8", subject="CN=m2"}', values: 1x70}
     alert_rule_test:
       - eval_time: 15m
-        alertname: kvorumCertificateExpiring
+        alertname: kvorumClientCertificateExpiring
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a, address: 10.0.0.9, subject: CN=app}
+          - exp_labels: {severity: warning, instance: a, problem: certificate_expiring, address: 10.0.0.9, subject: CN=app}
             exp_annotations:
-              summary: The certificate CN=app of the client at 10.0.0.9 expires in 20 days
-              description: Renew the certificate. See docs/tls.md.
+              summary: The client CN=app at 10.0.0.9 needs a new certificate
+              description: "Run `kvorumctl status` for details. Give the client a renewed certificate, and restart it or let it reconnect. See docs/tls.md#client-certificates."
       - eval_time: 61m
         alertname: kvorumClientCARetiring
         exp_alerts:

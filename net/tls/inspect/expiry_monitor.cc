@@ -75,31 +75,24 @@ void ExpiryMonitor::Reload(Watched* watched) {
 
 void ExpiryMonitor::Collect(metrics::Samples* samples) const {
   CollectFileStatuses(samples);
-  const auto add_expiry = [samples](int64_t not_after, const metrics::Labels& labels) {
+  for (const auto& [file, certificate] : Certificates()) {
     samples->AddGauge("kvorum_certificate_expiration_timestamp_seconds",
                       "Time at which a certificate expires, in seconds since the Unix epoch.",
-                      static_cast<double>(not_after), labels);
-  };
-  for (const auto& [file, certificate] : Certificates()) {
-    add_expiry(certificate.not_after, {{"flag", file.flag},
-                                       {"index", std::to_string(certificate.index)},
-                                       {"subject", certificate.subject}});
+                      static_cast<double>(certificate.not_after),
+                      {{"flag", file.flag},
+                       {"index", std::to_string(certificate.index)},
+                       {"subject", certificate.subject}});
   }
   // One client may present several certificates with one subject, but a series must be unique.
   std::set<metrics::Labels> seen;
   for (const RemoteProblem& one : RemoteProblems(clock_->Now())) {
-    const bool is_expiry = one.type == kClientExpiring || one.type == kClientExpired;
-    metrics::Labels labels = {{"address", one.ip}, {"subject", one.subject}};
-    if (!is_expiry) labels["problem"] = one.type;
+    const metrics::Labels labels = {
+        {"address", one.ip}, {"problem", std::string(one.type)}, {"subject", one.subject}};
     if (!seen.insert(labels).second) continue;
-    if (is_expiry) {
-      add_expiry(one.not_after, labels);
-    } else {
-      samples->AddGauge("kvorum_remote_certificate_problem",
-                        "1 for each client whose CA is being retired, and for each peer that is "
-                        "rejected because of its address.",
-                        1, labels);
-    }
+    samples->AddGauge("kvorum_remote_certificate_problem",
+                      "1 for each client that needs a new certificate, and for each peer that is "
+                      "rejected because of its address.",
+                      1, labels);
   }
 }
 

@@ -62,8 +62,7 @@ void ExamineClient(OpenSession& session, const std::shared_ptr<const Material>& 
     if (problems.size() > kProblemsPerType) problems.erase(std::prev(problems.end()));
   };
   if (IsDueForRenewal(*leaf, session.opened, now)) {
-    now < leaf->not_after ? add(kClientExpiring, " expires at ")
-                          : add(kClientExpired, " expired at ");
+    add(kClientExpiring, now < leaf->not_after ? " expires at " : " expired at ");
   }
   if (DependsOnRetiringCa(&session, material)) {
     add(kClientCaRetiring, " depends on a CA that is being retired. It is valid until ");

@@ -17,7 +17,6 @@ namespace kvorum::tls {
 
 // The types of problems, which are also the types of their conditions in a DescribeResponse.
 inline constexpr std::string_view kClientExpiring = "certificate_expiring";
-inline constexpr std::string_view kClientExpired = "certificate_expired";
 inline constexpr std::string_view kClientCaRetiring = "certificate_ca_retiring";
 inline constexpr std::string_view kPeerAddressMismatch = "certificate_address_mismatch";
 

@@ -124,6 +124,11 @@ func TestEveryFormatOfTheDirectoryOpens(t *testing.T) {
 			shell.run("tar -xf " + fixture + " && cp -a cluster before && ssh 10.0.0.1 mkdir /srv/backup")
 			shell.expect(installOnM1, "Started m1")
 
+			// The directory is still the newest without its bundles.
+			shell.run("cp -a cluster bare && rm -r bare/bundles && kvorum-deploy bundle --dir bare --renew")
+			shell.run("tar -xOf cluster/bundles/m1.tar tls/server.pem | sha256sum | cut -c -64 >sum && " +
+				"tar -xOf bare/bundles/m1.tar history | grep -Ff sum")
+
 			// Only the run that adds the spare keys asks for a new copy.
 			out, asks := shell.paste("kvorum-deploy bundle", "Make a new copy now")
 			if asks != (format == "1") {

@@ -81,7 +81,7 @@ func TestStatusNamesClientsThatNeedANewCertificate(t *testing.T) {
 	t.Log(a.awaitStatus(t, c, `"OU=patroni,O=kvorum" of the client at 127.0.0.1 `+retiring, 1))
 	metrics := s.Metrics(t)
 	if metrics.Sum("kvorum_remote_certificate_problem", "CN=api") != 1 ||
-		metrics.Sum("kvorum_certificate_expiration_timestamp_seconds", "patroni") != float64(due.NotAfter.Unix()) {
+		metrics.Sum("kvorum_remote_certificate_problem", "certificate_expiring") != 1 {
 		t.Errorf("the metrics lack a client:\n%s", s.MetricsText(t))
 	}
 

@@ -81,6 +81,14 @@ TEST_F(DiagnosisTest, ComparesOnlyTheSettingsThatMembersReport) {
               EndsWith("--max-txn-ops: 128 on members m1 and m2; '9' on member m3."));
 }
 
+TEST_F(DiagnosisTest, SettingsThatMayDifferOnPurposeAreNotices) {
+  state(0).shared_settings = {{"election-timeout", "1000"}, {"peer-cert-allowed-cn", "digest 1"}};
+  state(1).shared_settings = {{"election-timeout", "2000"}, {"peer-cert-allowed-cn", "digest 2"}};
+  EXPECT_EQ(Codes(), "settings-differ settings-differ");
+  state(2).shared_settings = {{"peer-cert-allowed-cn", "none"}};
+  EXPECT_EQ(Codes(), "settings-differ! settings-differ");
+}
+
 TEST_F(DiagnosisTest, MemoryLimitsMayFollowTheHost) {
   const auto codes = [&](const char* one, const char* other) {
     state(0).shared_settings["memory-limit-bytes"] = one;
@@ -538,8 +546,7 @@ TEST_F(DiagnosisTest, CertificateSeverityRisesTowardsExpiry) {
 
 TEST_F(DiagnosisTest, ARemoteCertificateIsReportedOnce) {
   const std::pair<std::string, std::string> cases[] = {
-      {"certificate_expiring", "certificate-expiring!"},
-      {"certificate_expired", "certificate-expired!!"},
+      {"certificate_expiring", "client-certificate-expiring!"},
       {"certificate_ca_retiring", "certificate-ca-retiring!"},
       {"certificate_address_mismatch", "certificate-address-mismatch!"}};
   for (const auto& [type, codes] : cases) {

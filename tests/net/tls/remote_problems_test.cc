@@ -56,7 +56,7 @@ TEST_F(RemoteProblemsTest, ReportsAClientUntilItReconnectsWithARenewedCertificat
   ConnectWith(old_);
   EXPECT_EQ(After(334), "");
   EXPECT_EQ(After(336), "certificate_expiring CN=app;");
-  EXPECT_EQ(After(366), "certificate_expired CN=app;");
+  EXPECT_EQ(After(366), "certificate_expiring CN=app;");
   ConnectWith(old_, -1, 20000);
   EXPECT_EQ(After(366), "");
 }
