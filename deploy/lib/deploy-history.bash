@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # The variables are those of command_bundle and command_install.
+# shellcheck shell=bash disable=SC2154,SC2034,SC2004,SC2030,SC2031 # The variables are those of command_bundle and command_install.
 # Keeps an outdated copy of the cluster's directory from undoing a change.
 #
 # The directory records each version of each file that it has put into a bundle, as a line of
