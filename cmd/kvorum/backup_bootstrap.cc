@@ -223,6 +223,8 @@ StatusOr<std::string> BackupBootstrap::ChoosePoint() {
 StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
                                                       const OnProgress& on_progress) {
   join::RestoredFile file{.path = JoinPath(dir, "backend")};
+  // The operator may have added a key that an earlier attempt lacked.
+  if (target_.reload_keys) target_.keys.Set(target_.reload_keys().value_or(target_.keys.Get()));
   const backup::KeyRing keys = target_.keys.Get();
   backup::RestoreRequest request{.env = &env_,
                                  .clock = &clock_,

@@ -312,6 +312,10 @@ END
       echo "ReadWritePaths=-$path" >>"$work/drop-in"
     fi
   done
+  # The unit cannot create a directory outside /var/lib/kvorum.
+  if [[ $log == /*/* && $log != /var/lib/kvorum/* && ! -e ${log%/*} ]]; then
+    (umask 022 && install -d -o kvorum -g kvorum -m 0700 -- "${log%/*}")
+  fi
   install -d -m 0755 "$directory"
   put_file "$work/drop-in" "$directory/kvorum-deploy.conf" -m 0644
   systemctl daemon-reload

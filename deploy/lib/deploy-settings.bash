@@ -43,6 +43,8 @@ read_shared_settings() {
       die "$file sets $name, which is never safe on all members"
     [[ ${shared[$name]} != *[[:cntrl:]]* ]] || die "$name in $file contains a control character"
   done
+  [[ ! ${shared[ETCD_QUOTA_BACKEND_BYTES]:-} =~ ^[1-9][0-9]{0,4}$ ]] ||
+    die "ETCD_QUOTA_BACKEND_BYTES in $file counts bytes, and would stop all writes; add a unit, as in 8GiB"
   if [[ -v options[MEMORY_LIMIT] && -v shared[ETCD_MEMORY_LIMIT_BYTES] ]]; then
     warn "ETCD_MEMORY_LIMIT_BYTES in $file overrides --memory-limit"
   fi

@@ -407,9 +407,9 @@ TEST_F(CertsTest, ExpiryDoesNotDependOnTheExitCodeOfCheckend) {
   std::ofstream(wrapper) << "#!/bin/sh\ncase \"$*\" in *-checkend*) exit 0 ;; esac\n"
                             "PATH=${PATH#*:} exec openssl \"$@\"\n";
   fs::permissions(wrapper, fs::perms::owner_all);
-  const CommandResult result =
-      RunCommand({"sh", "-c", R"(PATH="$1/bin:$PATH" exec "$0" --dir "$1" client root)",
-                  KVORUM_SOURCE_DIR "/deploy/certs/kvorum-certs", dir()});
+  const std::string script = KVORUM_SOURCE_DIR "/deploy/certs/kvorum-certs";
+  const CommandResult result = RunCommand(
+      {"sh", "-c", R"(PATH="$1/bin:$PATH" exec "$0" --dir "$1" client root)", script, dir()});
   EXPECT_THAT(result.err, HasSubstr("the CA expires within 365 days"));
 }
 

@@ -14,6 +14,9 @@ namespace kvorum::ctl {
 cli::Ending RunBugReport(const OnlineInvocation& online) {
   const std::vector<std::string>& args = online.invocation.args;
   if (args.size() > 1) return {.code = cli::kExitBadArgs, .error = "give at most one file"};
+  if (!args.empty() && args[0] == "-") {
+    return {.code = cli::kExitBadArgs, .error = "give a file; standard output is not supported"};
+  }
   const WallTime wall = online.context.clock->WallNow();
   const int64_t now = std::chrono::floor<std::chrono::seconds>(wall.time_since_epoch()).count();
   const std::string name = absl::FormatTime("kvorum-bug-report-%Y%m%dT%H%M%SZ",

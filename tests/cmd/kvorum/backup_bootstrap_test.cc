@@ -9,6 +9,7 @@
 #include <string>
 
 #include "tests/testing/memory_object_store.h"
+#include "tests/testing/temp_dir.h"
 
 namespace kvorum {
 namespace {
@@ -206,6 +207,19 @@ TEST_F(BackupBootstrapTest, ACommandAcceptsTheRevisionOfARestorePoint) {
   BackupBootstrap source({}, &target_, &PosixEnv(), &SystemClock());
   EXPECT_TRUE(source.ForCommand({.flags = {{"to-revision", "7"}}})->ChoosePoint().ok());
   EXPECT_FALSE(source.ForCommand({.flags = {{"to-revision", "8"}}})->ChoosePoint().ok());
+}
+
+TEST_F(BackupBootstrapTest, ARestoreRereadsTheKeyFile) {
+  const backup::KeyRing added = backup::KeyRing::Parse(std::string(64, '2')).value();
+  target_.reload_keys = [&added] { return added; };
+  AddBase(kOlder, 1);
+  const TempDir dir;
+  const BackupBootstrap server({}, &target_, &PosixEnv(), &SystemClock());
+  const auto source = server.ForCommand({});
+  ASSERT_TRUE(source->ChoosePoint().ok());
+  EXPECT_FALSE(
+      source->Restore(dir.path(), [](const std::string&) { return absl::OkStatus(); }).ok());
+  EXPECT_EQ(target_.keys.Get().FirstId(), added.FirstId());
 }
 
 TEST_F(BackupBootstrapTest, TheDescriptionChangesWhenAnyTimelineBeginsOrGrows) {

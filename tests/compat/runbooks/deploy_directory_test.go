@@ -28,6 +28,7 @@ func TestSharedSettingsAreCheckedAndReachTheHosts(t *testing.T) {
 		with("cluster.env", "ETCD_QUOTA_BACKEND_BYTES=8GiB"):                                        "into cluster/settings.env",
 		with("settings.env", "ETCD_QUOTA_BACKEND_BYTES=8G"):                                         "the unit G is ambiguous",
 		with("settings.env", "ETCD_QUOTA=1\nETCD_LOG_LEVEL=error"):                                  "ETCD_QUOTA, which is no variable",
+		with("settings.env", "ETCD_QUOTA_BACKEND_BYTES=8"):                                          "add a unit",
 		with("settings.env", "PATH=/tmp"):                                                           "PATH, which is no variable",
 		with("settings.env", "ETCD_NAME=m"):                                                         "which kvorum-deploy sets",
 		with("settings.env", "ETCD_PEER_CRL_FILE="):                                                 "which kvorum-deploy sets",
