@@ -458,6 +458,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its audit log"
           description: "Run `kvorumctl status` for details. Free space on the audit log's disk, or thaw or repair it. If the log goes to standard output, check its reader. The member recovers by itself. See docs/health.md#the-audit-log."
+      - alert: kvorumClientCertificateExpiring
+        expr: kvorum_remote_certificate_problem{problem="certificate_expiring"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The client {{ $labels.subject }} at {{ $labels.address }} needs a new certificate"
+          description: "Run `kvorumctl status` for details. Give the client a renewed certificate, and restart it or let it reconnect. See docs/tls.md#client-certificates."
       - alert: kvorumClientCARetiring
         expr: kvorum_remote_certificate_problem{problem="certificate_ca_retiring"} == 1
         for: 1h

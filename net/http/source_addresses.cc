@@ -11,7 +11,7 @@
 #include "base/net/socket_address.h"
 #include "net/http/url.h"
 #include "net/tls/inspect/common_name.h"
-#include "net/tls/x509/names.h"
+#include "net/tls/x509/host_match.h"
 
 namespace kvorum::http {
 namespace {

@@ -599,7 +599,7 @@ tests:
           - exp_labels: {severity: warning, job: a, instance: a}
             exp_annotations:
               summary: The backup keys of a do not match its backup
-              description: "Run `kvorumctl status` for details. Give every member the same --backup-key-file, and restart those whose file has changed. A member that lacks the backup's key uploads nothing. See docs/backup.md#encryption."
+              description: "Run `kvorumctl status` for details. Give every member the same --backup-key-file. Members reread the file within a minute; restart those that lack the flag or run 0.5.0 or earlier. A member that lacks the backup's key uploads nothing. See docs/backup.md#encryption."
       - eval_time: 10m
         alertname: kvorumBackupTimelineVanished
         exp_alerts:

@@ -129,7 +129,7 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
       {"features/join", {"", "protocol", "newcomer", "service"}},
       {"cmd/kvorum", {"flags", ""}},
       {"cmd/kvorumctl",
-       {"client", "restore", "status", "history", "top", "console", "commands", ""}},
+       {"client", "restore", "status", "history", "top", "console", "bug_report", "commands", ""}},
       {"cmd/kvorumutl", {"database", "commands", ""}},
   };
   return orders;

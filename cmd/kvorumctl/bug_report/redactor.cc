@@ -36,7 +36,7 @@ std::string Redactor::RedactMetrics(const std::string& text) {
   std::string redacted;
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line); redacted += '\n') {
-    const bool has_prefixes = line.starts_with("kvorum_prefix_quota");
+    const bool has_prefixes = !line.starts_with('#') && line.contains("_prefix_quota");
     std::istringstream rest(line);
     for (char next = 0; rest.get(next);) {
       std::string label;

@@ -92,7 +92,7 @@ StatusOr<std::string> KeyGuard::ChooseKey(const std::string& current, bool uploa
   const TimePoint now = clock_.Now();
   if (current == preferred_ || uploads) differs_since_.reset();
   if (current != preferred_ && !differs_since_) differs_since_ = now;
-  // A new cluster can start with a key that an earlier one has superseded, so each key is looked up.
+  // A new cluster can start with a key that an earlier one has superseded.
   if (current != preferred_ || (!current.empty() && current != not_superseded_)) {
     ASSIGN_OR_RETURN(const auto changes, ListKeyChanges(*target_.store));
     if (changes.contains(preferred_)) {

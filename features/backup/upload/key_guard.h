@@ -40,8 +40,8 @@ class KeyGuard {
 
   // Rereads the key file. An unusable file changes no key, and Check reports it.
   void Reload();
-  // `found` and `newest_listed` are the results of a TimelineFinder. `uploads` is true if the member
-  // becomes or stays the uploader unless it is refused.
+  // `found` and `newest_listed` are the results of a TimelineFinder. `uploads` is true if the
+  // member becomes or stays the uploader unless it is refused.
   StatusOr<Verdict> Check(const std::optional<TimelineFinder::Found>& found,
                           const std::string& newest_listed, bool uploads);
   // Records that the member has uploaded the segment at `path`.

@@ -72,7 +72,7 @@ void ExamineClient(OpenSession& session, const std::shared_ptr<const Material>& 
 }  // namespace
 
 void ExamineClients(WallTime now) {
-  const int64_t seconds = std::chrono::system_clock::to_time_t(now);
+  const int64_t seconds = now.time_since_epoch() / std::chrono::seconds(1);
   std::map<std::string_view, ClientProblems> found;
   for (const std::shared_ptr<Reloader>& reloader : Reloader::All()) {
     const std::shared_ptr<const Material> material = reloader->Current().server.value_or(nullptr);

@@ -143,7 +143,7 @@ void SessionImpl::Register() {
   open_->checked = material_;
   open_->remote_ip = RemoteAddress(socket_.fd).ip;
   if (open_->remote_ip.empty()) open_->remote_ip = "@";
-  open_->opened = std::chrono::system_clock::to_time_t(SystemClock().WallNow());
+  open_->opened = SystemClock().WallNow().time_since_epoch() / std::chrono::seconds(1);
   open_->chain.push_back(std::move(leaf));
   // Only a client's list begins with the leaf.
   const STACK_OF(X509)* const others = SSL_get_peer_cert_chain(ssl_.get());

@@ -8,6 +8,7 @@
 
 #include "net/tls/openssl_ptr.h"
 #include "net/tls/tls.h"
+#include "net/tls/x509/host_match.h"
 
 namespace kvorum::tls {
 
@@ -20,10 +21,6 @@ PeerIdentity IdentityOf(X509* certificate);
 // Returns true if `text` is an IP address, with or without brackets, and sets *canonical to Go's
 // format of it.
 bool ParseIp(std::string_view text, std::string* canonical);
-
-// Returns true if a certificate with these names is valid for `host`, a DNS name or an IP address.
-// A wildcard is supported only as the entire first label.
-bool IsGoodFor(const PeerIdentity& names, std::string_view host);
 
 // Returns Go's message for a mismatch, such as "x509: certificate is valid for 127.0.0.1, not
 // 10.0.0.1". `has_san` is true if the certificate has a SAN extension.
