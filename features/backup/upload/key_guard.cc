@@ -39,23 +39,25 @@ void KeyGuard::Reload() {
     file_error_ = StrCat(loaded.status().message(), "; the previous keys stay in use");
     return;
   }
-  // A needed key that has left the file stays in memory, but may exist nowhere else. The backup
-  // therefore moves to the file's first key, so that the file can restore it again.
   const KeyRing used = target_.keys.Get();
-  const std::vector<std::string> lost_before = std::exchange(lost_, {});
+  std::vector<Key> lost = used.keys;
+  std::erase_if(lost, [&](const Key& key) {
+    const bool needed =
+        key.id == remembered() || key.id == base_.key_id || std::ranges::contains(lost_, key.id);
+    return !needed || loaded->Has(key.id) || std::ranges::contains(target_.retired_keys, key.id);
+  });
+  file_error_ = lost.empty() ? ""
+                             : StrCat("--backup-key-file no longer has key ", lost.front().id,
+                                      ", without which some objects cannot be restored");
+  // A file without any key in use was probably overwritten by mistake, and will be put back.
+  const auto is_used = [&](const Key& key) { return used.Has(key.id); };
+  if (!lost.empty() && std::ranges::none_of(loaded->keys, is_used)) return;
+  // Otherwise a lost key may exist only in memory. It stays there, but the backup moves to the
+  // file's first key, so that the file can restore it again.
   preferred_ = loaded->FirstId();
-  file_error_.clear();
-  for (const Key& key : used.keys) {
-    const bool needed = key.id == remembered() || key.id == base_.key_id ||
-                        std::ranges::contains(lost_before, key.id);
-    if (!needed || loaded->Has(key.id) || std::ranges::contains(target_.retired_keys, key.id)) {
-      continue;
-    }
-    lost_.push_back(key.id);
-    loaded->keys.push_back(key);
-    file_error_ = StrCat("--backup-key-file no longer has key ", key.id,
-                         ", without which some objects cannot be restored; put it back");
-  }
+  lost_.clear();
+  for (const Key& key : lost) lost_.push_back(key.id);
+  loaded->keys.append_range(lost);
   Use(*std::move(loaded), used.FirstId());
 }
 
@@ -83,7 +85,8 @@ StatusOr<KeyGuard::Verdict> KeyGuard::Check(const std::optional<TimelineFinder::
   }
   if (!verdict.refusal.empty()) return verdict;
   ASSIGN_OR_RETURN(verdict.warning, ChooseKey(ids.empty() ? preferred_ : ids.back(), uploads));
-  if (!file_error_.empty()) verdict.warning = file_error_;
+  StrAppend(&verdict.warning, verdict.warning.empty() || file_error_.empty() ? "" : "; ",
+            file_error_);
   return verdict;
 }
 

@@ -210,8 +210,7 @@ TEST_F(BackupBootstrapTest, ACommandAcceptsTheRevisionOfARestorePoint) {
 }
 
 TEST_F(BackupBootstrapTest, ARestoreRereadsTheKeyFile) {
-  const backup::KeyRing added = backup::KeyRing::Parse(std::string(64, '2')).value();
-  target_.reload_keys = [&added] { return added; };
+  target_.reload_keys = [] { return backup::KeyRing::Parse(std::string(64, '2')); };
   AddBase(kOlder, 1);
   const TempDir dir;
   const BackupBootstrap server({}, &target_, &PosixEnv(), &SystemClock());
@@ -219,7 +218,7 @@ TEST_F(BackupBootstrapTest, ARestoreRereadsTheKeyFile) {
   ASSERT_TRUE(source->ChoosePoint().ok());
   EXPECT_FALSE(
       source->Restore(dir.path(), [](const std::string&) { return absl::OkStatus(); }).ok());
-  EXPECT_EQ(target_.keys.Get().FirstId(), added.FirstId());
+  EXPECT_EQ(target_.keys.Get().FirstId(), target_.reload_keys()->FirstId());
 }
 
 TEST_F(BackupBootstrapTest, TheDescriptionChangesWhenAnyTimelineBeginsOrGrows) {

@@ -158,6 +158,24 @@ TEST_F(KeyGuardTest, TheBackupLeavesAKeyThatExistsOnlyInMemory) {
   ExpectNoProblem();
 }
 
+TEST_F(KeyGuardTest, AFileThatWasOverwrittenByMistakeCanBePutBack) {
+  Install(a_, "9");
+  EXPECT_EQ(KeysUsedIn(25, all_), std::set{Id("1")});
+  EXPECT_THAT(a_.status().problems.key, ::testing::HasSubstr("no longer has key " + Id("1")));
+  Install(a_, "1");
+  EXPECT_EQ(KeysUsedIn(25, all_), std::set{Id("1")});
+  ExpectNoProblem();
+}
+
+TEST_F(KeyGuardTest, UndoingARotationNamesTheLostKeyAndTheWayOut) {
+  Install(a_, "21");
+  RunSeconds(25, all_);
+  Install(a_, "1");
+  RunSeconds(25, all_);
+  EXPECT_THAT(a_.status().problems.key, ::testing::HasSubstr("put another key first"));
+  EXPECT_THAT(a_.status().problems.key, ::testing::HasSubstr("no longer has key " + Id("2")));
+}
+
 TEST_F(KeyGuardTest, ARotationThatMissesTheUploaderIsReported) {
   Install(b_, "21");
   RunSeconds(150, all_);
