@@ -96,9 +96,9 @@ func TestARemovedHostLacksTheNextKey(t *testing.T) {
 	const keysOfM1 = "tar -xOf cluster/bundles/m1.tar backup-keys"
 	shell.run(threeMembers + "m4=10.0.0.4 m5=10.0.0.5 " + fileBackup + "&& cp -a cluster copy && cp cluster/bundles/m4.tar .")
 	shell.run("kvorum-deploy bundle --remove m4 && kvorum-deploy bundle --remove m4 && kvorum-deploy bundle --remove m5")
-	shell.expect(keysOfM1+" | cut -c -64 | tee active | wc -l", "(?m)^3$")
-	shell.expect("tar -xOf m4.tar | grep -acFf <(head -n 2 active)", "(?m)^0$")
-	shell.expect("grep -cFf active copy/keys", "(?m)^3$")
+	shell.run(keysOfM1 + " | cut -c -64 | tee active | wc -l | grep -x 3")
+	shell.run("tar -xOf m4.tar | grep -aoFf active | cmp - <(tail -n 1 active)")
+	shell.run("grep -cFf active copy/keys | grep -x 3")
 
 	// After a total loss, the copy catches up with the key that the backup requires, and goes one further.
 	shell.run(`kvorum-deploy bundle --dir copy --new-backup-key="$(kvorumutl backup key-ids --key-file active | head -n 1)"`)
