@@ -19,7 +19,6 @@ kvorum_library(kvorum_api
     http/gateway/replies.cc
     http/gateway/routes.cc
     http/gateway/websocket.cc
-    http/gzip.cc
     http/health.cc
     http/http2_exchange.cc
     http/http2_headers.cc
@@ -90,6 +89,7 @@ kvorum_library(kvorum_api
     transport/output_buffer.cc
     wire/byte_buffer.cc
     wire/errors.cc
+    wire/gzip.cc
     wire/message_budget.cc
     wire/page_blocks.cc
     wire/response_budget.cc

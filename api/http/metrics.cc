@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "api/http/gzip.h"
 #include "api/rpc/await_server.h"
+#include "api/wire/gzip.h"
 #include "base/build_info.h"
 #include "base/metrics/metrics.h"
 #include "base/metrics/process_metrics.h"

@@ -7,7 +7,7 @@
 #include <sstream>
 #include <vector>
 
-#include "api/http/gzip.h"
+#include "api/wire/gzip.h"
 #include "base/strings.h"
 #include "base/varint.h"
 

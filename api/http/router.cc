@@ -4,10 +4,10 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include "base/build_info.h"
+#include "base/go/url_escape.h"
 #include "base/strings.h"
 #include "net/http/percent.h"
 
@@ -30,28 +30,12 @@ std::string QueryUnescape(std::string_view text) {
   return out;
 }
 
-// Percent-encodes a path for use in a URL.
-std::string PercentEncode(std::string_view path) {
-  static constexpr std::string_view kPlain = "-_.~$&+,/:;=@";
-  static constexpr char kDigits[] = "0123456789ABCDEF";
-  std::string out;
-  for (const char c : path) {
-    const auto byte = static_cast<unsigned char>(c);
-    if ((byte < 0x80 && std::isalnum(byte)) || kPlain.find(c) != std::string_view::npos) {
-      out += c;
-    } else {
-      out.append("%").append({kDigits[byte >> 4], kDigits[byte & 15]});
-    }
-  }
-  return out;
-}
-
 // Returns a redirect to `path` on this server, like Go's http.Redirect.
 http::Reply Redirect(const http::Request& request, const std::string& path) {
   http::Reply reply;
   reply.status = 307;
   const std::string query = request.query.empty() ? "" : "?" + request.query;
-  const std::string target = PercentEncode(path) + query;
+  const std::string target = EscapeUrlPart(path, UrlPart::kPath) + query;
   reply.headers = {{"Location", target}};
   if (request.method == "GET" || request.method == "HEAD") {
     reply.headers.emplace_back("Content-Type", "text/html; charset=utf-8");

@@ -1,9 +1,6 @@
 #include "api/rpc/response_compressor.h"
 
-#include <zlib.h>
-
 #include <algorithm>
-#include <array>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -11,8 +8,8 @@
 #include <vector>
 
 #include "api/rpc/await_server.h"
+#include "api/wire/gzip.h"
 #include "api/wire/response_budget.h"
-#include "base/check.h"
 #include "base/threads/cpu_budget.h"
 
 namespace kvorum::api {
@@ -23,35 +20,6 @@ constexpr size_t kCompressionChunkBytes = 1 << 20;
 // Incompressible data grows by less than 1 MiB per GiB, and clients reject messages of 2 GiB.
 constexpr size_t kMaxCompressibleBytes = (size_t{2} << 30) - (8 << 20);
 constexpr size_t kMaxCompressionThreads = 8;
-
-class GzipWriter {
- public:
-  GzipWriter() {
-    constexpr int kWindowBitsWithGzipHeader = 15 + 16;
-    constexpr int kDefaultMemoryLevel = 8;
-    CHECK_EQ(deflateInit2(&stream_, Z_BEST_SPEED, Z_DEFLATED, kWindowBitsWithGzipHeader,
-                          kDefaultMemoryLevel, Z_DEFAULT_STRATEGY),
-             Z_OK);
-  }
-  ~GzipWriter() { deflateEnd(&stream_); }
-  GzipWriter(const GzipWriter&) = delete;
-
-  // Compresses `bytes` and appends the available output to *out. `flush` is one of zlib's modes.
-  void Write(std::string_view bytes, int flush, std::string* out) {
-    stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));
-    stream_.avail_in = static_cast<uInt>(bytes.size());
-    std::array<char, 16 << 10> buffer;
-    do {
-      stream_.next_out = reinterpret_cast<Bytef*>(buffer.data());
-      stream_.avail_out = buffer.size();
-      CHECK(deflate(&stream_, flush) != Z_STREAM_ERROR);
-      out->append(buffer.data(), buffer.size() - stream_.avail_out);
-    } while (stream_.avail_out == 0);
-  }
-
- private:
-  z_stream stream_ = {};
-};
 
 // Compresses one message, a chunk at a time.
 class ChunkedCompression {
@@ -94,7 +62,7 @@ class ChunkedCompression {
   absl::InlinedVector<Slice, 1> input_;
   size_t next_ = 0;    // index into input_
   size_t offset_ = 0;  // in that slice
-  GzipWriter gzip_;
+  GzipWriter gzip_{Z_BEST_SPEED};
   ByteBuffer output_;
 };
 

@@ -57,6 +57,13 @@ bool IsRejected(std::string_view row, const KeyFilter& wanted) {
   return kv && !wanted(kv->key);
 }
 
+// Removes the last batch, which is incomplete, so that the next read begins with its revision.
+ReadEventsResult WithoutLastBatch(ReadEventsResult result) {
+  result.next = result.batches.back().revision;
+  result.batches.pop_back();
+  return result;
+}
+
 }  // namespace
 
 std::unique_ptr<RowReader> Store::ReadRows(Revision first, Revision last) const {
@@ -116,11 +123,7 @@ StatusOr<ReadEventsResult> Store::ScanEvents(Revision first, Revision last, int6
       deleted_bytes = 0;
     }
     if (rows->key().tombstone) deleted_bytes += std::ssize(rows->value()) + kEventMemoryBytes;
-    if (deleted_bytes > max_deleted_bytes) {
-      result.batches.pop_back();
-      result.next = revision.main;
-      return result;
-    }
+    if (deleted_bytes > max_deleted_bytes) return WithoutLastBatch(std::move(result));
     bytes += static_cast<int64_t>(rows->value().size());
     std::vector<Event>& events = result.batches.back().events;
     if (events.size() >= kUnfilteredEvents) {
@@ -267,11 +270,7 @@ StatusOr<ReadEventsResult> Store::ReadEventsIn(std::span<const KeyRange> ranges,
       deleted_bytes = 0;
     }
     if (change.entry.tombstone) deleted_bytes += std::ssize(change.key) + kEventMemoryBytes;
-    if (deleted_bytes > kLargeRevisionBytes) {
-      result.batches.pop_back();
-      result.next = revision;
-      break;
-    }
+    if (deleted_bytes > kLargeRevisionBytes) return WithoutLastBatch(std::move(result));
     ASSIGN_OR_RETURN(Event event, EventOf(change));
     bytes += static_cast<int64_t>(event.row.size());
     result.batches.back().events.push_back(std::move(event));

@@ -81,9 +81,7 @@ std::vector<cli::FlagSpec> DrainFlags() {
 
 cli::Ending RunDrain(const OnlineInvocation& online) {
   const Duration timeout = online.invocation.flags.Time("timeout");
-  if (timeout <= Duration::zero() || timeout > std::chrono::hours(48)) {
-    return {.code = cli::kExitBadArgs, .error = "--timeout must be positive, and at most 48h"};
-  }
+  if (const std::optional<cli::Ending> refusal = CheckWaitTimeout(timeout)) return *refusal;
   Session session(online.client, std::min(timeout, Session::kRetryPeriod));
   if (const Status opened = session.Open(); !opened.ok()) {
     return cli::ErrorEnding(opened, kExitBadConnection);

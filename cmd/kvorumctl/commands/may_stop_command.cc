@@ -78,9 +78,7 @@ std::vector<cli::FlagSpec> MayStopFlags() {
 
 cli::Ending RunMayStop(const OnlineInvocation& online) {
   const Duration timeout = online.invocation.flags.Time("timeout");
-  if (timeout <= Duration::zero() || timeout > std::chrono::hours(48)) {
-    return {.code = cli::kExitBadArgs, .error = "--timeout must be positive, and at most 48h"};
-  }
+  if (const std::optional<cli::Ending> refusal = CheckWaitTimeout(timeout)) return *refusal;
   const std::string& wanted = online.invocation.args[0];
   if (wanted.empty()) return {.code = cli::kExitBadArgs, .error = "the member's name is empty"};
   const StatusOr<health::Member> member = AwaitMayStop(online, SystemClock().Now() + timeout);

@@ -1,6 +1,10 @@
 #pragma once
 // The interface of the commands that contact a cluster.
 
+#include <chrono>
+#include <optional>
+
+#include "base/clock.h"
 #include "cmd/cli/command.h"
 #include "cmd/kvorumctl/client/client.h"
 #include "cmd/kvorumctl/client/host.h"
@@ -19,5 +23,12 @@ struct OnlineInvocation {
 };
 
 using OnlineCommand = cli::Ending (*)(const OnlineInvocation&);
+
+// Checks --timeout of a command that waits for the cluster. Returns nullopt if it is valid.
+inline std::optional<cli::Ending> CheckWaitTimeout(Duration timeout) {
+  if (timeout > Duration::zero() && timeout <= std::chrono::hours(48)) return std::nullopt;
+  return cli::Ending{.code = cli::kExitBadArgs,
+                     .error = "--timeout must be positive, and at most 48h"};
+}
 
 }  // namespace kvorum::ctl

@@ -1,4 +1,4 @@
-#include "api/http/gzip.h"
+#include "api/wire/gzip.h"
 
 #include <gtest/gtest.h>
 #include <zlib.h>

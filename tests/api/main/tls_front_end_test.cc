@@ -71,6 +71,16 @@ class TlsFrontEndTest : public testing::Test {
   }
   std::string address(size_t i = 0) const { return front_end_->addresses()[i]; }
 
+  void AddRootUser(RowBatch& rows) {
+    etcdserverpb::AuthUserAddRequest user;
+    user.set_name("root");
+    user.mutable_options()->set_no_password(true);
+    etcdserverpb::AuthUserGrantRoleRequest grant;
+    grant.set_user("root");
+    grant.set_role("root");
+    ASSERT_EQ(server_.users.AddUser(user, rows), server::Error::kOk);
+    ASSERT_EQ(server_.users.GrantRole(grant, rows), server::Error::kOk);
+  }
   // Sets the certificate that the client presents from now on.
   void UseForClient(const CertificatePair& pair) {
     client_pair_ = pair;
@@ -249,14 +259,7 @@ TEST_F(TlsFrontEndTest, HttpAndGrpcShareAConnectionWithAnyAlpnList) {
 
 TEST_F(TlsFrontEndTest, ASharedConnectionKeepsTheCertificateIdentity) {
   RowBatch rows;
-  etcdserverpb::AuthUserAddRequest user;
-  user.set_name("root");
-  user.mutable_options()->set_no_password(true);
-  etcdserverpb::AuthUserGrantRoleRequest grant;
-  grant.set_user("root");
-  grant.set_role("root");
-  ASSERT_EQ(server_.users.AddUser(user, rows), server::Error::kOk);
-  ASSERT_EQ(server_.users.GrantRole(grant, rows), server::Error::kOk);
+  ASSERT_NO_FATAL_FAILURE(AddRootUser(rows));
   ASSERT_EQ(server_.users.Enable(rows), server::Error::kOk);
   options_.tls.trusted_ca_file = client_.trusted_ca_file;
   options_.tls.client_cert_auth = true;
@@ -276,14 +279,7 @@ TEST_F(TlsFrontEndTest, ASharedConnectionKeepsTheCertificateIdentity) {
 
 TEST_F(TlsFrontEndTest, AWriteThatAuthEnableOvertakesIsRepeatedAsItsCertificatesUser) {
   RowBatch rows;
-  etcdserverpb::AuthUserAddRequest user;
-  user.set_name("root");
-  user.mutable_options()->set_no_password(true);
-  etcdserverpb::AuthUserGrantRoleRequest grant;
-  grant.set_user("root");
-  grant.set_role("root");
-  ASSERT_EQ(server_.users.AddUser(user, rows), server::Error::kOk);
-  ASSERT_EQ(server_.users.GrantRole(grant, rows), server::Error::kOk);
+  ASSERT_NO_FATAL_FAILURE(AddRootUser(rows));
   options_.tls.trusted_ca_file = client_.trusted_ca_file;
   options_.tls.client_cert_auth = true;
   Start();

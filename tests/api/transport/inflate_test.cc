@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "api/http/gzip.h"
+#include "api/wire/gzip.h"
 #include "proto/rpc.grpc.pb.h"
 #include "tests/api/front_end_fixture.h"
 #include "tests/api/http/http2_client.h"
