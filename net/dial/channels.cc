@@ -56,25 +56,20 @@ class ChainVerifier : public grpc::experimental::ExternalCertificateVerifier {
   // Returns true, which means that *result is final.
   bool Verify(TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)>,
               grpc::Status* result) override {
-    grpc::Status name_check;
-    const bool name_matches =
-        host_names_.Verify(request, [](const grpc::Status&) {}, &name_check) && name_check.ok();
     const std::string target(request->target_name().data(), request->target_name().size());
     const std::string host = SplitHostPort(target).value_or(HostPort{.host = target}).host;
     const grpc::string_ref chain = request->peer_cert_full_chain();
-    const Status status = verifier_->Verify({chain.data(), chain.size()},
-                                            std::string(WithoutZone(host)), name_matches);
-    const char* const step = name_matches ? "certificate verify" : "hostname verification";
-    *result = status.ok() ? grpc::Status::OK
-                          : grpc::Status(grpc::StatusCode::UNAUTHENTICATED,
-                                         StrCat(step, " failed: ", status.message()));
+    const Status status =
+        verifier_->Verify({chain.data(), chain.size()}, std::string(WithoutZone(host)));
+    *result = status.ok()
+                  ? grpc::Status::OK
+                  : grpc::Status(grpc::StatusCode::UNAUTHENTICATED, std::string(status.message()));
     return true;
   }
   void Cancel(TlsCustomVerificationCheckRequest*) override {}
 
  private:
   const std::shared_ptr<const tls::ServerVerifier> verifier_;
-  grpc::experimental::HostNameCertificateVerifier host_names_;
 };
 
 StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const Options& options) {

@@ -36,10 +36,8 @@ kvorum_library(kvorum_tls
     verify/verify.cc
     x509/certificate.cc
     x509/chain.cc
-    x509/go_chain.cc
     x509/name_constraints.cc
     x509/names.cc
-    x509/openssl_chain.cc
     x509/policies.cc
     x509/signature.cc
   DEPS

@@ -167,9 +167,8 @@ const std::vector<LibraryBoundary>& LibraryBoundaries() {
       {"zstd", {"zstd"}, {"features/backup/format/"}},
       // These headers declare OpenSSL's types.
       {"OpenSSL",
-       {"net/tls/x509/certificate.h", "net/tls/x509/chain.h", "net/tls/x509/go_chain.h",
-        "net/tls/session/key_usage.h", "net/tls/x509/openssl_chain.h", "net/tls/x509/signature.h",
-        "net/tls/files/system_cas.h", "net/tls/session/client_hello.h",
+       {"net/tls/x509/certificate.h", "net/tls/x509/chain.h", "net/tls/session/key_usage.h",
+        "net/tls/x509/signature.h", "net/tls/files/system_cas.h", "net/tls/session/client_hello.h",
         "net/tls/session/material.h", "net/tls/x509/names.h", "net/tls/files/pem.h",
         "net/tls/session/session_impl.h", "net/tls/session/reloader.h",
         "net/tls/session/socket_bio.h", "net/tls/session/open_sessions.h"},

@@ -24,8 +24,19 @@ std::string WhyGoRejects(X509* x509, bool in_ca_bundle) {
   if (certificate->has_unhandled_critical_extension) return "x509: unhandled critical extension";
   if (std::string error = KeyError(x509); !error.empty()) return error;
   if (!in_ca_bundle) return certificate->policy.self_issued ? "" : SignatureAlgorithmError(x509);
-  const bool only_openssl_signs = !certificate->may_sign && X509_check_ca(x509) != 0;
-  return only_openssl_signs ? "x509: the CA certificate has no basic constraints" : "";
+  const bool meant_to_sign = X509_check_ca(x509) != 0;
+  if (certificate->may_sign || !meant_to_sign) return "";
+  return "x509: the CA certificate has no basic constraints";
+}
+
+// Returns true if the key of one of `cas` has signed a certificate of `chain`, whatever the names.
+bool IsSignedByAny(const std::vector<X509Ptr>& chain, const std::vector<X509Ptr>& cas) {
+  return absl::c_any_of(chain, [&cas](const X509Ptr& certificate) {
+    return absl::c_any_of(cas, [&certificate](const X509Ptr& ca) {
+      EVP_PKEY* const key = X509_get0_pubkey(ca.get());
+      return key != nullptr && X509_verify(certificate.get(), key) == 1;
+    });
+  });
 }
 
 class DifferenceFinder {
@@ -59,7 +70,7 @@ class DifferenceFinder {
     for (const X509Ptr& certificate : all) {
       const std::string why = WhyGoRejects(certificate.get(), in_ca_bundle);
       if (why.empty()) continue;
-      Add(flag, StrCat("etcd and Go clients reject the certificate ",
+      Add(flag, StrCat("kvorum, etcd and Go clients reject the certificate ",
                        GoQuote(CommonName(certificate.get())), ": ", why));
     }
     return all;
@@ -83,17 +94,22 @@ class DifferenceFinder {
     if (lacks_signing && !is_peer_port() && options_.max_version == Version::kTls12) {
       Add(flag, "in TLS 1.2, kvorumctl and curl require the key usage digitalSignature");
     }
+    const PeerIdentity leaf = IdentityOf(own.front().get());
+    if (usages.front() == Usage::kServerAuth && leaf.dns_names.empty() &&
+        leaf.ip_addresses.empty()) {
+      Add(flag, StrCat("the certificate ", GoQuote(leaf.common_name),
+                       " is valid for no host, because it has no DNS or IP SAN"));
+    }
     if (cas_.empty()) return;
+    // The client port's own certificate often comes from another CA than its clients' do.
+    const bool is_issued_elsewhere = !is_peer_port() && !IsSignedByAny(own, cas_);
     const StorePtr trusted = NewStore(cas_);
     for (const Usage usage : usages) {
       const ChainResult result = VerifyChain(ChainContext(trusted.get(), own).get(), usage, "");
-      if (result.error.empty()) continue;
-      if (result.verdict == Verdict::kTrusted) {
-        Add(flag, "kvorum accepts this chain, but etcd rejects it: " + result.error);
-      } else if (is_peer_port() || result.verdict == Verdict::kRefused) {
-        // The client port's own certificate often comes from another CA than its clients' do.
-        Add(flag, StrCat("--", prefix_, "trusted-ca-file rejects this chain: ", result.error));
-      }
+      if (result.verdict == Verdict::kTrusted) continue;
+      if (is_issued_elsewhere && result.verdict != Verdict::kRefused) continue;
+      Add(flag, StrCat("--", prefix_, "trusted-ca-file rejects the certificate ",
+                       GoQuote(leaf.common_name), ": ", result.error));
     }
   }
 

@@ -35,7 +35,8 @@ Status OpenSslFailure(std::string_view what) {
 // side can judge those, because it does not check its trust anchor or the certificates beyond it.
 void SetSecurityLevel(SSL_CTX* ctx) {
   static const auto by_level = SSL_CTX_get_security_callback(ctx);
-  SSL_CTX_set_security_level(ctx, kSecurityLevel);
+  // As in Go, RSA keys need at least 1024 bits, and SHA-1 signatures are rejected.
+  SSL_CTX_set_security_level(ctx, 1);
   SSL_CTX_set_security_callback(ctx, [](const SSL* ssl, const SSL_CTX* context, int operation,
                                         int bits, int nid, void* other, void* data) {
     if (operation == SSL_SECOP_CA_MD || operation == SSL_SECOP_CA_KEY) return 1;

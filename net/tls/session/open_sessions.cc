@@ -19,9 +19,8 @@ std::atomic<int> draining_sessions = 0;
 std::string DistrustOf(const OpenSession& session, X509_STORE* cas) {
   const ChainContext chain(cas, session.chain);
   X509_STORE_CTX_set_flags(chain.get(), X509_V_FLAG_NO_CHECK_TIME);
-  const ChainResult result =
-      VerifyChain(chain.get(), session.server ? Usage::kClientAuth : Usage::kServerAuth, "");
-  return result.verdict == Verdict::kTrusted ? "" : result.error;
+  const Usage usage = session.server ? Usage::kClientAuth : Usage::kServerAuth;
+  return VerifyChain(chain.get(), usage, "").error;
 }
 
 }  // namespace

@@ -1,15 +1,10 @@
 // The callbacks through which OpenSSL calls a session during the handshake.
 
-#include <absl/strings/escaping.h>
-#include <absl/synchronization/mutex.h>
 #include <openssl/err.h>
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
-#include "base/log/log.h"
-#include "net/tls/files/pem.h"
 #include "net/tls/go_errors.h"
 #include "net/tls/session/client_hello.h"
 #include "net/tls/session/key_usage.h"
@@ -21,22 +16,6 @@ namespace kvorum::tls {
 namespace {
 
 constexpr char kNotAllowed[] = "client certificate authentication failed";
-
-// Logs once per certificate that only OpenSSL's rules trust its chain.
-void WarnOfToleratedChain(X509* leaf, const std::string& error) {
-  constexpr size_t kRememberedMax = 1024;
-  static auto* const mutex = new absl::Mutex;
-  static auto* const warned = new std::set<std::pair<std::string, std::string>>;
-  const std::string name = CommonName(leaf);
-  const std::string serial = absl::BytesToHexString(SerialBytes(X509_get0_serialNumber(leaf)));
-  {
-    absl::MutexLock lock(mutex);
-    if (warned->size() == kRememberedMax) warned->clear();
-    if (!warned->emplace(name, serial).second) return;
-  }
-  LOG_WARN("accepted a certificate that etcd would reject", {"common-name", name},
-           {"serial", serial}, {"error", error});
-}
 
 // Returns the OpenSSL error that triggers the right alert: bad_certificate, unknown_ca, and so on.
 int OpenSslErrorFor(Verdict verdict) {
@@ -150,13 +129,12 @@ bool SessionImpl::CheckPeer(X509_STORE_CTX* chain) {
   if (!server && SSL_version(ssl_.get()) == TLS1_2_VERSION) AssumeDigitalSignature(leaf);
   if (material_->checks_peer()) {
     const Usage usage = server ? Usage::kClientAuth : Usage::kServerAuth;
-    ChainResult result = VerifyChain(chain, usage, host_);
+    const ChainResult result = VerifyChain(chain, usage, host_);
     if (result.verdict != Verdict::kTrusted) {
       // Go's client sends the same alert for every verification failure.
       return Refuse(chain, server ? OpenSslErrorFor(result.verdict) : X509_V_ERR_CERT_REJECTED,
                     "tls: failed to verify certificate: " + result.error);
     }
-    if (!result.error.empty()) WarnOfToleratedChain(leaf, result.error);
   }
   peer_ = IdentityOf(leaf);
   peer_.verified = material_->checks_peer();

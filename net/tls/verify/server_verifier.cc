@@ -7,20 +7,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/strings.h"
 #include "net/tls/files/pem.h"
 #include "net/tls/files/system_cas.h"
 #include "net/tls/x509/chain.h"
-#include "net/tls/x509/go_chain.h"
-#include "net/tls/x509/openssl_chain.h"
 
 namespace kvorum::tls {
 namespace {
-
-// Applies the check of gRPC's own verifier, which also covers the Netscape certificate type.
-// Without it, a client certificate could pass for the host that its common name matches.
-bool IsServerCertificate(X509* leaf) {
-  return X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, /*ca=*/0) == 1;
-}
 
 // Adds the CAs that are configured for all gRPC clients. Like gRPC, ignores an unreadable file.
 void AddGrpcCas(X509_STORE* store) {
@@ -33,18 +26,16 @@ class ServerVerifierImpl : public ServerVerifier {
  public:
   explicit ServerVerifierImpl(StorePtr trusted) : trusted_(std::move(trusted)) {}
 
-  Status Verify(std::string_view chain_pem, const std::string& host,
-                bool grpc_accepts_host) const override {
+  Status Verify(std::string_view chain_pem, const std::string& host) const override {
     // An empty host would disable the check.
     if (host.empty()) return absl::UnauthenticatedError("the server has no host name");
     ASSIGN_OR_RETURN(const std::vector<X509Ptr> presented, ParseCertificates(chain_pem));
     const ChainContext chain(trusted_.get(), presented);
-    const ChainResult result = VerifyByGoRules(chain.get(), Usage::kServerAuth, host);
-    const bool trusted = result.verdict == Verdict::kTrusted ||
-                         (grpc_accepts_host && IsServerCertificate(presented.front().get()) &&
-                          PassesOpenSslRules(chain.get(), Usage::kServerAuth, /*host=*/""));
-    ERR_clear_error();
-    return trusted ? absl::OkStatus() : absl::UnauthenticatedError(result.error);
+    const ChainResult result = VerifyChain(chain.get(), Usage::kServerAuth, host);
+    if (result.verdict == Verdict::kTrusted) return absl::OkStatus();
+    const bool name_matches = HostError(presented.front().get(), host).empty();
+    return absl::UnauthenticatedError(StrCat(
+        name_matches ? "certificate verify" : "hostname verification", " failed: ", result.error));
   }
 
   std::string AnyCaPem() const override {

@@ -18,11 +18,9 @@ class ServerVerifier {
   static StatusOr<std::shared_ptr<const ServerVerifier>> New(const std::string& ca_file);
   virtual ~ServerVerifier() = default;
 
-  // `chain_pem` begins with the leaf. `grpc_accepts_host` is the result of gRPC's own host name
-  // check, which also matches the common name. It counts only under OpenSSL's rules, because Go's
-  // rules do not apply name constraints to the common name.
-  virtual Status Verify(std::string_view chain_pem, const std::string& host,
-                        bool grpc_accepts_host) const = 0;
+  // `chain_pem` begins with the leaf. An error begins as gRPC's own does, with "certificate verify
+  // failed" or "hostname verification failed", and continues with Go's.
+  virtual Status Verify(std::string_view chain_pem, const std::string& host) const = 0;
 
   // Returns one trusted CA as PEM, or "" if none has been loaded.
   virtual std::string AnyCaPem() const = 0;

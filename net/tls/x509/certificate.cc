@@ -131,10 +131,11 @@ bool AddSubtrees(const STACK_OF(GENERAL_SUBTREE) * subtrees, GeneralNames* names
 // all of it, which matters only if the extension is critical.
 
 StatusOr<bool> ReadSans(Certificate* c) {
-  if (!Decode<GENERAL_NAMES, GENERAL_NAMES_free>(c->x509, NID_subject_alt_name)) {
-    return Unparsable("invalid subject alternative names");
+  const auto all = Decode<GENERAL_NAMES, GENERAL_NAMES_free>(c->x509, NID_subject_alt_name);
+  if (!all) return Unparsable("invalid subject alternative names");
+  for (int i = 0; i < sk_GENERAL_NAME_num(all.get()); ++i) {
+    AddGeneralName(sk_GENERAL_NAME_value(all.get(), i), &c->names);
   }
-  c->names = SansOf(c->x509);
   RETURN_IF_ERROR(CheckSanSyntax(c->names));
   return c->names.size() > 0;
 }
@@ -336,25 +337,6 @@ StatusOr<Certificate> Inspect(X509* x509) {
   c.policy.self_issued =
       NameBytes(X509_get_subject_name(x509)) == NameBytes(X509_get_issuer_name(x509));
   return c;
-}
-
-GeneralNames SansOf(X509* x509) {
-  GeneralNames names;
-  const auto all = Decode<GENERAL_NAMES, GENERAL_NAMES_free>(x509, NID_subject_alt_name);
-  for (int i = 0; i < sk_GENERAL_NAME_num(all.get()); ++i) {
-    AddGeneralName(sk_GENERAL_NAME_value(all.get(), i), &names);
-  }
-  return names;
-}
-
-NameConstraints ConstraintsOf(X509* x509) {
-  NameConstraints constraints;
-  if (const auto all =
-          Decode<NAME_CONSTRAINTS, NAME_CONSTRAINTS_free>(x509, NID_name_constraints)) {
-    AddSubtrees(all->permittedSubtrees, &constraints.permitted);
-    AddSubtrees(all->excludedSubtrees, &constraints.excluded);
-  }
-  return constraints;
 }
 
 std::string_view NameBytes(const X509_NAME* name) {

@@ -34,10 +34,6 @@ struct Certificate {
 // Returns an error that begins with "x509: " if Go cannot parse the certificate.
 StatusOr<Certificate> Inspect(X509* x509);
 
-// Returns the SANs and the name constraints even of a certificate that Inspect rejects.
-GeneralNames SansOf(X509* x509);
-NameConstraints ConstraintsOf(X509* x509);
-
 // Returns the DER encoding. Go compares names by it, whereas OpenSSL first normalizes them.
 std::string_view NameBytes(const X509_NAME* name);
 std::string_view StringBytes(const ASN1_STRING* string);  // `string` may be null.

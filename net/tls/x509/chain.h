@@ -1,7 +1,11 @@
 #pragma once
-// Certificate chain verification. A chain is trusted if it passes the rules of Go's crypto/x509
-// (go_chain.h). Otherwise it is trusted with a warning if it passes OpenSSL's rules
-// (openssl_chain.h), which are the only ones that kvorum 0.2.0 applied. Errors are always Go's.
+// Builds and validates a certification path with the rules of crypto/x509 and crypto/tls in Go
+// 1.26, which etcd 3.7 uses.
+//
+// Every certificate in the CA bundle is a trust anchor. The search tries each trusted or presented
+// certificate that has the issuer's name, and backtracks until one path is valid. Key identifiers
+// only order the candidates. At most 100 candidates are tried, as in Go, which bounds the number of
+// signature checks and the length of a path.
 
 #include <string>
 #include <vector>
@@ -10,17 +14,13 @@
 
 namespace kvorum::tls {
 
-// Matches Go: RSA keys need at least 1024 bits, and SHA-1 signatures are rejected.
-inline constexpr int kSecurityLevel = 1;
-
 enum class Usage { kClientAuth, kServerAuth };
 // The result of a verification. It determines which TLS alert is sent.
 enum class Verdict { kTrusted, kUnknownAuthority, kExpired, kRefused };
 
 struct ChainResult {
   Verdict verdict = Verdict::kTrusted;
-  // Go's error, such as "x509: ...". It is also set for a chain that only OpenSSL's rules trust.
-  std::string error;
+  std::string error;  // Go's error, such as "x509: ...". It is empty if the chain is trusted.
 };
 
 // Verifies `chain`, which holds the leaf, the certificates that the peer sent and the trusted CAs.
@@ -28,8 +28,8 @@ struct ChainResult {
 // if `chain` has the flag X509_V_FLAG_NO_CHECK_TIME.
 ChainResult VerifyChain(X509_STORE_CTX* chain, Usage usage, const std::string& host);
 
-// Returns false if `chain` has that flag.
-bool ChecksTime(X509_STORE_CTX* chain);
+// Returns Go's error if the leaf is not valid for `host`. Returns "" if it is, or if `host` is "".
+std::string HostError(X509* leaf, const std::string& host);
 
 // Holds the argument of VerifyChain outside a handshake.
 class ChainContext {
@@ -49,8 +49,5 @@ class ChainContext {
 
 // Returns a store that trusts these certificates.
 StorePtr NewStore(const std::vector<X509Ptr>& cas);
-
-// Returns the trusted certificates with this subject, as OpenSSL compares names.
-std::vector<X509Ptr> TrustedWithSubject(X509_STORE_CTX* chain, const X509_NAME* subject);
 
 }  // namespace kvorum::tls

@@ -229,19 +229,4 @@ std::string ConstraintViolation(const GeneralNames& names, const NameConstraints
   return violation;
 }
 
-bool CoversExcludedHost(const GeneralNames& names, const GeneralNames& excluded) {
-  for (std::string_view name : names.dns) {
-    if (name.ends_with('.')) name.remove_suffix(1);
-    for (const std::string& subtree : excluded.dns) {
-      if (IsInDomain(name, subtree, /*excluded=*/true)) return true;
-    }
-  }
-  for (const std::string& ip : names.ips) {
-    for (const std::string& subtree : excluded.ips) {
-      if (IsInNetwork(ip, subtree, /*excluded=*/true)) return true;
-    }
-  }
-  return false;
-}
-
 }  // namespace kvorum::tls

@@ -34,8 +34,4 @@ Status CheckConstraintSyntax(const GeneralNames& subtrees);
 // names multiplied by the number of subtrees.
 std::string ConstraintViolation(const GeneralNames& names, const NameConstraints& constraints);
 
-// Returns true if a DNS or IP SAN is valid for an excluded host. OpenSSL misses this for a
-// wildcard, a trailing dot and an IPv4-mapped address.
-bool CoversExcludedHost(const GeneralNames& names, const GeneralNames& excluded);
-
 }  // namespace kvorum::tls

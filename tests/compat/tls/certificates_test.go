@@ -1,14 +1,16 @@
 package tls
 
-// These tests use real members and kvorumctl with certificates that OpenSSL alone would reject.
+// These tests use real members and kvorumctl with certificates on which OpenSSL and Go disagree.
 
 import (
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -102,7 +104,7 @@ func TestKeyUsageAndUncheckedSignaturesAreIgnored(t *testing.T) {
 }
 
 // kvorum keeps the rules of Go 1.26 for the certificates that Go 1.27 treats differently
-// (docs/design/tls.md). It accepts each, and warns only of those that Go 1.26 rejects.
+// (docs/design/tls.md).
 func TestChainsOnWhichGoVersionsDiffer(t *testing.T) {
 	if peers.OriginalUnderTest(t) {
 		t.Skip("etcd is built with Go 1.27 here")
@@ -135,39 +137,40 @@ func TestChainsOnWhichGoVersionsDiffer(t *testing.T) {
 			config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 				return &tls.Certificate{Certificate: [][]byte{c.leaf}, PrivateKey: client.key}, nil
 			}
-			mustGet(t, s.URL()+"/version", config)
-			s.Stop()
-			if warned := s.Logged("accepted a certificate that etcd would reject") > 0; warned != c.go127Accepts {
-				t.Errorf("kvorum warned: %t, want %t", warned, c.go127Accepts)
+			transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}
+			response, err := (&http.Client{Timeout: peers.CallTimeout, Transport: transport}).Get(s.URL() + "/version")
+			if err == nil {
+				response.Body.Close()
+			}
+			if (err == nil) == c.go127Accepts {
+				t.Errorf("kvorum agrees with Go 1.27: %v", err)
 			}
 		})
 	}
 }
 
-// A chain that only OpenSSL's rules accept keeps working, and the member and --check-config warn.
-func TestToleratedChainIsNamed(t *testing.T) {
+// OpenSSL accepts each of these chains. --check-config names it under every flag, with Go's reason.
+func TestCheckConfigNamesAChainThatGoRejects(t *testing.T) {
 	if peers.OriginalUnderTest(t) {
-		t.Skip("etcd rejects the chain")
+		t.Skip("etcd has no --check-config")
 	}
-	root, old, member, client := p256Entity("root"), p256Entity("old"), p256Entity("m"), p256Entity("client")
-	trusted := [][]byte{newDraft(root, root).asCA().sign(), newDraft(old, old).add(extKeyUsage, true, usageCertSign).sign()}
-	s := peers.StartKvorumAt(t, writePKI(t, member.key, trusted, [][]byte{loopbackLeaf(member, root).sign()}).site())
-	tolerated := writePKI(t, client.key, trusted, [][]byte{newDraft(client, old).sign()}).site()
-	const warning = "accepted a certificate that etcd would reject"
-	for range 2 {
-		mustGet(t, s.URL()+"/version", tolerated.ClientTLS())
-	}
-	s.Stop()
-	if count := s.Logged(warning); count != 1 {
-		t.Errorf("%d warnings, want 1", count)
-	}
-	output, err := run(t, peers.Kvorum(t), append(tolerated.Flags, "--check-config", "--data-dir="+t.TempDir())...)
-	for _, want := range []string{
-		`--peer-trusted-ca-file: etcd and Go clients reject the certificate \"old\"`,
-		"--peer-cert-file: kvorum accepts this chain, but etcd rejects it",
+	root, member := p256Entity("root"), p256Entity("m")
+	ca, leaf, weak := newDraft(root, root).asCA(), loopbackLeaf(member, root), loopbackLeaf(member, root)
+	weak.hash = crypto.SHA224
+	for reason, c := range map[string]struct{ ca, leaf *draft }{
+		"":                               {ca, leaf},
+		"parent certificate cannot sign": {newDraft(root, root).add(extKeyUsage, true, usageCertSign), leaf},
+		"algorithm unimplemented":        {ca, weak},
+		"signed by unknown authority":    {ca, loopbackLeaf(member, entity{commonName(utf8String, "ROOT"), root.key})},
 	} {
-		if err != nil || !strings.Contains(output, want) {
-			t.Errorf("--check-config does not print %q: %v\n%s", want, err, output)
+		p := writePKI(t, member.key, [][]byte{c.ca.sign()}, [][]byte{c.leaf.sign()})
+		output, err := run(t, peers.Kvorum(t), append(p.site().Flags, "--check-config", "--data-dir="+t.TempDir(),
+			"--peer-client-cert-file="+p.cert, "--peer-client-key-file="+p.key)...)
+		for _, flag := range []string{"--cert-file", "--peer-cert-file", "--peer-client-cert-file"} {
+			finding := regexp.MustCompile(flag + `: \S+-ca-file rejects the certificate \\"m\\": .*` + reason)
+			if err != nil || finding.MatchString(output) != (reason != "") {
+				t.Errorf("%s, reason %q: %v\n%s", flag, reason, err, output)
+			}
 		}
 	}
 }
@@ -219,23 +222,13 @@ func TestKvorumctlObeysTrustSettings(t *testing.T) {
 	}
 }
 
-func TestKvorumctlRejectsAClientCertificate(t *testing.T) {
-	root, client := p256Entity("root"), p256Entity("m.example.test")
-	leaf := newDraft(client, root)
-	netscapeType, onlyClient := oid(2, 16, 840, 1, 113730, 1, 1), []byte{0x03, 2, 7, 0x80}
-	leaf.extensions = append(leaf.extensions, extension(netscapeType, false, onlyClient))
-	p := writePKI(t, client.key, [][]byte{newDraft(root, root).asCA().sign()}, [][]byte{leaf.sign()})
-	expectOfSocket(t, p, "", "--cacert $CA", "signed by --cacert")
-}
-
-// gRPC matches the common name of a certificate without SANs. That must not let a CA evade its name
-// constraints, which Go applies only to SANs.
-func TestKvorumctlAppliesNameConstraintsToTheCommonName(t *testing.T) {
-	root := p256Entity("root")
-	for permitted, want := range map[string]string{"example.test": " leader │", "other.test": "signed by --cacert"} {
-		ca := newDraft(root, root).asCA().add(extNameConstraints, true, sequence(tlv(0xa0, sequence(dnsName(permitted)))))
-		member := p256Entity("m.example.test")
-		p := writePKI(t, member.key, [][]byte{ca.sign()}, [][]byte{newDraft(member, root).sign()})
-		expectOfSocket(t, p, "", "--cacert $CA", want)
+// gRPC's own verifier would match the common name of a certificate without SANs.
+func TestTheCommonNameIsNoHostName(t *testing.T) {
+	root, member := p256Entity("root"), p256Entity("m.example.test")
+	p := writePKI(t, member.key, [][]byte{newDraft(root, root).asCA().sign()}, [][]byte{newDraft(member, root).sign()})
+	expectOfSocket(t, p, "", "--cacert $CA", "not valid for this host name")
+	output, _ := run(t, peers.Kvorum(t), append(p.site().Flags, "--check-config", "--data-dir="+t.TempDir())...)
+	if !strings.Contains(output, `--cert-file: the certificate \"m.example.test\" is valid for no host`) {
+		t.Errorf("--check-config does not name the certificate:\n%s", output)
 	}
 }

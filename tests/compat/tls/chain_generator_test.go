@@ -17,9 +17,6 @@ import (
 type chainCase struct {
 	host               string // If it is empty, the chain is a client's.
 	trusted, presented [][]byte
-	// differences names the traits of the certificates that only OpenSSL's rules may accept. Each is
-	// an item of the list in docs/certificates.md.
-	differences []string
 }
 
 // chainGenerator creates a hierarchy of CAs with a leaf. Each CA may have renewed and cross-signed
@@ -28,7 +25,7 @@ type chainGenerator struct {
 	*rand.Rand
 	chainCase
 
-	lenient bool // Allows the traits in differences.
+	lenient bool // Allows the traits that OpenSSL and Go treat differently.
 	// These make the extensions of one kind frequent, so that several certificates have them.
 	constrained, withPolicies bool
 }
@@ -47,25 +44,19 @@ func (g *chainGenerator) several(next func() []byte) []byte {
 func (g *chainGenerator) chance(percent int) bool { return g.IntN(100) < percent }
 
 // differs is like chance, for a trait that OpenSSL and Go treat differently.
-func (g *chainGenerator) differs(percent int, trait string) bool {
-	if !g.lenient || !g.chance(percent) {
-		return false
-	}
-	g.differences = append(g.differences, trait)
-	return true
-}
+func (g *chainGenerator) differs(percent int) bool { return g.lenient && g.chance(percent) }
 
 func generateChain(seed uint64) chainCase {
 	g := &chainGenerator{Rand: rand.New(rand.NewPCG(seed, 0))}
 	g.lenient, g.constrained = g.chance(35), g.chance(35)
-	g.withPolicies = g.differs(35, "policy constraints")
+	g.withPolicies = g.differs(35)
 	if g.chance(40) {
 		g.host = pick(g, "a.example.test", "A.Example.test.", "x.a.example.test", "10.1.2.3")
 	}
 	cas := []entity{g.newEntity("ca0")}
 	for i := range pick(g, 0, 0, 1, 1, 2, 3) {
 		ca := g.newEntity(fmt.Sprint("ca", i+1))
-		if g.differs(10, "self-issued CA") {
+		if g.differs(10) {
 			ca.name = cas[i].name
 		}
 		cas = append(cas, ca)
@@ -84,7 +75,7 @@ func generateChain(seed uint64) chainCase {
 }
 
 func (g *chainGenerator) newEntity(name string) entity {
-	if g.differs(2, "malformed name") {
+	if g.differs(2) {
 		return entity{commonName(printableString, name+"_"), pick(g, testKeys()...)}
 	}
 	return entity{commonName(utf8String, name), pick(g, testKeys()...)}
@@ -96,7 +87,7 @@ func (g *chainGenerator) certifyCA(cas []entity, level int) {
 		subject, issuer := cas[level], cas[max(level-1, 0)]
 		if version > 0 && g.chance(25) {
 			issuer = pick(g, cas...) // A cross-signature, which may form a loop.
-			if level > 0 && bytes.Equal(issuer.name, subject.name) && !g.differs(100, "self-issued CA") {
+			if level > 0 && bytes.Equal(issuer.name, subject.name) && !g.differs(100) {
 				issuer = cas[0]
 			}
 		}
@@ -133,7 +124,7 @@ func (g *chainGenerator) certificate(subject, issuer entity) *draft {
 		d.hash = crypto.SHA1
 	case g.chance(30):
 		d.hash, d.pssSalt = pick(g, crypto.SHA384, crypto.SHA512), pick(g, 0, 32)
-	case g.differs(3, "signature algorithm"):
+	case g.differs(3):
 		d.hash, d.pssSalt = crypto.SHA224, pick(g, 0, 40)
 	}
 	g.addKeyIDs(d, subject)
@@ -157,7 +148,7 @@ func (g *chainGenerator) certificate(subject, issuer entity) *draft {
 // addKeyIDs adds identifiers that often disagree with the issuer's certificate, as after a renewal.
 func (g *chainGenerator) addKeyIDs(d *draft, subject entity) {
 	if g.chance(80) {
-		d.add(extSubjectKeyID, g.differs(1, "critical key identifier"), tlv(0x04, subject.keyID(g.chance(20))))
+		d.add(extSubjectKeyID, g.differs(1), tlv(0x04, subject.keyID(g.chance(20))))
 	}
 	keyID := tlv(0x80, d.issuer.keyID(g.chance(20)))
 	serial := append(tlv(0xa1, directoryName(commonName(utf8String, "ca0"))), tlv(0x82, []byte{byte(1 + g.IntN(3))})...)
@@ -170,14 +161,14 @@ func (g *chainGenerator) addOddities(d *draft) {
 	switch {
 	case g.chance(1):
 		d.issuer.key = pick(g, testKeys()...) // A forged signature.
-	case g.differs(2, "negative serial number"):
+	case g.differs(2):
 		d.serial = -5
-	case g.differs(2, "issuer name"):
+	case g.differs(2):
 		d.issuer.name = bytes.Replace(d.issuer.name, []byte("ca"), []byte("CA"), 1)
-	case g.differs(2, "critical extension"):
+	case g.differs(2):
 		netscapeCertType := oid(2, 16, 840, 1, 113730, 1, 1)
 		d.extensions = append(d.extensions, extension(netscapeCertType, true, bitString([]byte{0xff})))
-	case g.differs(1, "duplicate extension"):
+	case g.differs(1):
 		repeated := extension(oid(1, 3, 9999, 2), false, derNull)
 		d.extensions = append(d.extensions, repeated, repeated)
 	}
@@ -219,7 +210,7 @@ func (g *chainGenerator) ca(subject, issuer entity) []byte {
 		d.version = 1
 	case g.chance(2):
 		d.add(extBasicConstraints, true, sequence())
-	case g.differs(4, "CA without basic constraints"):
+	case g.differs(4): // No basic constraints.
 	case g.chance(25):
 		d.add(extBasicConstraints, g.chance(80), sequence(derTrue, integer(g.IntN(4))))
 	default:
@@ -247,11 +238,11 @@ func (g *chainGenerator) addNameConstraints(d *draft) {
 		case g.chance(20):
 			return pick(g, ipRange("10.0.0.0", "255.0.0.0"), ipRange("10.1.2.4", "255.255.255.252"),
 				ipRange("0.0.0.0", "0.0.0.0"), ipRange("fd00::", "ff00::"))
-		case g.chance(20) && (!excluded || g.differs(100, "email or URI constraint")):
+		case g.chance(20) && (!excluded || g.differs(100)):
 			return pick(g, uriName(domain), emailName(domain), emailName("admin@Example.test"))
-		case g.chance(5) && (!critical || g.differs(100, "critical extension")):
+		case g.chance(5) && (!critical || g.differs(100)):
 			return directoryName(commonName(utf8String, pick(g, "leaf", "other")))
-		case g.differs(3, "malformed name"):
+		case g.differs(3):
 			return pick(g, dnsName("example.test."), ipRange("10.0.0.0", "255.0.255.0"), uriName("10.1.2.3"))
 		}
 		return dnsName(domain)
@@ -272,7 +263,7 @@ func (g *chainGenerator) san() []byte {
 	case g.chance(25):
 		return pick(g, emailName("admin@"+domain), emailName(`"a b"@`+domain), uriName("spiffe://"+domain+"/x"),
 			uriName("https://"+domain+":8443/"))
-	case g.differs(8, "malformed name"):
+	case g.differs(8):
 		return pick(g, dnsName(domain+"."), dnsName("a..test"), dnsName("é.test"), emailName("nobody"),
 			emailName("a b@"+domain), uriName("urn:x"), uriName("https://10.1.2.3/"), uriName("https://a b/"),
 			tlv(0x87, []byte{1, 2, 3}))
@@ -301,7 +292,7 @@ func (g *chainGenerator) leaf(issuer entity) []byte {
 	}
 	if names != nil {
 		d.add(extSAN, g.chance(10), sequence(names))
-	} else if g.differs(10, "critical extension") {
+	} else if g.differs(10) {
 		d.add(extSAN, true, sequence(directoryName(subject.name)))
 	}
 	if g.chance(60) {
@@ -315,7 +306,7 @@ func (g *chainGenerator) leaf(issuer entity) []byte {
 		d.version = 1
 	case g.chance(1):
 		d.publicKey = rsaPublicKeyInfo(512, 65537)
-	case g.differs(5, "key type"):
+	case g.differs(5):
 		d.publicKey = pick(g, rsaPublicKeyInfo(8200, 65537), rsaPublicKeyInfo(2048, 1<<33+1), compressedPublicKeyInfo(),
 			sequence(sequence(oid(1, 3, 101, 113)), bitString(make([]byte, 57)))) // Ed448
 	}

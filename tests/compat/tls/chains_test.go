@@ -107,8 +107,7 @@ func hasOneExplanation(c chainCase) bool {
 	return true
 }
 
-// kvorum trusts exactly the chains that Go trusts, and rejects the others with Go's error. It may
-// tolerate a chain with a warning only if that has one of the documented traits.
+// kvorum trusts exactly the chains that Go trusts, and rejects the others with Go's error.
 func TestGeneratedChainsGetTheVerdictOfGo(t *testing.T) {
 	count := 10_000
 	if testing.Short() {
@@ -124,19 +123,19 @@ func TestGeneratedChainsGetTheVerdictOfGo(t *testing.T) {
 		verdicts[verdict]++
 		c := cases[i]
 		err := verifyInGo(c)
-		agrees := (err == nil) == (verdict == "trusted") && (verdict != "tolerated" || len(c.differences) > 0)
+		agrees := (err == nil) == (verdict == "trusted")
 		if agrees && err != nil && !errors.Is(err, errHandshake) && hasOneExplanation(c) {
 			agrees = variablePart.ReplaceAllString(message, "$1") == variablePart.ReplaceAllString(err.Error(), "$1")
 		}
 		if !agrees {
-			t.Errorf("-chain-seed=%d %q\nGo: %v\nkvorum: %s", *firstChainSeed+uint64(i), c.differences, err, line)
+			t.Errorf("-chain-seed=%d\nGo: %v\nkvorum: %s", *firstChainSeed+uint64(i), err, line)
 			if failures++; failures == 20 {
 				t.FailNow()
 			}
 		}
 	}
 	t.Log(verdicts)
-	if verdicts["trusted"] < count/4 || verdicts["rejected"] < count/4 || verdicts["tolerated"] == 0 {
+	if verdicts["trusted"] < count/4 || verdicts["rejected"] < count/4 {
 		t.Errorf("the generator is lopsided: %v", verdicts)
 	}
 }

@@ -3,7 +3,7 @@
 //
 // An input line has four fields, separated by tabs: "client" or "server", the host name, the
 // trusted certificates and the presented ones. Certificates are DER in base64, separated by spaces.
-// An output line is "trusted", or "tolerated" or "rejected" followed by a space and the error.
+// An output line is "trusted", or "rejected" followed by a space and the error.
 
 #include <absl/strings/escaping.h>
 #include <absl/strings/str_split.h>
@@ -38,8 +38,7 @@ std::string VerdictOf(const std::string& line) {
   const Usage usage = fields[0] == "client" ? Usage::kClientAuth : Usage::kServerAuth;
   const ChainResult result =
       VerifyChain(ChainContext(trusted.get(), presented).get(), usage, fields[1]);
-  if (result.verdict != Verdict::kTrusted) return "rejected " + result.error;
-  return result.error.empty() ? "trusted" : "tolerated " + result.error;
+  return result.verdict == Verdict::kTrusted ? "trusted" : "rejected " + result.error;
 }
 
 }  // namespace
