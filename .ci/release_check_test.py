@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -258,14 +259,16 @@ class ReleaseCheckTest(unittest.TestCase):
 
 
 class StepsTest(unittest.TestCase):
-    def test_covers_every_package_and_release(self) -> None:
+    def test_covers_every_package_and_builds_only_the_last_release(self) -> None:
         root = CI_DIRECTORY.parent
         steps = release_steps.release_steps(root) + release_steps.long_suites(root)
         names = [step.name for step in steps]
         self.assertCountEqual(names, set(names))
-        self.assertLessEqual({"compat", "compat-accidents-volumes", "upgrade-9382ec65"}, {*names})
+        self.assertLessEqual({"compat", "compat-accidents-volumes", "upgrade"}, {*names})
         self.assertIn("compat-accidents", names)  # It also runs the procedure suite.
-        self.assertIn(release_steps.OLDER_RELEASE, release_steps.released_commits(root))
+        last = (root / ".ci/released-commits").read_text().splitlines()[-1][:8]
+        built = {c for step in steps for c in re.findall(r"git archive (\w+)", step.command)}
+        self.assertEqual(built, {last})
         self.assertIn(" wal |", steps[names.index("fuzz")].command)
         for step in steps:
             subprocess.run(["bash", "-n", "-c", step.command], check=True)

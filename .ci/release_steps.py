@@ -1,17 +1,12 @@
 """The steps and the long suites of ./dev release-check. See docs/release.md."""
 
-import re
 from dataclasses import dataclass
 from pathlib import Path
-
-# Version 0.2. Many Go tests expect their former release to lack the features of 0.3, such as
-# checkpoints, --auto-join and the relay, so this commit does not advance with each release.
-OLDER_RELEASE = "8b0bdf9b"
 
 # The Go tests of this package are compiled only by `./dev compat robustness`.
 ROBUSTNESS_PACKAGE = "suite/robustness"
 
-# The tests in which members of a former release take part, by package.
+# The tests in which members of the last release take part, by package.
 FORMER_RELEASE_TESTS = {
     "cluster": "TestRollingUpgradeAndBack",
     "differential": "TestMixed",
@@ -28,8 +23,9 @@ class Step:
     subject: tuple[str, ...] = ()
 
 
-def released_commits(root: Path) -> list[str]:
-    return re.findall(r"^[0-9a-f]+", (root / ".ci/released-commits").read_text(), re.MULTILINE)
+def last_release(root: Path) -> str:
+    """Returns the commit of the last release."""
+    return (root / ".ci/released-commits").read_text().splitlines()[-1].split()[0]
 
 
 def compat_packages(root: Path) -> list[str]:
@@ -74,22 +70,23 @@ def resumable(directory: str, results: str, command: str) -> str:
     )
 
 
-def compat_step(package: str) -> Step:
+def compat_step(package: str, former: str) -> Step:
     name = "compat" if package == "." else "compat-" + package.replace("/", "-")
     command = f"COMPAT_SHORT=1 ./dev compat -package {package}"
-    return Step(name, with_former_release(OLDER_RELEASE, command))
+    return Step(name, with_former_release(former, command))
 
 
-def upgrade_step(commit: str) -> Step:
+def upgrade_step(former: str) -> Step:
     command = " && ".join(
         f"./dev compat -package {package} -run {pattern}"
         for package, pattern in FORMER_RELEASE_TESTS.items()
     )
-    return Step(f"upgrade-{commit}", with_former_release(commit, command))
+    return Step("upgrade", with_former_release(former, command))
 
 
 def release_steps(root: Path) -> list[Step]:
     """Returns the steps in the order in which they run."""
+    former = last_release(root)
     return [
         Step("lint", "./dev check --no-test && ./dev lint locks"),
         Step("tests", "KVORUM_ALL_STEPS=1 ./dev test --all"),
@@ -102,8 +99,8 @@ def release_steps(root: Path) -> list[Step]:
         Step("asan", "./dev test --preset asan --all"),
         Step("tsan", "./dev test --preset tsan --all"),
         Step("sim", "./dev sim 1 --seeds 500 --keep-going && tests/sim/planted/run fsync-skipped"),
-        *map(compat_step, compat_packages(root)),
-        *map(upgrade_step, released_commits(root)),
+        *(compat_step(package, former) for package in compat_packages(root)),
+        upgrade_step(former),
         Step(
             "etcd-suites",
             "./dev build --preset failpoints --target kvorum && "
@@ -127,7 +124,7 @@ def long_suites(root: Path) -> list[Step]:
     def compat_suite(name: str, packages: list[str], *paths: str) -> Step:
         command = f"KVORUM_ALL_STEPS=1 ./dev compat -package {','.join(packages)} -timeout 3h"
         own = [f"tests/compat/{p}" if p != "." else ":(glob)tests/compat/*.go" for p in packages]
-        return suite(name, with_former_release(OLDER_RELEASE, command), *own, harness, *paths)
+        return suite(name, with_former_release(last_release(root), command), *own, harness, *paths)
 
     harness = "tests/compat/peers tests/compat/go.mod"
     consensus = "raft server/etcdserver server/membership server/peer server/snapshot server/stages"
@@ -159,7 +156,7 @@ def long_suites(root: Path) -> list[Step]:
         ),
         suite(
             "backup-accidents",
-            with_former_release(released_commits(root)[-1], "./dev compat backup-accidents"),
+            with_former_release(last_release(root), "./dev compat backup-accidents"),
             "features/backup cmd/kvorumutl", harness, "tests/compat/accidents",
         ),
         suite("helm", "./dev compat helm", on_node, "deploy/helm features/join"),

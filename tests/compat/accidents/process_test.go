@@ -48,7 +48,6 @@ func (tr *trial) serverFlags(m *member) []string {
 func (tr *trial) serverEnv(m *member) []string {
 	env := append(os.Environ(), noSystemCAs)
 	if tr.clusterExists && !m.mayFound {
-		// Unlike the flag, the variable does not keep an earlier release from starting.
 		env = append(env, "ETCD_CLUSTER_EXISTS=true")
 	}
 	if m.clockFile != "" {

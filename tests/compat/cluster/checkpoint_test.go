@@ -115,23 +115,25 @@ func TestSnapshotSendRateLimitsBothFormats(t *testing.T) {
 	}
 }
 
-func TestOtherProgramsExchangeBboltSnapshots(t *testing.T) {
-	for name, p := range map[string]programs{
-		"ToEtcd":           {ourProgram, etcd},
-		"FromEtcd":         {etcd, ourProgram},
-		"ToFormerKvorum":   {ourProgram, peers.FormerKvorumProgram},
-		"FromFormerKvorum": {peers.FormerKvorumProgram, ourProgram},
+func TestSnapshotsToAndFromOtherPrograms(t *testing.T) {
+	const checkpoint = `kvorum_snapshots_sent_total{format="checkpoint"}`
+	for name, p := range map[string]struct {
+		sender, recipient peers.Program
+		senderSeries      string
+	}{
+		"ToEtcd":           {ourProgram, etcd, `kvorum_snapshot_fallbacks_total{reason="unsupported"}`},
+		"FromEtcd":         {etcd, ourProgram, "etcd_network_snapshot_send_total_duration_seconds_count"},
+		"ToFormerKvorum":   {ourProgram, peers.FormerKvorumProgram, checkpoint},
+		"FromFormerKvorum": {peers.FormerKvorumProgram, ourProgram, checkpoint},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := peers.StartCluster(t, p[:1], shortLog...)
+			c := peers.StartCluster(t, programs{p.sender}, shortLog...)
 			last := writeBallast(t, c.Members[0].Client(t))
-			m := addLearner(t, c, p[1])
+			m := addLearner(t, c, p.recipient)
 			m.WaitReady()
 			awaitValue(t, m, last)
 			awaitSeries(t, m, "etcd_network_snapshot_receive_success")
-			if p[0] == ourProgram {
-				awaitSeries(t, c.Members[0], `kvorum_snapshot_fallbacks_total{reason="unsupported"}`)
-			}
+			awaitSeries(t, c.Members[0], p.senderSeries)
 		})
 	}
 }

@@ -123,38 +123,3 @@ func TestMixedDivergenceFromEtcdRaisesAnAlarm(t *testing.T) {
 		})
 	}
 }
-
-func TestMixedReplayKeepsWhatTheFormerReleaseAcknowledged(t *testing.T) {
-	t.Parallel()
-	c := startMixed(t, peers.FormerKvorumProgram)
-	c.skipWithoutAuth()
-	m := c.members[0]
-	c.must(m, reversedRangeSetup()...)
-	if perform(reversedRangeWrite(), m).Error != "" {
-		t.Skip("the former release proposes no divergent entries")
-	}
-	c.must(m, authCall("RoleDelete", &pb.AuthRoleDeleteRequest{Role: "r"}))
-	c.must(m, append(permissionOrderSetup(), permissionOrderGrants()...)...)
-	before := c.state(m)
-	c.restart(m, peers.KvorumProgram)
-	if after := c.state(m); !slices.Equal(before, after) {
-		t.Fatalf("before the upgrade: %q\nafter it: %q", before, after)
-	}
-}
-
-func TestMixedOversizedNamesStayDeletable(t *testing.T) {
-	t.Parallel()
-	c := startMixed(t, peers.FormerKvorumProgram)
-	c.skipWithoutAuth()
-	m := c.members[0]
-	if perform(addUser(oversizedName), m).Error != "" {
-		t.Skip("the former release rejects oversized names")
-	}
-	c.must(m, addRole(oversizedName))
-	c.restart(m, peers.KvorumProgram)
-	snapshot := call{method: "etcdserverpb.Maintenance/Snapshot", request: &pb.SnapshotRequest{}}
-	c.expectError(m, snapshot, "etcdctl user delete")
-	c.must(m, authCall("UserDelete", &pb.AuthUserDeleteRequest{Name: oversizedName}))
-	c.expectError(m, snapshot, "etcdctl role delete")
-	c.must(m, authCall("RoleDelete", &pb.AuthRoleDeleteRequest{Role: oversizedName}), snapshot)
-}

@@ -5,7 +5,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,12 +17,11 @@ import (
 
 const divergenceMessage = "applied an entry that etcd applies differently; any etcd members now differ"
 
-// mixedCluster is one cluster of different programs, with authentication enabled if all of them have it.
+// mixedCluster is one cluster of different programs, with authentication enabled.
 type mixedCluster struct {
 	*peers.Cluster
 	t       *testing.T
 	members []*member
-	noAuth  bool
 }
 
 func startMixed(t *testing.T, programs ...peers.Program) *mixedCluster {
@@ -44,9 +42,6 @@ func startMixedAt(t *testing.T, site func(int) peers.Site, programs ...peers.Pro
 		t.Cleanup(m.close)
 		c.members = append(c.members, m)
 	}
-	if c.noAuth = slices.ContainsFunc(c.members, lacksAuth); c.noAuth {
-		return c
-	}
 	first := c.members[0]
 	c.must(first, addUser(root), grantRole(root, root))
 	for _, user := range userNames {
@@ -55,19 +50,6 @@ func startMixedAt(t *testing.T, site func(int) peers.Site, programs ...peers.Pro
 	c.must(first, authCall("AuthEnable", &pb.AuthEnableRequest{}))
 	c.logIn()
 	return c
-}
-
-// lacksAuth reports whether a member runs the first release, which has no users or roles.
-func lacksAuth(m *member) bool {
-	return m.Program == peers.FormerKvorumProgram &&
-		strings.HasPrefix(perform(authCall("UserList", &pb.AuthUserListRequest{}), m).Error, "Unimplemented")
-}
-
-func (c *mixedCluster) skipWithoutAuth() {
-	c.t.Helper()
-	if c.noAuth {
-		c.t.Skip("the former release has no authentication")
-	}
 }
 
 func (c *mixedCluster) must(m *member, calls ...call) {
@@ -94,9 +76,6 @@ func (c *mixedCluster) eventually(m *member, s call) (a answer) {
 // logIn gets new tokens, because a restarted member has lost the old ones.
 func (c *mixedCluster) logIn() {
 	c.t.Helper()
-	if c.noAuth {
-		return
-	}
 	clear(c.members[0].tokens)
 	for _, user := range append([]string{root}, userNames...) {
 		c.eventually(c.members[0], login(user))

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -46,11 +45,7 @@ func forEachMixedRun(t *testing.T, programs []peers.Program, test func(*mixedRun
 			t.Parallel()
 			r := &mixedRun{mixedCluster: startMixed(t, programs...), hazards: hazards, requests: int(requests),
 				g: newGenerator(run{kind: withUsers, seed: seed}), results: tally{}}
-			if r.noAuth {
-				r.skip = func(c call) bool { return strings.HasPrefix(c.method, "etcdserverpb.Auth/") }
-			} else {
-				r.addRoles()
-			}
+			r.addRoles()
 			test(r)
 			t.Log(r.results)
 		})

@@ -184,25 +184,34 @@ func TestDrainOfASingleMemberNeedsRootAndIsAuditedElsewhere(t *testing.T) {
 
 func TestDrainNamesALeaderThatCannotDrain(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"WithoutAutoJoin", "FormerRelease"} {
+	c := newCluster(t, 3).start()
+	unable, other := c.members[0], c.members[1]
+	unable.Stop()
+	unable.AddFlags("--auto-join=false")
+	unable.Start()
+	leader, _ := c.leader()
+	change(t, leader.MoveLeader, &pb.MoveLeaderRequest{TargetID: unable.id()}, "not leader")
+	unable.drain(other.Name).expect(1, "the endpoint runs etcd")
+	other.drain(other.Name).expect(1, "the leader runs etcd")
+}
+
+func TestSparesAndMembersOfDifferentReleases(t *testing.T) {
+	t.Parallel()
+	const former, current = peers.FormerKvorumProgram, peers.KvorumProgram
+	for name, p := range map[string]struct{ members, spare peers.Program }{
+		"Upgrade": {former, current}, "Rollback": {current, former},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if name == "FormerRelease" {
-				peers.FormerKvorum(t)
-			}
-			c := newCluster(t, 3).start()
-			old, current := c.members[0], c.members[1]
-			old.Stop()
-			if name == "FormerRelease" {
-				old.Becomes(peers.FormerKvorumProgram)
-			} else {
-				old.AddFlags("--auto-join=false")
-			}
-			old.Start()
-			leader, _ := c.leader()
-			change(t, leader.MoveLeader, &pb.MoveLeaderRequest{TargetID: old.id()}, "not leader")
-			old.drain(current.Name).expect(1, "the endpoint runs etcd, an earlier release")
-			current.drain(current.Name).expect(1, "the leader runs etcd, an earlier release")
+			peers.FormerKvorum(t)
+			c := newClusterAt(t, plainSite, slices.Repeat([]peers.Program{p.members}, 3), drainFlags...).start()
+			leader, followers := c.leader()
+			spare := c.newMember()
+			spare.Becomes(p.spare)
+			spare.Launch()
+			spare.awaitWaiting("cluster_full")
+			leader.drain(leader.Name).expect(0, "has been removed")
+			awaitVoters(t, append(followers, spare)...)
 		})
 	}
 }

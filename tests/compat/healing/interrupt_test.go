@@ -135,7 +135,7 @@ func TestRecoverQuorumIsCancelledDuringItsSecondComparison(t *testing.T) {
 		signal(syscall.SIGINT).expect(130, "is cancelled")
 	survivor.awaitLog("refused a recovery", 0)
 
-	// A tool that vanishes just after its answer, as one of kvorum 0.4 does on Ctrl-C.
+	// A tool is killed just after it has sent its confirmation.
 	dialogue := survivor.awaitRecoveryQuestion()
 	dialogue.send("Y")
 	peers.Must(t, dialogue.Close())

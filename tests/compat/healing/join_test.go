@@ -259,7 +259,6 @@ func TestClusterWithoutSupportDirectsToMemberAdd(t *testing.T) {
 	}{
 		"WithoutTheFlag": {kvorums(1), 0},
 		"Etcd":           {[]peers.Program{peers.EtcdProgram}, 0},
-		"FormerRelease":  {[]peers.Program{peers.FormerKvorumProgram}, 0},
 		"OneEtcdOfThree": {append(kvorums(2), peers.EtcdProgram), 2},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -3,7 +3,6 @@ package healing
 import (
 	"crypto/rand"
 	"fmt"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -135,33 +134,20 @@ func TestQuotaRecoveryWithTLSAuthenticationAndALearner(t *testing.T) {
 
 func TestAlarmPersistsWhileAMemberCannotReportItsSize(t *testing.T) {
 	t.Parallel()
-	for name, program := range map[string]peers.Program{
-		"Etcd": peers.EtcdProgram, "FormerRelease": peers.FormerKvorumProgram,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := newClusterAt(t, plainSite, append(kvorums(2), program))
-			first, other := c.members[0], c.members[2]
-			first.AddFlags("--auto-maintenance")
-			c.start()
-			response, err := http.Get(other.PeerURL + "/members/space")
-			peers.Must(t, err)
-			peers.Must(t, response.Body.Close())
-			if program == peers.FormerKvorumProgram && response.StatusCode == http.StatusOK {
-				t.Skip("this release reports its size")
-			}
-			first.raise(pb.AlarmType_NOSPACE, first.id())
-			peers.Eventually(t, func() string {
-				if line := first.LastLine(alarmPersists); !strings.Contains(line, "does not report its size") {
-					return "the log does not explain the alarm: " + line
-				}
-				return ""
-			})
-			if !first.hasAlarm(pb.AlarmType_NOSPACE) {
-				t.Fatal("the alarm was cleared")
-			}
-			change(t, first.MemberRemove, &pb.MemberRemoveRequest{ID: other.id()}, "member not found")
-			first.awaitNoSpaceCleared()
-		})
+	c := newClusterAt(t, plainSite, append(kvorums(2), peers.EtcdProgram))
+	first, other := c.members[0], c.members[2]
+	first.AddFlags("--auto-maintenance")
+	c.start()
+	first.raise(pb.AlarmType_NOSPACE, first.id())
+	peers.Eventually(t, func() string {
+		if line := first.LastLine(alarmPersists); !strings.Contains(line, "does not report its size") {
+			return "the log does not explain the alarm: " + line
+		}
+		return ""
+	})
+	if !first.hasAlarm(pb.AlarmType_NOSPACE) {
+		t.Fatal("the alarm was cleared")
 	}
+	change(t, first.MemberRemove, &pb.MemberRemoveRequest{ID: other.id()}, "member not found")
+	first.awaitNoSpaceCleared()
 }

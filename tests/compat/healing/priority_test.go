@@ -17,7 +17,7 @@ import (
 
 func (c *cluster) withPriorities(priorities ...int) *cluster {
 	for i, priority := range priorities {
-		if c.members[i].Program == peers.KvorumProgram {
+		if c.members[i].Program != peers.EtcdProgram {
 			c.members[i].AddFlags(fmt.Sprintf("--leader-priority=%d", priority))
 		}
 	}
@@ -133,9 +133,11 @@ func TestPrioritiesWorkBesideOtherPrograms(t *testing.T) {
 			first, other, last := c.members[0], c.members[1], c.members[2]
 			launch(other, last)
 			other.awaitLeading()
-			change(t, other.MoveLeader, &pb.MoveLeaderRequest{TargetID: last.id()}, "not leader")
-			last.awaitLog("transferring leadership to a member with a higher priority", 0)
-			other.awaitLeading()
+			if program == peers.EtcdProgram { // kvorum's move-leader would override the priorities.
+				change(t, other.MoveLeader, &pb.MoveLeaderRequest{TargetID: last.id()}, "not leader")
+				last.awaitLog("transferring leadership to a member with a higher priority", 0)
+				other.awaitLeading()
+			}
 			first.Launch()
 			first.awaitLeading()
 			consistently(t, silence, first.notLeading)

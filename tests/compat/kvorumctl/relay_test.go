@@ -212,31 +212,36 @@ func TestRelayOfCertificateUsers(t *testing.T) {
 
 func TestRelayWithMembersThatLackIt(t *testing.T) {
 	t.Parallel()
-	for name, program := range map[string]peers.Program{"etcd": etcd, "former": peers.FormerKvorumProgram} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			m := startHidden(t, "http://"+peers.FreeAddr(t), plainSite, []peers.Program{ours, ours, program})
-			tunnel := forward(t, m[0]).flag()
-			awaitStatus(t, "voter voter running: member-incomplete", tunnel).
-				expectSummary(t, "runs etcd or an earlier release")
-			remedy := awaitRemedy(t, "member-incomplete", "", tunnel)
-			direct := tryQuoted(t, remedy, "kvorumctl status", nil, endpoints(m...))
-			expectCount(t, direct.stdout, " follower │", 2)
-			expectCount(t, runTop(t, 10, tunnel), `"error":null`, 2)
-			// The member may have an audit log, so the history is incomplete.
-			peers.MustValue(m[2].Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)
-			expectCount(t, runJSON(t, 10, "history", "k", tunnel), `"auditLog":"failed"`, 1)
+	m := startHidden(t, "http://"+peers.FreeAddr(t), plainSite, []peers.Program{ours, ours, etcd})
+	tunnel := forward(t, m[0]).flag()
+	awaitStatus(t, "voter voter running: member-incomplete", tunnel).
+		expectSummary(t, "runs etcd")
+	remedy := awaitRemedy(t, "member-incomplete", "", tunnel)
+	direct := tryQuoted(t, remedy, "kvorumctl status", nil, endpoints(m...))
+	expectCount(t, direct.stdout, " follower │", 2)
+	expectCount(t, runTop(t, 10, tunnel), `"error":null`, 2)
+	// The member may have an audit log, so the history is incomplete.
+	peers.MustValue(m[2].Client(t).Put(peers.WithTimeout(t), "k", "v"))(t)
+	expectCount(t, runJSON(t, 10, "history", "k", tunnel), `"auditLog":"failed"`, 1)
 
-			// A balancer leads to that member too, and need not begin with one that can relay.
-			balancer := forward(t, m...).flag()
-			for range m {
-				var r report
-				peers.Must(t, json.Unmarshal([]byte(runStatus(t, "-w=json", balancer).stdout), &r))
-				if !strings.HasPrefix(r.outline(), allThree) {
-					t.Errorf("through a balancer: %+v", r)
-				}
-			}
-		})
+	// A balancer leads to that member too, and need not begin with one that can relay.
+	balancer := forward(t, m...).flag()
+	for range m {
+		var r report
+		peers.Must(t, json.Unmarshal([]byte(runStatus(t, "-w=json", balancer).stdout), &r))
+		if !strings.HasPrefix(r.outline(), allThree) {
+			t.Errorf("through a balancer: %+v", r)
+		}
+	}
+}
+
+func TestRelayToAndFromTheFormerRelease(t *testing.T) {
+	t.Parallel()
+	programs := []peers.Program{ours, ours, peers.FormerKvorumProgram}
+	for _, m := range startHidden(t, "http://"+peers.FreeAddr(t), plainSite, programs)[1:] {
+		tunnel := forward(t, m).flag()
+		awaitStatus(t, allThree, tunnel)
+		expectCount(t, runTop(t, 0, tunnel), `"error":null`, 3)
 	}
 }
 

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os/exec"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -121,13 +119,6 @@ func (w *writers) stop() {
 // The cluster of production.md goes from the former release to this one and back, as install.md describes.
 func TestProductionUpgradeAndRollback(t *testing.T) {
 	former := peers.FormerKvorum(t)
-	version, err := exec.Command(former, "--version").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if regexp.MustCompile(`(?m)^kvorum Version: 0\.[1-4]\.`).Match(version) {
-		t.Skip("the former release predates kvorum-deploy")
-	}
 	apiServer := peers.KubernetesTool(t, "kube-apiserver")
 
 	m := newProductionHosts(t)
