@@ -12,7 +12,7 @@ namespace {
 
 constexpr char kDamageNextStep[] =
     "check the disk, then replace this member or restore a backup; the last resort is "
-    "`kvorumutl snapshot save --salvage`; see docs/corruption.md";
+    "`kvorumutl snapshot save`, with --salvage for a damaged backend; see docs/corruption.md";
 constexpr char kOwnDamagePayload[] = "kvorum/own-damage";
 
 std::function<void(DamageKind)>& DamageListener() {

@@ -38,7 +38,8 @@ std::string RecoverySteps(const DataPaths& paths) {
       "Keep a copy of the data directory and run `kvorumutl check ", paths.data,
       own_wal_dir ? " --wal-dir " + paths.wal : "",
       "`. Then replace this member if the other members have a quorum, or else restore a "
-      "backup. The last resort is `kvorumutl snapshot save --salvage` (see docs/corruption.md)");
+      "backup. The last resort is `kvorumutl snapshot save`, with --salvage for a damaged "
+      "backend (see docs/corruption.md)");
 }
 
 }  // namespace kvorum::server

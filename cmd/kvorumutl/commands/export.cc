@@ -103,24 +103,17 @@ Status Export(const server::DataPaths& from, const std::string& output, Duration
 }
 
 Status Save(const server::DataPaths& from, const std::string& output, Duration timeout,
-            const cli::CommandContext& context) {
-  ASSIGN_OR_RETURN(const ExportSource source, OpenForSnapshot(*context.env, from, timeout));
-  RETURN_IF_ERROR(MakeWhole(output, *context.env, [&](const std::string& part) {
-    return WriteDatabase(*source.store, part, /*with_sum=*/true, context);
-  }));
-  if (!source.warning.empty()) *context.err << "Warning: " << source.warning << "\n";
-  return absl::OkStatus();
-}
-
-Status SaveSalvaged(const server::DataPaths& from, const std::string& output, Duration timeout,
-                    const cli::CommandContext& context, bool discard_auth) {
+            const cli::CommandContext& context, bool salvage, bool discard_auth) {
   std::vector<std::string> warnings;
   RETURN_IF_ERROR(MakeWhole(output, *context.env, [&](const std::string& part) -> Status {
-    const auto write = [&](const mvcc::Store& store) {
+    const auto write = [&](const mvcc::Store& store) -> Status {
+      RETURN_IF_ERROR(context.env->RemoveAll(part));  // An earlier call may have failed.
       return WriteDatabase(store, part, /*with_sum=*/true, context);
     };
-    ASSIGN_OR_RETURN(warnings, Salvage(from, timeout, output + ".kvorumutl-salvage", discard_auth,
-                                       write, context));
+    const std::string work_dir = output + ".kvorumutl-salvage";
+    ASSIGN_OR_RETURN(warnings, salvage
+                                   ? Salvage(from, timeout, work_dir, discard_auth, write, context)
+                                   : SaveCommittedState(from, timeout, work_dir, write, context));
     return absl::OkStatus();
   }));
   for (const std::string& warning : warnings) *context.err << "Warning: " << warning << ".\n";
@@ -155,9 +148,7 @@ cli::Ending RunSave(const cli::Invocation& invocation, const cli::CommandContext
   if (discard_auth && !salvage) {
     return cli::ErrorEnding(absl::InvalidArgumentError("--discard-auth requires --salvage"));
   }
-  const auto save = [&](const auto&... args) {
-    return salvage ? SaveSalvaged(args..., discard_auth) : Save(args...);
-  };
+  const auto save = [&](const auto&... args) { return Save(args..., salvage, discard_auth); };
   cli::Ending ending =
       Run(save, /*offer_salvage=*/!salvage, "Snapshot saved at ", invocation, context);
   if (salvage && ending.code == 0) {
@@ -195,7 +186,7 @@ cli::Command SaveCommand() {
   return {
       .name = "save",
       .use = "save <filename> --data-dir {data dir}",
-      .summary = "Saves a snapshot from the data directory of a stopped kvorum member",
+      .summary = "Saves a snapshot from the data directory of a stopped or crashed kvorum member",
       .examples = {"backup.db --data-dir /var/lib/kvorum/data"},
       .flags = {DataDirFlag(),
                 {.name = "discard-auth",
@@ -205,7 +196,7 @@ cli::Command SaveCommand() {
                 {.name = "salvage",
                  .kind = cli::FlagKind::kBool,
                  .initial = "false",
-                 .help = "Last resort: save the intact records of a damaged directory, and "
+                 .help = "Last resort: save the intact records of a damaged backend, and "
                          "report the lost ones"},
                 WalDirFlag()},
       .exact_args = 1,

@@ -346,8 +346,8 @@ Status Restorer::FromSnapshot() {
       *context_.err << "Warning: " << options_.snapshot << " ends at revision "
                     << std::max(facts->latest, Revision(1)).value()
                     << ". If it is a copy of member/snap/db, it can be much older than its member. "
-                       "On the stopped member's whole directory, `kvorumutl snapshot save "
-                       "--salvage` also saves the later writes.\n";
+                       "On the stopped member's whole directory, `kvorumutl snapshot save` "
+                       "also saves the later writes.\n";
     }
     return facts;
   };

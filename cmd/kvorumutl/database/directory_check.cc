@@ -24,8 +24,8 @@ namespace {
 
 constexpr std::string_view kReplaceOrRestore =
     "Keep a copy of the data directory. Replace this member if the other members have a quorum, or "
-    "else restore a backup. The last resort is `kvorumutl snapshot save --salvage` (see "
-    "docs/corruption.md)";
+    "else restore a backup. The last resort is `kvorumutl snapshot save`, with --salvage for a "
+    "damaged backend (see docs/corruption.md)";
 constexpr std::string_view kMoveAway =
     "kvorum does not need this file; move it out of the data directory";
 constexpr std::string_view kStartRebuilds =

@@ -4,6 +4,10 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "cmd/cli/progress.h"
+#include "cmd/kvorumutl/database/bad_sector_env.h"
+#include "cmd/kvorumutl/database/output_dirs.h"
+#include "cmd/kvorumutl/database/salvage_wal.h"
 #include "cmd/kvorumutl/database/wal_contents.h"
 #include "mvcc/backend/store_dir.h"
 #include "mvcc/backend/version_view.h"
@@ -11,14 +15,10 @@
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/start_plan.h"
 #include "server/membership/membership.h"
+#include "wal/segment.h"
 
 namespace kvorum::utl {
 namespace {
-
-// A server that has not had a quorum yet exits without writing the entries that it has replayed.
-constexpr char kReplayOrExport[] =
-    "Start kvorum on this directory, and stop it once it serves, which needs a quorum (see "
-    "docs/quorum-loss.md). Or use `kvorumutl export` to write a data directory for etcd";
 
 // The start replaces the backend before it waits for a quorum.
 constexpr char kStopOnceReplaced[] =
@@ -82,15 +82,12 @@ std::string DescribeIncomplete(const server::BackendRollback& rollback) {
 }
 
 // Opens the backend or its newest complete version as `source->store`, and checks it against the
-// WAL if that is readable.
+// WAL if that is readable. The store stays null if no version is complete.
 Status OpenSourceStore(Env& env, const server::DirectoryFacts& facts, const server::StartPlan& plan,
                        const StatusOr<WalContents>& wal, ExportSource* source) {
   const server::DataPaths& paths = facts.paths;
   if (const server::BackendRollback* const rollback = RollbackOf(plan)) {
-    if (!rollback->store.newest_complete) {
-      return absl::FailedPreconditionError(
-          StrCat(DescribeIncomplete(*rollback), ", but the WAL can rebuild it. ", kReplayOrExport));
-    }
+    if (!rollback->store.newest_complete) return absl::OkStatus();
     ASSIGN_OR_RETURN(const std::string dir, mvcc::CurrentStoreDir(env, paths.member));
     source->view = mvcc::NewVersionView(env, dir, *rollback->store.newest_complete);
   }
@@ -121,28 +118,100 @@ bool HasSingleVoter(const mvcc::CommitPosition& applied) {
   return members.ok() && members->voters_size() == 1;
 }
 
-// Compares the backend with an intact WAL. Returns a warning, or "" if the WAL has nothing more.
-StatusOr<std::string> CheckBackendIsComplete(const server::DataPaths& paths,
-                                             const mvcc::CommitPosition& applied,
-                                             const wal::Replay& wal) {
-  Index last_request = applied.index;
+Index LastRequestIndex(const wal::Replay& wal) {
+  Index last;
   for (const LogEntry& entry : wal.entries) {
-    if (!entry.data.view().empty()) last_request = std::max(last_request, entry.index);
+    if (!entry.data.view().empty()) last = entry.index;
   }
-  // The recorded commit index can lag. A single voter has committed every entry that it synced.
-  const Index committed =
-      std::max(wal.hard_state.commit, HasSingleVoter(applied) ? last_request : Index(0));
-  if (applied.index < committed) {
-    return absl::FailedPreconditionError(
-        StrCat("the RocksDB backend in ", paths.member, " ends at index ", applied.index.value(),
-               ", but the WAL is committed up to index ", committed.value(),
-               ", because the server did not shut down cleanly or the backend is an older copy. ",
-               kReplayOrExport));
+  return last;
+}
+
+// Returns true if an intact WAL may have committed entries that `store` lacks. The recorded commit
+// index can lag, but a single voter has committed every entry that it synced.
+bool NeedsReplay(const mvcc::Store* store, const wal::Replay& wal) {
+  if (store == nullptr) return true;
+  const mvcc::CommitPosition& applied = store->opened_at();
+  return applied.index < wal.hard_state.commit ||
+         (HasSingleVoter(applied) && applied.index < LastRequestIndex(wal));
+}
+
+// Fails unless the replay of an intact WAL has applied every entry that a start would apply.
+Status CheckReplayIsComplete(const ReplayedState& state, Index committed) {
+  RETURN_IF_ERROR(state.wal.rejected);
+  if (state.replica->index() >= committed) return absl::OkStatus();
+  return absl::DataLossError(StrCat("the replay ends at index ", state.replica->index().value(),
+                                    ", but the WAL is committed up to index ", committed.value()));
+}
+
+struct SavedState {
+  Index index;
+  Revision revision;
+  bool replayed = false;           // True if it has entries that the backend lacks.
+  std::vector<Status> wal_damage;  // The replay has met this damage.
+};
+
+// Closes the backend of `source`, applies the WAL to a copy of it, and passes that to `write`.
+// Without `committed`, the replay may end at any entry.
+StatusOr<SavedState> SaveReplayed(const server::DataPaths& paths, ExportSource& source,
+                                  std::optional<Index> committed, const std::string& work_dir,
+                                  const StateWriter& write, const cli::CommandContext& context) {
+  Env& env = *context.env;
+  std::vector<mvcc::LiveSstFile> files;
+  if (source.store) {
+    source.store.reset();  // The copy needs as much memory for its key index.
+    ASSIGN_OR_RETURN(const std::string dir, mvcc::CurrentStoreDir(env, paths.member));
+    ASSIGN_OR_RETURN(files, mvcc::ListSstFilesOldestFirst(source.view ? *source.view : env, dir));
   }
-  if (last_request == applied.index) return std::string();
-  return StrCat("the snapshot ends at index ", applied.index.value(),
-                ". It lacks the WAL entries up to index ", last_request.value(),
-                ", which the other members may have committed.");
+  CreatedPaths created(env);
+  RETURN_IF_ERROR(env.RemoveAll(work_dir));
+  RETURN_IF_ERROR(created.CreatePrivateDir(work_dir));
+  cli::Progress progress(context, "replaying " + paths.wal, 0);
+  BadSectorEnv disk(env, [&progress] { progress.Add(0); });
+  const mvcc::StoreDirOptions store{.env = &env, .member_dir = JoinPath(work_dir, "all")};
+  const backup::RestoreRequest request{.env = &env, .clock = context.clock};
+  ASSIGN_OR_RETURN(const SalvagedBackend backend, SalvageBackend(disk, files, store));
+  if (!backend.damage.empty()) return backend.damage.front();
+  ASSIGN_OR_RETURN(const ReplayedState state, ReplayWal(disk, paths, backend, store, request));
+  RETURN_IF_ERROR(state.wal.other_history, "the WAL does not continue the backend");
+  if (committed) RETURN_IF_ERROR(CheckReplayIsComplete(state, *committed));
+  progress.Hide();
+  RETURN_IF_ERROR(write(state.replica->store()));
+  return SavedState{.index = state.replica->index(),
+                    .revision = state.replica->store().current_revision(),
+                    .replayed = state.replica->index() > backend.index,
+                    .wal_damage = state.wal.damage};
+}
+
+StatusOr<SavedState> SaveBackend(const mvcc::Store& store, const StateWriter& write) {
+  RETURN_IF_ERROR(write(store));
+  return SavedState{.index = store.opened_at().index, .revision = store.current_revision()};
+}
+
+std::string DescribeLoss(const SavedState& saved, const Status& damage) {
+  return StrCat("the snapshot holds only the RocksDB backend",
+                saved.replayed ? " and the usable WAL entries" : "", ", up to index ",
+                saved.index.value(), " (revision ", saved.revision.value(),
+                "). All later writes are missing, even acknowledged ones and any change to "
+                "authentication, because the WAL cannot be used",
+                saved.replayed ? " further: " : ": ", ToStd(damage.message()));
+}
+
+// Returns the warnings for a member whose WAL is intact.
+std::vector<std::string> DescribeSaved(const SavedState& saved, const server::StartPlan& plan,
+                                       Index last_request) {
+  std::vector<std::string> warnings;
+  if (const server::BackendRollback* const rollback = RollbackOf(plan)) {
+    warnings.push_back(StrCat(DescribeIncomplete(*rollback),
+                              saved.replayed ? "; the WAL has supplied the missing entries"
+                                             : "; saved its newest complete version"));
+  }
+  for (const Status& damage : saved.wal_damage) warnings.push_back(StrCat(damage.message()));
+  if (last_request > saved.index) {
+    warnings.push_back(StrCat("the snapshot ends at index ", saved.index.value(),
+                              ". It lacks the WAL entries up to index ", last_request.value(),
+                              ", which the other members may have committed"));
+  }
+  return warnings;
 }
 
 }  // namespace
@@ -179,13 +248,16 @@ StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, D
   source.missing = plan.missing;
   if (const server::BackendRollback* const rollback = RollbackOf(plan)) {
     source.warning = DescribeIncomplete(*rollback) + ". The exported WAL has the missing entries.";
-    if (!rollback->store.newest_complete) return source;
   }
   RETURN_IF_ERROR(OpenSourceStore(env, facts, plan, wal, &source));
   return source;
 }
 
-StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths, Duration timeout) {
+StatusOr<std::vector<std::string>> SaveCommittedState(const server::DataPaths& paths,
+                                                      Duration timeout, const std::string& work_dir,
+                                                      const StateWriter& write,
+                                                      const cli::CommandContext& context) {
+  Env& env = *context.env;
   ExportSource source;
   ASSIGN_OR_RETURN(source.lock, LockSource(env, paths, timeout));
   RETURN_IF_ERROR(CheckWalDirIsReadable(env, paths));
@@ -202,24 +274,30 @@ StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths,
   Status damage = plan.refusal;
   damage.Update(wal.status());
   RETURN_IF_ERROR(OpenSourceStore(env, facts, plan, wal, &source));
-  const mvcc::CommitPosition& applied = source.store->opened_at();
+  std::vector<std::string> warnings;
+  StatusOr<SavedState> saved;
   if (damage.ok()) {
-    ASSIGN_OR_RETURN(source.warning, CheckBackendIsComplete(paths, applied, wal->replay));
-    if (const server::BackendRollback* const rollback = RollbackOf(plan)) {
-      source.warning = StrCat(DescribeIncomplete(*rollback), "; saved its newest complete version",
-                              source.warning.empty() ? "." : ", and ", source.warning);
-    }
+    saved =
+        NeedsReplay(source.store.get(), wal->replay)
+            ? SaveReplayed(paths, source, wal->replay.hard_state.commit, work_dir, write, context)
+            : SaveBackend(*source.store, write);
+    RETURN_IF_ERROR(saved.status());
+    warnings = DescribeSaved(*saved, plan, LastRequestIndex(wal->replay));
   } else {
-    source.warning =
-        StrCat("the snapshot holds only the RocksDB backend, up to index ", applied.index.value(),
-               " (revision ", source.store->current_revision().value(),
-               "). All later writes are missing, even acknowledged ones, because the WAL cannot be "
-               "used: ",
-               ToStd(damage.message()));
-    const std::string later = CheckNoLaterEtcdDatabase(env, paths, applied.index).value_or("");
-    if (!later.empty()) StrAppend(&source.warning, "\nWarning: ", later, ".");
+    if (wal::ListSegments(env, paths.wal).ok()) {
+      saved = SaveReplayed(paths, source, std::nullopt, work_dir, write, context);
+      if (!saved.ok()) {
+        warnings.push_back(StrCat("no WAL entry was applied: ", ToStd(saved.status().message())));
+        RETURN_IF_ERROR(OpenSourceStore(env, facts, plan, wal, &source));
+      }
+    }
+    if (source.store) saved = SaveBackend(*source.store, write);
+    RETURN_IF_ERROR(saved.status());
+    warnings.push_back(DescribeLoss(*saved, damage));
   }
-  return source;
+  const std::string later = CheckNoLaterEtcdDatabase(env, paths, saved->index).value_or("");
+  if (!later.empty()) warnings.push_back(later);
+  return warnings;
 }
 
 }  // namespace kvorum::utl

@@ -3,7 +3,7 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
-#include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -11,7 +11,6 @@
 #include "base/strings.h"
 #include "cmd/cli/progress.h"
 #include "cmd/kvorumutl/database/bad_sector_env.h"
-#include "cmd/kvorumutl/database/export_source.h"
 #include "cmd/kvorumutl/database/output_dirs.h"
 #include "cmd/kvorumutl/database/salvage_backend.h"
 #include "cmd/kvorumutl/database/salvage_wal.h"
@@ -31,8 +30,14 @@ class Salvager {
         progress_(context, "salvaging " + paths.data, 0),
         source_(*context.env, [this] { progress_.Add(0); }) {}
 
-  StatusOr<std::vector<std::string>> Run(const std::function<Status(const mvcc::Store&)>& write) {
-    ASSIGN_OR_RETURN(const State state, Choose());
+  StatusOr<std::vector<std::string>> Run(const StateWriter& write) {
+    ASSIGN_OR_RETURN(const SalvagedBackend all, CopyBackend());
+    ASSIGN_OR_RETURN(std::optional<State> rebuilt, Rebuild(all));
+    for (const Status& damage : all.damage) Warn(damage.message());
+    if (rebuilt) Warn("the damaged records were rebuilt from the WAL without loss");
+    ASSIGN_OR_RETURN(const State state,
+                     rebuilt ? StatusOr<State>(*std::move(rebuilt)) : Replay(all));
+    RETURN_IF_ERROR(CheckUsable(state));
     ASSIGN_OR_RETURN(const std::string later,
                      CheckNoLaterEtcdDatabase(*request_.env, paths_, state.replica->index()));
     if (!later.empty()) Warn(later);
@@ -52,11 +57,8 @@ class Salvager {
   }
 
  private:
-  struct State {
-    SalvagedBackend backend;
-    std::unique_ptr<backup::Replica> replica;  // `backend` with the applied entries of `wal`.
-    SalvagedWal wal;
-  };
+  using State = ReplayedState;
+  using SstFiles = std::span<const mvcc::LiveSstFile>;
 
   template <typename... Parts>
   void Warn(const Parts&... parts) {
@@ -109,20 +111,6 @@ class Salvager {
     return {.env = request_.env, .member_dir = JoinPath(work_dir_, name)};
   }
 
-  // Opens the `backend` that SalvageBackend has written to `store`, and applies the WAL to it.
-  StatusOr<State> Replay(const SalvagedBackend& backend, const mvcc::StoreDirOptions& store) {
-    State state{.backend = backend};
-    ASSIGN_OR_RETURN(state.replica, backup::Replica::Open(request_, store));
-    const bool apply = backend.lost_position.ok() &&
-                       (backend.index > Index(0) || backend.revision == mvcc::kFirstRevision);
-    ASSIGN_OR_RETURN(state.wal, SalvageWal(source_, paths_.wal, apply, *state.replica));
-    // Otherwise the result equals that of a plain `snapshot save`, even during a compaction.
-    if (!backend.damage.empty() || state.replica->index() > backend.index) {
-      RETURN_IF_ERROR(state.replica->Settle());
-    }
-    return state;
-  }
-
   // Returns true if `state` has everything that the `damaged` backend may have had.
   bool Supersedes(const State& state, const SalvagedBackend& damaged) const {
     if (!state.wal.other_history.ok()) return false;
@@ -132,76 +120,69 @@ class Salvager {
            (damaged.lost_position.ok() || (!state.wal.end_lost && index >= state.wal.committed));
   }
 
-  StatusOr<State> Choose() {
-    StatusOr<std::string> dir = mvcc::CurrentStoreDir(source_, paths_.member);
-    if (dir.ok() && !source_.CheckExists(*dir).value_or(true)) {
-      dir = absl::DataLossError(
-          StrCat(JoinPath(paths_.member, "STORE"), " names ", *dir, ", which does not exist"));
+  StatusOr<std::vector<mvcc::LiveSstFile>> ListFiles() {
+    ASSIGN_OR_RETURN(const std::string dir, mvcc::CurrentStoreDir(source_, paths_.member));
+    if (!source_.CheckExists(dir).value_or(true)) {
+      return absl::DataLossError(
+          StrCat(JoinPath(paths_.member, "STORE"), " names ", dir, ", which does not exist"));
     }
-    const StatusOr<std::vector<mvcc::LiveSstFile>> files =
-        dir.ok() ? mvcc::ListSstFilesOldestFirst(source_, *dir) : dir.status();
-    if (dir.ok()) flushed_ = mvcc::HighestIndexInSstFiles(source_, *dir).value_or(Index(0));
-    SalvagedBackend all{.damage = {files.status()}, .lost_position = files.status()};
-    if (files.ok()) {
-      ASSIGN_OR_RETURN(all, SalvageBackend(source_, *files, Dir("all")));
-    }
-    for (const Status& damage : all.damage) Warn(damage.message());
-    if (!all.damage.empty()) {
-      // The files before one of level 0 are the state at an earlier flush.
-      std::vector<std::span<const mvcc::LiveSstFile>> bases = {{}};
-      if (all.intact_files > 0 && (*files)[all.intact_files].level == 0) {
-        bases.insert(bases.begin(), std::span(*files).first(all.intact_files));
-      }
-      const mvcc::StoreDirOptions store = Dir("earlier");
-      for (const auto& base : bases) {
-        RETURN_IF_ERROR(request_.env->RemoveAll(store.member_dir));
-        ASSIGN_OR_RETURN(const SalvagedBackend backend, SalvageBackend(source_, base, store));
-        // Records without an applied index are from an unfinished import, and a purge may have
-        // taken revisions from an earlier state.
-        if (!backend.damage.empty() || !backend.count_matches ||
-            (backend.index == Index(0) && !base.empty())) {
-          continue;
-        }
-        ASSIGN_OR_RETURN(State earlier, Replay(backend, store));
-        RETURN_IF_ERROR(CheckOwner(all.owner, earlier.wal.owner));
-        if (!Supersedes(earlier, all)) continue;
-        RETURN_IF_ERROR(CheckUsable(earlier, dir.value_or(paths_.member)));
-        Warn("the damaged records were rebuilt from the WAL without loss");
-        return earlier;
-      }
-    }
-    if (!files.ok()) {
-      return CannotSalvage("the files of the backend are unknown, and the WAL cannot rebuild it: ",
-                           files.status().message());
-    }
-    ASSIGN_OR_RETURN(State state, Replay(all, Dir("all")));
-    RETURN_IF_ERROR(CheckOwner(all.owner, state.wal.owner));
-    RETURN_IF_ERROR(CheckUsable(state, *dir));
-    return state;
+    dir_ = dir;
+    flushed_ = mvcc::HighestIndexInSstFiles(source_, dir).value_or(Index(0));
+    return mvcc::ListSstFilesOldestFirst(source_, dir);
   }
 
-  Status CheckOwner(const mvcc::StoreIdentity& owner,
-                    const std::optional<wal::Metadata>& log) const {
-    if (!log || owner.cluster == ClusterId(0) || owner.member == MemberId(0) ||
-        (log->cluster == owner.cluster && log->node == owner.member)) {
-      return absl::OkStatus();
-    }
-    return absl::FailedPreconditionError(StrCat("the backend in ", paths_.member,
-                                                " and the WAL in ", paths_.wal,
-                                                " belong to different members"));
+  StatusOr<SalvagedBackend> CopyBackend() {
+    files_ = ListFiles();
+    if (files_.ok()) return SalvageBackend(source_, *files_, Dir("all"));
+    return SalvagedBackend{.damage = {files_.status()}, .lost_position = files_.status()};
   }
 
-  Status CheckUsable(const State& state, const std::string& dir) const {
+  // Returns the intact states before the damage in `all`, newest first. The files before one of
+  // level 0 are the state at an earlier flush, and no files are the state of a new cluster.
+  std::vector<SstFiles> EarlierStates(const SalvagedBackend& all) const {
+    if (all.damage.empty()) return {};
+    if (all.intact_files == 0 || (*files_)[all.intact_files].level != 0) return {SstFiles()};
+    return {SstFiles(*files_).first(all.intact_files), SstFiles()};
+  }
+
+  // Records without an applied index are from an unfinished import, and a purge may have taken
+  // revisions from an earlier state.
+  static bool IsWhole(const SalvagedBackend& backend, SstFiles files) {
+    return backend.damage.empty() && backend.count_matches &&
+           (backend.index > Index(0) || files.empty());
+  }
+
+  // Applies the WAL to each earlier state, and returns the first result that supersedes `all`.
+  StatusOr<std::optional<State>> Rebuild(const SalvagedBackend& all) {
+    const mvcc::StoreDirOptions store = Dir("earlier");
+    for (const SstFiles files : EarlierStates(all)) {
+      RETURN_IF_ERROR(request_.env->RemoveAll(store.member_dir));
+      ASSIGN_OR_RETURN(SalvagedBackend backend, SalvageBackend(source_, files, store));
+      if (!IsWhole(backend, files)) continue;
+      backend.owner = all.owner;
+      ASSIGN_OR_RETURN(State state, ReplayWal(source_, paths_, backend, store, request_));
+      if (Supersedes(state, all)) return std::optional<State>(std::move(state));
+    }
+    return std::optional<State>();
+  }
+
+  StatusOr<State> Replay(const SalvagedBackend& all) {
+    if (files_.ok()) return ReplayWal(source_, paths_, all, Dir("all"), request_);
+    return CannotSalvage("the files of the backend are unknown, and the WAL cannot rebuild it: ",
+                         files_.status().message());
+  }
+
+  Status CheckUsable(const State& state) const {
     const SalvagedBackend& backend = state.backend;
     const bool positioned = backend.lost_position.ok();
     const Index index = state.replica->index();
     if (positioned && (index == Index(0) || index < flushed_)) {
-      return CannotSalvage("the MANIFEST in ", dir, " lists the data only up to entry ",
+      return CannotSalvage("the MANIFEST in ", dir_, " lists the data only up to entry ",
                            backend.index.value(), ", and the WAL in ", paths_.wal,
                            " cannot supply the rest");
     }
     if (positioned && !state.wal.other_history.ok()) {
-      return CannotSalvage("the WAL in ", paths_.wal, " does not continue the backend in ", dir,
+      return CannotSalvage("the WAL in ", paths_.wal, " does not continue the backend in ", dir_,
                            ": ", state.wal.other_history.message());
     }
     if (discard_auth_) return absl::OkStatus();
@@ -287,6 +268,8 @@ class Salvager {
   const backup::RestoreRequest request_;
   cli::Progress progress_;
   BadSectorEnv source_;
+  std::string dir_ = paths_.member;  // The backend's directory, once it is known.
+  StatusOr<std::vector<mvcc::LiveSstFile>> files_;
   Index flushed_;  // The highest applied index in any SST file, even one that the MANIFEST lacks.
   std::vector<std::string> warnings_;
 };
@@ -295,7 +278,7 @@ class Salvager {
 
 StatusOr<std::vector<std::string>> Salvage(const server::DataPaths& paths, Duration timeout,
                                            const std::string& work_dir, bool discard_auth,
-                                           const std::function<Status(const mvcc::Store&)>& write,
+                                           const StateWriter& write,
                                            const cli::CommandContext& context) {
   ASSIGN_OR_RETURN(const DirectoryLock lock, LockForSalvage(*context.env, paths, timeout));
   CreatedPaths created(*context.env);

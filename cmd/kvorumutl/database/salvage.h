@@ -1,5 +1,5 @@
 #pragma once
-// Builds as much of a member's state as its damaged data directory yields, without modifying it.
+// Builds as much of a member's state as its damaged backend and its WAL yield. It only reads them.
 //
 //   1. The intact records of all SST files are copied to a temporary backend (salvage_backend.h).
 //   2. If files are damaged, but the WAL continues the state before them, or an empty one, that
@@ -9,13 +9,12 @@
 // No record that fails a checksum is used. The salvage fails if the damage may hide auth records or
 // a change to them, or if entries that it cannot apply show such a change.
 
-#include <functional>
 #include <string>
 #include <vector>
 
 #include "base/status.h"
 #include "cmd/cli/command.h"
-#include "mvcc/store/store.h"
+#include "cmd/kvorumutl/database/export_source.h"
 #include "server/bootstrap/data_paths.h"
 
 namespace kvorum::utl {
@@ -25,7 +24,7 @@ namespace kvorum::utl {
 // and no roles, and authentication is disabled.
 StatusOr<std::vector<std::string>> Salvage(const server::DataPaths& paths, Duration timeout,
                                            const std::string& work_dir, bool discard_auth,
-                                           const std::function<Status(const mvcc::Store&)>& write,
+                                           const StateWriter& write,
                                            const cli::CommandContext& context);
 
 }  // namespace kvorum::utl

@@ -39,6 +39,7 @@ StatusOr<std::map<uint64_t, uint64_t>> FindSyncMarks(const wal::DecoderInput& se
 
 class WalSalvage {
  public:
+  // With `apply` false, it only examines the entries after the replica's index.
   WalSalvage(Env& env, const std::string& dir, bool apply, backup::Replica& replica)
       : env_(env), dir_(dir), replica_(replica), apply_(apply) {}
 
@@ -60,9 +61,9 @@ class WalSalvage {
     if (lacks_successor_) {
       result_.damage.push_back(absl::DataLossError(
           StrCat("the last segment in ", dir_,
-                 " is full, so the next one is missing. If the server was killed just before it "
-                 "created that one, start and stop it on a copy of the directory, and salvage the "
-                 "copy")));
+                 " is full, so the next one is missing. Nothing is lost if the server was killed "
+                 "just before it created that segment; before a salvage, start and stop it on a "
+                 "copy of the directory")));
     }
     result_.end_lost |= result_.last < replica_.index() || lacks_successor_;
     if (result_.end_lost) result_.auth_unknown = Index(UINT64_MAX);
@@ -200,10 +201,14 @@ class WalSalvage {
     }
   }
 
-  // The recorded commit index can lag. A single voter has committed every entry that it synced.
+  // The recorded commit index can lag. A single voter has committed every entry that it synced. Its
+  // learner has not: the voter sends an entry before it syncs it, and may lose it in a crash.
   void FinishPending() {
     while (!pending_.empty()) {
-      TakeNext(/*committed=*/replica_.state().membership().conf_state().voters_size() == 1);
+      const raftpb::ConfState members = replica_.state().membership().conf_state();
+      TakeNext(/*committed=*/members.voters_size() == 1 &&
+               (result_.owner ? members.voters(0) == result_.owner->node.value()
+                              : members.learners().empty()));
     }
   }
 
@@ -214,9 +219,12 @@ class WalSalvage {
       NoteOtherHistory(StrCat("entry ", start_.value(), " has another term than in the backend"));
     }
     if (!apply_ || !committed || entry.index != replica_.index() + 1) return Examine(entry);
-    if (const Status applied = replica_.Apply(entry, {}); !applied.ok()) {
-      result_.damage.push_back(
-          WithContext(applied, StrCat("cannot apply entry ", entry.index.value(), " in ", dir_)));
+    // The member's --max-learners is unknown. With a lower limit, the replica would miss a learner
+    // and its promotion, and mistake the member for a single voter.
+    if (const Status applied = replica_.Apply(entry, {.max_learners = INT64_MAX}); !applied.ok()) {
+      result_.rejected =
+          WithContext(applied, StrCat("cannot apply entry ", entry.index.value(), " in ", dir_));
+      result_.damage.push_back(result_.rejected);
       apply_ = false;
     } else if (replica_.NeedsSettling()) {
       failure_.Update(replica_.Settle());
@@ -262,11 +270,31 @@ class WalSalvage {
   SalvagedWal result_;
 };
 
+bool OwnersDiffer(const mvcc::StoreIdentity& owner, const std::optional<wal::Metadata>& log) {
+  return log && owner.cluster != ClusterId(0) && owner.member != MemberId(0) &&
+         (log->cluster != owner.cluster || log->node != owner.member);
+}
+
 }  // namespace
 
-StatusOr<SalvagedWal> SalvageWal(Env& env, const std::string& dir, bool apply,
-                                 backup::Replica& replica) {
-  return WalSalvage(env, dir, apply, replica).Run();
+StatusOr<ReplayedState> ReplayWal(Env& source, const server::DataPaths& paths,
+                                  const SalvagedBackend& backend,
+                                  const mvcc::StoreDirOptions& store,
+                                  const backup::RestoreRequest& request) {
+  ReplayedState state{.backend = backend};
+  ASSIGN_OR_RETURN(state.replica, backup::Replica::Open(request, store));
+  const bool apply = backend.lost_position.ok() &&
+                     (backend.index > Index(0) || backend.revision == mvcc::kFirstRevision);
+  ASSIGN_OR_RETURN(state.wal, WalSalvage(source, paths.wal, apply, *state.replica).Run());
+  if (OwnersDiffer(backend.owner, state.wal.owner)) {
+    return absl::FailedPreconditionError(StrCat("the backend in ", paths.member, " and the WAL in ",
+                                                paths.wal, " belong to different members"));
+  }
+  // An unchanged copy keeps an unfinished compaction, so that its snapshot equals the backend's.
+  if (!backend.damage.empty() || state.replica->index() > backend.index) {
+    RETURN_IF_ERROR(state.replica->Settle());
+  }
+  return state;
 }
 
 }  // namespace kvorum::utl

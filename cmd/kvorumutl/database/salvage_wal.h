@@ -1,17 +1,19 @@
 #pragma once
-// Applies the committed entries of a possibly damaged WAL to a replica, for as long as they are
-// consecutive. It holds only the uncommitted entries in memory.
+// Applies the committed entries of a possibly damaged WAL to a copy of the backend, for as long as
+// they are consecutive. It holds only the uncommitted entries in memory.
 //
 // After damage, reading resumes at the next sync mark, which no stored value can imitate. Damage
 // among the entries that the replica already has therefore loses nothing.
 
+#include <memory>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "base/files/env.h"
 #include "base/status.h"
+#include "cmd/kvorumutl/database/salvage_backend.h"
 #include "features/backup/restore/replica.h"
+#include "server/bootstrap/data_paths.h"
 #include "wal/wal.h"
 
 namespace kvorum::utl {
@@ -20,6 +22,7 @@ struct SalvagedWal {
   std::optional<wal::Metadata> owner;
   std::vector<Status> damage;  // The first error of each damaged segment.
   Status other_history;        // The entries do not continue the replica, which is now invalid.
+  Status rejected;             // An entry on which a member would exit. It is also in `damage`.
   Index last;                  // The last entry that is known to have existed.
   Index committed;             // The last recorded commit index.
   bool end_lost = false;       // True if damage may hide later entries.
@@ -34,8 +37,17 @@ struct SalvagedWal {
   Index auth_unknown;
 };
 
-// With `apply` false, it only examines the entries after the replica's index.
-StatusOr<SalvagedWal> SalvageWal(Env& env, const std::string& dir, bool apply,
-                                 backup::Replica& replica);
+struct ReplayedState {
+  SalvagedBackend backend;
+  std::unique_ptr<backup::Replica> replica;  // `backend` with the applied entries of `wal`.
+  SalvagedWal wal;
+};
+
+// Opens the `backend` that SalvageBackend has written to `store`, and applies the WAL to it. Fails
+// if they belong to different members. `request` must outlive the result.
+StatusOr<ReplayedState> ReplayWal(Env& source, const server::DataPaths& paths,
+                                  const SalvagedBackend& backend,
+                                  const mvcc::StoreDirOptions& store,
+                                  const backup::RestoreRequest& request);
 
 }  // namespace kvorum::utl

@@ -7,6 +7,7 @@
 #include "base/log/log.h"
 #include "cmd/kvorumutl/database/member_database.h"
 #include "mvcc/store/store.h"
+#include "proto/raft_internal.pb.h"
 #include "server/bootstrap/bootstrap.h"
 #include "tests/cmd/kvorumutl/tool_fixture.h"
 #include "tests/testing/temp_dir.h"
@@ -40,10 +41,14 @@ class MemberTest : public ToolTest {
   void Write(int count, Stage stage = Stage::kApplied, Term term = Term(1)) {
     server::Recovered member = Start();
     const auto store = *mvcc::Store::Open(std::move(member.backend), {});
+    etcdserverpb::InternalRaftRequest request;
+    request.mutable_header()->set_id(1);
+    request.mutable_put()->set_key("k");
+    request.mutable_put()->set_value(std::string(986, 'e'));
     for (int i = 0; i < count; ++i) {
       const LogEntry entry{.term = term,
                            .index = member.wal->last_index() + 1,
-                           .data = SharedBytes(std::string(1000, 'e'))};
+                           .data = SharedBytes(request.SerializeAsString())};
       const Index commit = stage == Stage::kLogged ? member.applied : entry.index;
       CHECK_OK(member.wal->Save({.term = term, .commit = commit}, {&entry, 1}));
       if (stage != Stage::kApplied) continue;

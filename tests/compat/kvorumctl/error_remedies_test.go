@@ -83,7 +83,7 @@ func TestRemediesForAStoppedMember(t *testing.T) {
 	expectSuccess(t, utl, migrate...)
 }
 
-func TestRemediesForACrashedSurvivor(t *testing.T) {
+func TestACrashedSurvivorNeedsNoRemedy(t *testing.T) {
 	t.Parallel()
 	utl, members := peers.Kvorumutl(t), startWithKey(t, 2).Members
 	m, file := members[0], filepath.Join(t.TempDir(), "saved.db")
@@ -91,24 +91,7 @@ func TestRemediesForACrashedSurvivor(t *testing.T) {
 	peers.MustValue(m.Client(t).Put(peers.WithTimeout(t), "later", "1"))(t)
 	m.Kill()
 	members[1].Kill()
-	save := []string{"snapshot", "save", file, "--data-dir", m.DataDir}
-	refusal := refusalOf(t, utl, save...)
-	runQuoted(t, refusal, "kvorumutl export", nil, filepath.Join(t.TempDir(), "out"), "--data-dir", m.DataDir)
-
-	expectPart(t, refusal, "stop it once it serves, which needs a quorum")
-	elections := m.LoggedPart("is starting a new election")
-	m.Launch()
-	peers.Eventually(t, func() string {
-		if m.LoggedPart("is starting a new election") == elections {
-			return "the member has not started"
-		}
-		return ""
-	})
-	expectPart(t, refusalOf(t, kvorumctlPath(t), "status", endpoints(m), "--dial-timeout=1s"), "without a quorum")
-	members[1].Start()
-	m.WaitReady()
-	m.Stop()
-	expectSuccess(t, utl, save...)
+	expectSuccess(t, utl, "snapshot", "save", file, "--data-dir", m.DataDir)
 	expectKept(t, file)
 }
 

@@ -462,7 +462,7 @@ func TestSalvageAfterTheMemberExitsOnDamage(t *testing.T) {
 	_, ordinary := p.mustSave(t)
 	path, offset := p.fileWith(t, "store-*/*.sst", middleOf(t, readDatabase(t, ordinary), "a10"))
 	flipBit(t, path, offset)
-	const advice = "`kvorumutl snapshot save --salvage`"
+	const advice = "--salvage"
 	for _, args := range [][]string{
 		{"snapshot", "save", "out", "--data-dir", p.DataDir}, {"export", "out", "--data-dir", p.DataDir},
 		{"check", p.DataDir},
@@ -500,6 +500,9 @@ func TestSalvageAfterACrash(t *testing.T) {
 	want := readDatabase(t, save(t, p.Server))
 	p.Kill()
 	p.trimWAL(t)
+	if got, saved := p.mustSave(t); got.Stderr != "" || !maps.EqualFunc(want, readDatabase(t, saved), maps.Equal) {
+		t.Errorf("without damage and without --salvage: %+v", got)
+	}
 	salvage := func(t *testing.T, pattern, key string, flags ...string) (result, string) {
 		path, offset := p.fileWith(t, pattern, middleOf(t, want, key))
 		flipBit(t, path, offset)

@@ -93,9 +93,7 @@ func TestEtcdGoesOnWithWhatKvorumLeft(t *testing.T) {
 	must(s.Client(t).Put(peers.WithTimeout(t), "last", "1"))(t)
 	after := state(t, s)
 	s.Kill()
-	if got := tool.run(t, dir, "snapshot", "save", saved+"2", "--data-dir", s.DataDir); got.Status == 0 {
-		t.Error("saved a snapshot without the last write")
-	}
+	tool.must(t, dir, "snapshot", "save", saved+"2", "--data-dir", s.DataDir)
 	tool.must(t, dir, "export", exported, "--data-dir", s.DataDir)
 
 	s.Becomes(peers.EtcdProgram)
@@ -108,4 +106,7 @@ func TestEtcdGoesOnWithWhatKvorumLeft(t *testing.T) {
 	restoreAs(t, original(t), etcd, saved)
 	etcd.Start()
 	sameState(t, want, state(t, etcd))
+	restoreAs(t, original(t), etcd, saved+"2")
+	etcd.Start()
+	sameState(t, after, state(t, etcd))
 }

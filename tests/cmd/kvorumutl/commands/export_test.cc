@@ -34,8 +34,15 @@ class ExportTest : public MemberTest {
     EXPECT_THAT(*PosixEnv().List(dir_.path()), ElementsAre("data", "saved"));
   }
   static auto KeysOf(const std::string& image) { return ReadImage(image)->at("key"); }
+  // Saves a snapshot, and returns the number of its writes after those of SmallDatabase.
+  size_t SavedWrites(const std::string& wal_dir = "") {
+    CHECK_OK(PosixEnv().RemoveAll(backup_));
+    EXPECT_EQ(RunSave(wal_dir), 0) << err();
+    const StatusOr<std::string> image = PosixEnv().ReadFile(backup_);
+    return image.ok() ? KeysOf(*image).size() - SmallDatabase().at("key").size() : SIZE_MAX;
+  }
 
-  const std::string backup_ = dir_ / "backup.db";
+  std::string backup_ = dir_ / "backup.db";
   const std::string out_dir_ = dir_ / "out";
 };
 
@@ -70,9 +77,8 @@ TEST_F(ExportTest, ReadingCommandsLeaveTheSourceUntouched) {
   const auto before = TreeState(data_);
   EXPECT_EQ(RunExport(), 0) << err();
   EXPECT_EQ(TreeState(data_), before);
-  EXPECT_EQ(RunSave(), 0) << err();
+  EXPECT_EQ(SavedWrites(), 40u);
   EXPECT_EQ(err(), "");
-  EXPECT_EQ(KeysOf(*PosixEnv().ReadFile(backup_)).size(), 43u);
   EXPECT_EQ(Run("migrate --target-version 3.7 --data-dir " + data_), 0) << err();
   EXPECT_EQ(TreeState(data_), before);
 }
@@ -96,7 +102,7 @@ TEST_F(ExportTest, RescuesTheBackendBesideALaterFileOfItsOwn) {
   const auto file = PosixEnv().Open(paths_.etcd_database(), OpenMode::kRead).value();
   ASSERT_OK(PosixEnv().WriteFile(paths_.member + "/SNAP-DB",
                                  StrCat(mvcc::boltfile::ReadMeta(*file).value().txid, "\n")));
-  FlipBit(Segments().front(), 30);
+  FlipBit(Segments().front(), PosixEnv().ReadFile(Segments().front())->find("eeeeeeee"));
   EXPECT_EQ(RunSave(), 0) << err();
   EXPECT_THAT(err(), HasSubstr("snap/db has later writes than the snapshot, up to index 4"));
 }
@@ -115,8 +121,7 @@ TEST_F(ExportTest, OlderBackendIsExportedWithTheEntriesThatItLacks) {
   const auto before = TreeState(data_);
   EXPECT_EQ(RunOurs({"check", data_}), 0) << out();
   EXPECT_THAT(out(), HasSubstr("the next start replays the missing entries"));
-  EXPECT_EQ(RunSave(), 1);
-  EXPECT_THAT(err(), HasSubstr("ends at index 3, but the WAL is committed up to index 43"));
+  EXPECT_EQ(SavedWrites(), 42u);
   ASSERT_EQ(RunExport(), 0) << err();
   EXPECT_EQ(TreeState(data_), before);
 
@@ -137,8 +142,8 @@ TEST_F(ExportTest, IncompleteBackendIsExportedFromItsNewestCompleteVersion) {
   const auto before = TreeState(data_);
   EXPECT_EQ(RunOurs({"check", data_}), 1);
   EXPECT_THAT(out(), HasSubstr(files.back() + " is missing\n  Next step: Start the member"));
-  EXPECT_EQ(RunSave(), 1);
-  EXPECT_THAT(err(), HasSubstr("ends at index 3, but the WAL is committed up to index 6"));
+  EXPECT_EQ(SavedWrites(), 5u);
+  EXPECT_THAT(err(), HasSubstr(files.back() + " is missing"));
   ASSERT_EQ(RunExport(), 0) << err();
   EXPECT_THAT(err(), HasSubstr(files.back() + " is missing"));
   EXPECT_EQ(TreeState(data_), before);
@@ -148,6 +153,7 @@ TEST_F(ExportTest, IncompleteBackendIsExportedFromItsNewestCompleteVersion) {
 
   // The restored keys are in no WAL entry.
   ASSERT_OK(PosixEnv().RemoveAll(out_dir_));
+  ASSERT_OK(PosixEnv().RemoveFile(backup_));
   ASSERT_OK(PosixEnv().RemoveFile(files.front()));
   ExpectBothRefuse("No such file or directory");
 }
@@ -159,21 +165,28 @@ TEST_F(ExportTest, RefusesABackendThatTheWalCannotContinue) {
   ExpectBothRefuse("begins");
 }
 
-TEST_F(ExportTest, SaveRefusesWritesThatOnlyTheWalOfASingleVoterHas) {
-  Write(1, Stage::kLogged);
-  EXPECT_EQ(RunSave(), 1);
-  EXPECT_THAT(err(), HasSubstr("ends at index 1, but the WAL is committed up to index 2"));
+TEST_F(ExportTest, SaveReplaysASingleVotersEntriesAfterTheCommitIndex) {
+  Write(2, Stage::kLogged);
+  EXPECT_EQ(SavedWrites(), 2u);
+  EXPECT_EQ(err(), "");
+  EXPECT_THAT(*PosixEnv().List(dir_.path()), ElementsAre("backup.db", "data", "saved"));
   EXPECT_EQ(RunExport(), 0) << err();
 }
 
-TEST_F(ExportTest, SaveRescuesTheBackendOfADamagedWal) {
+TEST_F(ExportTest, SaveRescuesTheWritesBeforeTheDamageInAWal) {
   Write(2);
-  Write(2, Stage::kCommitted);
+  Write(3, Stage::kCommitted);
   const std::string segment = Segments().back();
-  FlipBit(segment, PosixEnv().ReadFile(segment)->find("eeeeeeee"));
+  const std::string bytes = *PosixEnv().ReadFile(segment);
+  const std::string part(900, 'e');
+  FlipBit(segment, bytes.rfind(part, bytes.rfind(part) - part.size()));  // This is in entry 5.
   EXPECT_EQ(RunExport(), 1);
   EXPECT_THAT(err(), HasSubstr(segment));
-  ASSERT_EQ(RunSave(), 0) << err();
+  EXPECT_EQ(SavedWrites(), 3u);
+  EXPECT_THAT(err(), HasSubstr("up to index 4 (revision 7). All later writes are missing"));
+  // The replay fails, because this name is too long for the suffix of the temporary directory.
+  backup_ = dir_ / std::string(239, 'b');
+  EXPECT_EQ(SavedWrites(), 2u);
   EXPECT_THAT(err(),
               HasSubstr("Warning: the snapshot holds only the RocksDB backend, up to index 3 "
                         "(revision 6). All later writes are missing"));
@@ -183,11 +196,14 @@ TEST_F(ExportTest, SaveRescuesTheBackendOfADamagedWal) {
 
 TEST_F(ExportTest, SaveDoesNotMistakeAForgottenWalDirForALostWal) {
   Write(2);
+  Write(1, Stage::kCommitted);
   ASSERT_OK(PosixEnv().Rename(paths_.wal, dir_ / "wal"));
+  EXPECT_EQ(SavedWrites(dir_ / "wal"), 3u);
+  ASSERT_OK(PosixEnv().RemoveFile(backup_));
   EXPECT_EQ(RunSave(), 1);
   EXPECT_THAT(err(), HasSubstr("--wal-dir"));
   ASSERT_OK(PosixEnv().CreateDir(dir_ / "empty"));
-  EXPECT_EQ(RunSave(dir_ / "empty"), 0) << err();
+  EXPECT_EQ(SavedWrites(dir_ / "empty"), 2u);
   EXPECT_THAT(err(), HasSubstr("All later writes are missing"));
 }
 

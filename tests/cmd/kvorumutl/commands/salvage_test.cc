@@ -72,6 +72,10 @@ class SalvageTest : public MemberTest {
  protected:
   Env& disk() override { return disk_; }
 
+  int RunSave() {
+    CHECK_OK(PosixEnv().RemoveAll(saved_));
+    return RunOurs({"snapshot", "save", saved_, "--data-dir", data_});
+  }
   int RunSalvage(bool discard_auth = false) {
     CHECK_OK(PosixEnv().RemoveAll(saved_));
     return RunOurs({"snapshot", "save", "--salvage", saved_, "--data-dir", data_,
@@ -263,7 +267,7 @@ TEST_F(SalvageTest, DiscardAuthRequiresSalvage) {
   EXPECT_THAT(err(), HasSubstr("--discard-auth requires --salvage"));
 }
 
-TEST_F(SalvageTest, WarnsOfATornTail) {
+TEST_F(SalvageTest, OnlyASalvageWarnsOfATornTail) {
   const std::string segment = LogEight();
   const size_t sector = (Find(segment, "key9") / 512 + 1) * 512;
   Zero(segment, sector, 2048);
@@ -272,6 +276,9 @@ TEST_F(SalvageTest, WarnsOfATornTail) {
     ASSERT_EQ(RunSalvage(), 0) << err();
     EXPECT_THAT(SavedKeys(), SizeIs(7));
     EXPECT_THAT(err(), HasSubstr("the WAL ends with an incomplete record after entry 8"));
+    ASSERT_EQ(RunSave(), 0) << err();
+    EXPECT_THAT(SavedKeys(), SizeIs(7));
+    EXPECT_THAT(err(), IsEmpty());
   }
 }
 
@@ -377,6 +384,8 @@ TEST_F(SalvageTest, LeavesNoGapInTheHistoryOfAKey) {
   });
   Log(*Start().wal, PutEntry(2, 2, "recreated"), 2);
   for (const int i : {2, 5}) FlipBit(file, Find(file, values[i].substr(10'000, 32)));
+  EXPECT_EQ(RunSave(), 1);
+  EXPECT_THAT(err(), AllOf(HasSubstr(file), HasSubstr("--salvage")));
   ASSERT_EQ(RunSalvage(), 0) << err();
   EXPECT_THAT(SavedKeys(), ElementsAre("updated", "recreated"));
   EXPECT_THAT(err(), HasSubstr("compacted at its last revision, 13"));
@@ -399,9 +408,29 @@ TEST_F(SalvageTest, AppliesNoEntryThatALeaderHasReplaced) {
 }
 
 TEST_F(SalvageTest, ReportsAnEntryOnWhichAMemberWouldExit) {
-  Write(2, Stage::kCommitted, Term(2));
+  Log(*Start().wal, {.term = Term(2), .index = Index(2), .data = SharedBytes(std::string("e"))}, 1);
+  EXPECT_EQ(RunSave(), 1);
+  EXPECT_THAT(err(), HasSubstr("cannot apply entry 2"));
+  EXPECT_THAT(*PosixEnv().List(dir_.path()), ElementsAre("data", "saved"));
   ASSERT_EQ(RunSalvage(), 0) << err();
   EXPECT_THAT(err(), HasSubstr("cannot apply entry 2"));
+}
+
+TEST_F(SalvageTest, AppliesNoEntryThatAnotherVoterMustCommit) {
+  const std::pair<std::string, std::string> members[] = {
+      {"1f", R"({"id":31})"},
+      {"8e9e05c52164694d", R"({"id":10276657743932975437,"isLearner":true})"}};
+  Log(*Start().wal, PutEntry(2, 2, "committed"), 2);
+  Log(*Start().wal, PutEntry(3, 2, "pending"), 2);
+  // The member first gets a second voter, and then becomes its learner.
+  for (const auto& member : members) {
+    Flush([&member](mvcc::Store& store) {
+      store.backend().batch().Put(mvcc::Bucket::kMembers, member.first, member.second);
+    });
+    ASSERT_EQ(RunSave(), 0) << err();
+    EXPECT_THAT(SavedKeys(), ElementsAre("committed"));
+    EXPECT_THAT(err(), HasSubstr("ends at index 2. It lacks the WAL entries up to index 3"));
+  }
 }
 
 }  // namespace
