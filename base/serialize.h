@@ -20,6 +20,13 @@ namespace kvorum {
 
 inline constexpr size_t kMaxProtobufBytes = std::numeric_limits<int32_t>::max();
 
+// A client may nest this many txns inside a txn. The limit bounds the stack of every function that
+// recurses over a request. etcd's default --max-txn-ops allows 127.
+inline constexpr int kMaxNestedTxns = 500;
+// Each level adds an operation and a txn. The other four messages are the outer txn and the deepest
+// part of a response: an operation, a range and its record.
+inline constexpr int kMaxMessageDepth = 2 * kMaxNestedTxns + 4;
+
 // Returns the encoding of `message`, or nullopt if it exceeds kMaxProtobufBytes.
 template <typename Message>
 [[nodiscard]] std::optional<std::string> TrySerialize(const Message& message) {

@@ -7,6 +7,7 @@
 #include "api/rpc/read_size.h"
 #include "api/tracing/operation_spans.h"
 #include "api/wire/validate.h"
+#include "base/serialize.h"
 #include "server/apply/compaction_claim.h"
 #include "server/auth/permissions.h"
 
@@ -203,6 +204,8 @@ Task<Reply> KvService::DeleteRange(UnaryCall& call) {
 Task<Reply> KvService::Txn(UnaryCall& call) {
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   const grpc::Status parsed = call.Parse(request->mutable_txn());
+  // The parser stops at its depth limit. etcd parses further, and then counts the levels.
+  if (NestsDeeperThan(request->txn(), kMaxNestedTxns)) co_return Error::kTooManyOps;
   if (!parsed.ok()) co_return parsed;
   const Error error = CheckTxn(request->txn(), server().config().max_txn_ops);
   if (error != Error::kOk) co_return co_await Refuse(server(), call, std::move(request), error);

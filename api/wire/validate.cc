@@ -223,6 +223,14 @@ Error CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops) {
   return Error::kOk;
 }
 
+bool NestsDeeperThan(const etcdserverpb::TxnRequest& request, int levels) {
+  const auto in_op = [levels](const RequestOp& op) {
+    return op.has_request_txn() && (levels == 0 || NestsDeeperThan(op.request_txn(), levels - 1));
+  };
+  return std::ranges::any_of(request.success(), in_op) ||
+         std::ranges::any_of(request.failure(), in_op);
+}
+
 bool IsReadOnly(const etcdserverpb::TxnRequest& request) {
   return AllRanges(request.success()) && AllRanges(request.failure());
 }

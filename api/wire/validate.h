@@ -29,6 +29,9 @@ server::Error CheckDeleteRange(const etcdserverpb::DeleteRangeRequest& request);
 //   4. Keys that either branch would modify twice (kDuplicateKey).
 server::Error CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops);
 
+// Returns true if more than `levels` txns are nested inside `request`, one within the other.
+bool NestsDeeperThan(const etcdserverpb::TxnRequest& request, int levels);
+
 // Returns true if both branches contain only ranges. A nested txn counts as a write, whatever it
 // contains, because its branch is not known before it runs.
 bool IsReadOnly(const etcdserverpb::TxnRequest& request);

@@ -1,5 +1,7 @@
 #include "api/wire/wire.h"
 
+#include <google/protobuf/io/coded_stream.h>
+
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,9 +14,14 @@ namespace {
 
 bool Parse(const ByteBuffer& bytes, google::protobuf::MessageLite* message) {
   if (bytes.size() > kMaxProtobufBytes) return false;
-  if (bytes.slices().size() == 1) return ParseMessage(bytes.slices().front().view(), message);
+  // This faster path stops at Protobuf's default limit of 100 nested messages.
+  if (bytes.slices().size() == 1 && ParseMessage(bytes.slices().front().view(), message)) {
+    return true;
+  }
   ByteBufferReader reader(&bytes);
-  return message->ParseFromZeroCopyStream(&reader);
+  google::protobuf::io::CodedInputStream in(&reader);
+  in.SetRecursionLimit(kMaxMessageDepth - 1);  // Protobuf does not count the outer message.
+  return message->ParseFromCodedStream(&in) && in.ConsumedEntireMessage();
 }
 
 }  // namespace

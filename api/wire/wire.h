@@ -17,7 +17,7 @@ inline constexpr std::string_view kNoStreamMessage =
     "grpc: failed to unmarshal the received message";
 
 // Parses `bytes` into `*message`. On failure, returns Internal with grpc-go's text, prefixed by
-// `failure`.
+// `failure`, and keeps the part that was parsed. Nesting beyond kMaxMessageDepth is a failure.
 grpc::Status Decode(const ByteBuffer& bytes, google::protobuf::MessageLite* message,
                     std::string_view failure = kNoRequest);
 

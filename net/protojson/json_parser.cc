@@ -124,8 +124,9 @@ class Parser {
  public:
   explicit Parser(std::string_view value) : reader_(value) {}
 
+  // `depth` is the number of levels that remain, including that of `message`.
   Status ParseMessage(Message* message, int depth) {
-    if (depth > kMaxMessageDepth) return Fail("exceeded max recursion depth");
+    if (depth == 0) return Fail("exceeded max recursion depth");
     JsonToken token;
     RETURN_IF_ERROR(Read(&token));
     if (token.kind != Kind::kOpen) return Unexpected(token);
@@ -187,7 +188,7 @@ class Parser {
       const Reflection& reflection = *message->GetReflection();
       return ParseMessage(field->is_repeated() ? reflection.AddMessage(message, field)
                                                : reflection.MutableMessage(message, field),
-                          depth + 1);
+                          depth - 1);
     }
     JsonToken token;
     RETURN_IF_ERROR(Read(&token));
@@ -214,7 +215,7 @@ class Parser {
 }  // namespace
 
 Status ParseJson(std::string_view value, Message* message) {
-  return Parser(value).ParseMessage(message, 1);
+  return Parser(value).ParseMessage(message, kMaxMessageDepth);
 }
 
 Status ParseJsonText(std::string_view text, google::protobuf::Message* message) {
@@ -229,7 +230,7 @@ Status ParseJsonText(std::string_view text, google::protobuf::Message* message) 
   if (state == JsonScanner::State::kMore || used < text.size()) {
     return absl::InvalidArgumentError("expected exactly one JSON value");
   }
-  return ParseJson(text, message);
+  return Parser(text).ParseMessage(message, /*depth=*/100);
 }
 
 }  // namespace kvorum::protojson

@@ -1,4 +1,5 @@
 // Fuzzes the JSON gateway's request parser, with the most deeply nested message types.
+#include <algorithm>
 #include <string>
 
 #include "api/http/gateway/json_framer.h"
@@ -18,6 +19,7 @@ template <typename Message>
 void Read(const std::string& value) {
   Message message;
   if (!protojson::ParseJson(value, &message).ok()) return;
+  if (std::ranges::count(value, '{') > 64) return;  // Only responses can be printed at any depth.
   const StatusOr<std::string> json = protojson::PrintJson(message);
   CHECK_OK(json.status());
   Message again;

@@ -71,6 +71,22 @@ TEST_F(KvServiceTest, MalformedRequestsNeverReachTheServer) {
   EXPECT_TRUE(server_.proposals().empty());
 }
 
+TEST_F(KvServiceTest, TxnBeyondTheParsersDepthHasTooManyOperations) {
+  for (const int levels : {128, 500, 501, 600}) {
+    etcdserverpb::TxnRequest txn;
+    etcdserverpb::TxnRequest* inner = &txn;
+    for (int i = 0; i < levels; ++i) {
+      inner = (i % 2 == 0 ? inner->add_success() : inner->add_failure())->mutable_request_txn();
+    }
+    inner->add_success()->mutable_request_put()->set_key("a");
+    etcdserverpb::TxnResponse response;
+    grpc::ClientContext context;
+    EXPECT_STATUS(kv_->Txn(&context, txn, &response), StatusCode::INVALID_ARGUMENT,
+                  "etcdserver: too many operations in txn request");
+  }
+  EXPECT_TRUE(server_.proposals().empty());
+}
+
 TEST_F(KvServiceTest, NoSpaceTakesPrecedenceOverValidationErrors) {
   server_.no_space = true;
   const char* const text = "etcdserver: mvcc: database space exceeded";

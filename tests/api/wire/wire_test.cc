@@ -1,4 +1,4 @@
-// Messages at Protobuf's limit of 2 GiB. They repeat one small buffer, so they need little memory.
+// Messages at the limits of size and depth. Large ones repeat one buffer, and need little memory.
 
 #include "api/wire/wire.h"
 
@@ -63,6 +63,26 @@ TEST(ReplySizeTest, TheLimitAppliesToSplicedResponses) {
   EXPECT_TRUE(Reply(RepeatedSlices(kMaxProtobufBytes)).status.ok());
   EXPECT_EQ(Reply(RepeatedSlices(kMaxProtobufBytes + 1)).status.error_code(),
             grpc::StatusCode::RESOURCE_EXHAUSTED);
+}
+
+TEST(DecodeTest, AcceptsTheDeepestResponseInOneSliceOrSeveral) {
+  for (const int levels : {50, kMaxNestedTxns, kMaxNestedTxns + 1}) {
+    etcdserverpb::TxnResponse txn;
+    etcdserverpb::TxnResponse* inner = &txn;
+    for (int i = 0; i < levels; ++i) inner = inner->add_responses()->mutable_response_txn();
+    inner->add_responses()->mutable_response_range()->add_kvs()->set_key("a");
+    const std::string bytes = SerializeBounded(txn);
+    for (const size_t slice_bytes : {bytes.size(), size_t{7}}) {
+      ByteBuffer buffer;
+      for (size_t at = 0; at < bytes.size(); at += slice_bytes) {
+        buffer.Append(Slice(bytes.substr(at, slice_bytes)));
+      }
+      const bool whole = Decode(buffer, &txn).ok() && SerializeBounded(txn) == bytes;
+      EXPECT_EQ(whole, levels <= kMaxNestedTxns) << levels;
+      buffer.Append(Slice(std::string(1, '\0')));  // A tag of 0 stops the parser without an error.
+      EXPECT_FALSE(Decode(buffer, &txn).ok());
+    }
+  }
 }
 
 }  // namespace

@@ -194,28 +194,33 @@ TEST(JsonParserTest, ErrorsIncludeTheLocation) {
             "etcdserverpb.RequestOp.request is already set");
 }
 
-std::string Nested(int txns) {
+std::string Nested(int levels) {
   std::string json = R"({"success":[{"request_range":{"key":"YQ=="}}]})";
-  for (int i = 1; i < txns; ++i) json = StrCat(R"({"success":[{"request_txn":)", json, "}]}");
+  for (int i = 0; i < levels; ++i) json = StrCat(R"({"success":[{"request_txn":)", json, "}]}");
   return json;
 }
 
 TEST(JsonParserTest, NestingIsBounded) {
-  EXPECT_EQ(Error<TxnRequest>(Nested(29)), "ok");
-  EXPECT_EQ(Error<TxnRequest>(Nested(40)), "proto: exceeded max recursion depth");
-  EXPECT_EQ(Error<TxnRequest>(Nested(4000)), "proto: exceeded max recursion depth");
+  EXPECT_EQ(Error<TxnRequest>(Nested(500)), "ok");
+  EXPECT_EQ(Error<TxnRequest>(Nested(501)), "proto: exceeded max recursion depth");
+  TxnRequest txn;
+  EXPECT_TRUE(protojson::ParseJsonText(Nested(48), &txn).ok());
+  EXPECT_FALSE(protojson::ParseJsonText(Nested(49), &txn).ok());
   const std::string unknown = std::string(9000, '[') + std::string(9000, ']');
   EXPECT_EQ(Error<TxnRequest>("{\"unknown\":" + unknown + "}"), "ok");
 }
 
-// The response to the deepest accepted request must be printable. Protobuf's print depth limit is
-// 64.
+// Protobuf's own printer stops at 64 nested messages.
 TEST(JsonPrinterTest, PrintsResponsesNestedAsDeepAsRequests) {
-  etcdserverpb::TxnResponse response;
-  etcdserverpb::TxnResponse* inner = &response;
-  for (int i = 1; i < 29; ++i) inner = inner->add_responses()->mutable_response_txn();
-  inner->add_responses()->mutable_response_range()->add_kvs()->set_key("a");
-  EXPECT_TRUE(protojson::PrintJson(response).ok());
+  std::string json = R"({"responses":[{"response_range":{"kvs":[{"key":"YQ=="}]}}]})";
+  for (int levels = 1; levels <= 500; ++levels) {
+    json = StrCat("{", levels % 2 == 0 ? R"("header":{"revision":"2"},)" : "",
+                  levels % 3 == 0 ? R"("succeeded":true,)" : "", R"("responses":[{"response_txn":)",
+                  json, levels % 5 == 0 ? R"(},{"response_put":{}}]})" : "}]}");
+    if (levels > 40 && levels < 500) continue;
+    const auto response = Parse<etcdserverpb::TxnResponse>(json);
+    ASSERT_EQ(protojson::PrintJson(response).value_or("an error"), json) << levels;
+  }
 }
 
 TEST(JsonPrinterTest, OutputMatchesEtcd) {
