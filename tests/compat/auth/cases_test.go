@@ -1,6 +1,8 @@
 package auth
 
 import (
+	"fmt"
+
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	election "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
@@ -27,9 +29,6 @@ func rootDoes(requests ...proto.Message) func(*member, proto.Message) {
 		}
 	}
 }
-
-// Nobody listens there: it is below the ports that servers of these tests get.
-const learnerURL = "http://127.0.0.1:20381"
 
 var (
 	addGuest    = &pb.AuthUserAddRequest{Name: "guest", Password: passwordOf("guest")}
@@ -86,8 +85,13 @@ var table = map[string]row{
 	"etcdserverpb.Lease.LeaseLeases": {requests: of(&pb.LeaseLeasesRequest{})},
 
 	"etcdserverpb.Cluster.MemberAdd": {
-		requests: of(&pb.MemberAddRequest{PeerURLs: []string{learnerURL}, IsLearner: true}, &pb.MemberAddRequest{}),
-		before:   func(m *member, _ proto.Message) { m.removeLearner() }},
+		requests: of(&pb.MemberAddRequest{IsLearner: true}, &pb.MemberAddRequest{}),
+		before: func(m *member, request proto.Message) {
+			m.removeLearner()
+			if r := request.(*pb.MemberAddRequest); r.IsLearner {
+				r.PeerURLs = m.newLearnerURLs()
+			}
+		}},
 	"etcdserverpb.Cluster.MemberRemove": {requests: of(&pb.MemberRemoveRequest{}, &pb.MemberRemoveRequest{ID: 77}),
 		before: func(m *member, request proto.Message) {
 			if r := request.(*pb.MemberRemoveRequest); r.ID == 0 {
@@ -216,9 +220,17 @@ func (m *member) members() (self, learner *pb.Member) {
 	return self, learner
 }
 
+// newLearnerURLs returns a URL that no learner has had, and at which nothing listens. A member's ID is
+// a hash of its URLs and the current second, so a learner with the URL of one that was removed in that second
+// is refused as "member not found".
+func (m *member) newLearnerURLs() []string {
+	m.learners++
+	return []string{fmt.Sprintf("http://127.0.1.%d:20381", m.learners)}
+}
+
 // addLearner returns the id of a member that never starts, and that none waits for.
 func (m *member) addLearner() uint64 {
-	m.ask(root, &pb.MemberAddRequest{PeerURLs: []string{learnerURL}, IsLearner: true})
+	m.ask(root, &pb.MemberAddRequest{PeerURLs: m.newLearnerURLs(), IsLearner: true})
 	_, learner := m.members()
 	return learner.GetID()
 }

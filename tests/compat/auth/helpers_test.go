@@ -46,9 +46,10 @@ func passwordOf(user string) string { return "open-sesame-" + user }
 // member is one server, with the tokens of those who ask it.
 type member struct {
 	*peers.Server
-	conn    *grpc.ClientConn
-	tokens  map[string]string
-	secrets []string // passwords and tokens that went in or out
+	conn     *grpc.ClientConn
+	tokens   map[string]string
+	secrets  []string // passwords and tokens that went in or out
+	learners int      // The number of learner URLs used so far.
 }
 
 // pair is the reference and the binary under test.
