@@ -96,9 +96,12 @@ kvorum_library(kvorum_features
     traffic/history.cc
     traffic/traffic_service.cc
     recovery/advice.cc
+    recovery/backup_bootstrap.cc
     recovery/comparison.cc
     recovery/new_address.cc
     recovery/quorum_recovery.cc
+    recovery/recovery_restart.cc
+    recovery/survivor_backup.cc
     relay/member_environment.cc
     relay/methods.cc
     relay/protocol.cc
@@ -110,8 +113,8 @@ kvorum_library(kvorum_features
     health/diagnostics_service.cc
     health/doubts.cc
   DEPS
-    kvorum_api kvorum_backup_catalog kvorum_backup_format kvorum_backup_store kvorum_console
-    kvorum_server absl::time)
+    kvorum_api kvorum_backup_catalog kvorum_backup_format kvorum_backup_restore kvorum_backup_store
+    kvorum_console kvorum_server absl::time)
 kvorum_allow_own_types(kvorum_features)
 
 foreach(part backup health console)

@@ -16,38 +16,38 @@ kvorum_library(kvorum_mvcc_usage_report
 
 kvorum_library(kvorum_mvcc
   SOURCES
-    backend/checkpoint_dir.cc
-    backend/closable_env.cc
     backend/counters.cc
-    backend/env_file_system.cc
-    backend/file_purger.cc
-    backend/flush_gate.cc
-    backend/flush_notifier.cc
-    backend/history_files.cc
-    backend/history_scan.cc
-    backend/manifest_format.cc
-    backend/manifest_guard.cc
-    backend/no_space_recovery.cc
-    backend/purge_filter.cc
+    backend/directory/checkpoint_dir.cc
+    backend/directory/sst_salvage.cc
+    backend/directory/store_dir.cc
+    backend/directory/store_rollback.cc
+    backend/directory/store_version.cc
+    backend/directory/verify_sst.cc
+    backend/directory/version_view.cc
+    backend/engine/flush_gate.cc
+    backend/engine/flush_notifier.cc
+    backend/engine/no_space_recovery.cc
+    backend/engine/rocksdb_backend.cc
+    backend/engine/rocksdb_batch.cc
+    backend/engine/rocksdb_checkpoint.cc
+    backend/files/closable_env.cc
+    backend/files/env_file_system.cc
+    backend/files/manifest_format.cc
+    backend/files/manifest_guard.cc
+    backend/files/reserving_file_system.cc
+    backend/files/torn_manifest.cc
+    backend/history/file_purger.cc
+    backend/history/history_files.cc
+    backend/history/history_scan.cc
+    backend/history/purge_filter.cc
+    backend/history/row_samples.cc
+    backend/history/two_pass_tx.cc
     backend/read_tx.cc
-    backend/reserving_file_system.cc
-    backend/rocksdb_backend.cc
-    backend/rocksdb_batch.cc
-    backend/rocksdb_checkpoint.cc
     backend/rocksdb_options.cc
-    backend/row_samples.cc
     backend/row_summaries.cc
     backend/schema.cc
     backend/small_files.cc
-    backend/sst_salvage.cc
     backend/status_convert.cc
-    backend/store_dir.cc
-    backend/store_rollback.cc
-    backend/store_version.cc
-    backend/torn_manifest.cc
-    backend/two_pass_tx.cc
-    backend/verify_sst.cc
-    backend/version_view.cc
     boltfile/checker.cc
     boltfile/export.cc
     boltfile/file_checksum.cc

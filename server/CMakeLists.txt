@@ -6,12 +6,11 @@ kvorum_library(kvorum_server_member COLD
     exit_on_corruption.cc
     fatal.cc
     member.cc
-    wal_progress.cc
   DEPS
     kvorum_base kvorum_proto nlohmann_json::nlohmann_json)
 # One member: the stages between api/ and raft/, wal/ and mvcc/. Start reading at server.h.
 kvorum_library(kvorum_server
-  COLD_FOLDERS bootstrap compaction corruption datadir jobs membership versions
+  COLD_FOLDERS bootstrap compaction corruption datadir jobs membership state takeover versions
   SOURCES
     alarm/alarm_store.cc
     apply/alarm_applier.cc
@@ -21,8 +20,8 @@ kvorum_library(kvorum_server
     apply/compaction_claim.cc
     apply/compare.cc
     apply/digest_recorder.cc
-    apply/divergence.cc
     apply/entry_applier.cc
+    apply/etcd_differences.cc
     apply/key_ops.cc
     apply/legacy_request.cc
     apply/older_entries.cc
@@ -30,6 +29,7 @@ kvorum_library(kvorum_server
     apply/quota.cc
     apply/range.cc
     apply/request_text.cc
+    apply/screening.cc
     apply/slow_apply.cc
     apply/trace_log.cc
     apply/txn.cc
@@ -43,39 +43,26 @@ kvorum_library(kvorum_server
     auth/older_checks.cc
     auth/permission_tree.cc
     auth/permissions.cc
-    bootstrap/applied_snapshot.cc
-    bootstrap/bolt_backend.cc
     bootstrap/bootstrap.cc
     bootstrap/cluster_exists.cc
     bootstrap/cluster_plan.cc
-    bootstrap/copy_log.cc
-    bootstrap/data_lock.cc
     bootstrap/directory_facts.cc
-    bootstrap/directory_ids.cc
-    bootstrap/etcd_database_writer.cc
-    bootstrap/etcd_directory.cc
-    bootstrap/etcd_files.cc
     bootstrap/force_new_cluster.cc
     bootstrap/forced_snapshot.cc
     bootstrap/has_member.cc
     bootstrap/incomplete_backend.cc
     bootstrap/join_advice.cc
     bootstrap/member_directories.cc
-    bootstrap/member_history.cc
     bootstrap/nearby_data.cc
     bootstrap/next_step.cc
     bootstrap/open_store.cc
     bootstrap/prebuilt_backend.cc
     bootstrap/received_snapshot.cc
     bootstrap/recorded_members.cc
-    bootstrap/replicated_state.cc
     bootstrap/restored_directory.cc
     bootstrap/serving_quorum.cc
     bootstrap/snapshot_members.cc
-    bootstrap/stale_copy.cc
     bootstrap/start_plan.cc
-    bootstrap/takeover_plan.cc
-    bootstrap/unapplied_entries.cc
     calls/directory_id_check.cc
     calls/lease_calls.cc
     calls/local_reads.cc
@@ -98,13 +85,15 @@ kvorum_library(kvorum_server
     corruption/corruption_checks.cc
     corruption/digest_checker.cc
     corruption/digest_comparison.cc
-    corruption/divergence_checker.cc
+    corruption/etcd_differences_checker.cc
     corruption/initial_check.cc
     corruption/member_hashes.cc
     corruption/periodic_checker.cc
     corruption/state_differences.cc
     corruption/value_scanner.cc
     data_file.cc
+    datadir/data_lock.cc
+    datadir/directory_ids.cc
     datadir/local_request.cc
     datadir/recovery_evidence.cc
     datadir/state_file.cc
@@ -172,6 +161,18 @@ kvorum_library(kvorum_server
     stages/stage.cc
     stages/timeout_reason.cc
     stages/wal_stage.cc
+    state/replicated_state.cc
+    state/wal_progress.cc
+    takeover/applied_snapshot.cc
+    takeover/bolt_backend.cc
+    takeover/copy_log.cc
+    takeover/etcd_database_writer.cc
+    takeover/etcd_directory.cc
+    takeover/etcd_files.cc
+    takeover/member_history.cc
+    takeover/stale_copy.cc
+    takeover/takeover_plan.cc
+    takeover/unapplied_entries.cc
     versions/difference_reporter.cc
     versions/downgrade_monitor.cc
     versions/first_proposal_gate.cc

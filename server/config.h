@@ -166,7 +166,7 @@ struct Config {
   int64_t cgroup_memory_bytes = 0;
   // Locks the process's pages in RAM (cmd/kvorum/memory_lock.h).
   bool memory_mlock = false;
-  // If set, shutdown also writes etcd's bbolt file (bootstrap/etcd_files.h).
+  // If set, shutdown also writes etcd's bbolt file (takeover/etcd_files.h).
   bool snap_db_on_stop = false;
   // If set, that file is maintained at every cluster version (versions/snap_db_keeper.h).
   bool keep_snap_db = false;

@@ -9,7 +9,7 @@
 
 #include "base/log/log.h"
 #include "base/threads/cpu_budget.h"
-#include "server/apply/divergence.h"
+#include "server/apply/etcd_differences.h"
 #include "server/auth/ineffective_grant.h"
 #include "server/auth/password.h"
 #include "server/conditions.h"
@@ -27,11 +27,11 @@ std::string DummyPasswordHash(int cost) {
   return StrCat("$2a$", cost < 10 ? "0" : "", cost, "$", std::string(53, '.'));
 }
 
-grpc::Status Rejection(server::Divergence divergence) {
-  const bool by_state = divergence == server::Divergence::kPermissionOrder;
+grpc::Status Rejection(server::EtcdDifference difference) {
+  const bool by_state = difference == server::EtcdDifference::kPermissionOrder;
   return grpc::Status(
       by_state ? grpc::StatusCode::FAILED_PRECONDITION : grpc::StatusCode::INVALID_ARGUMENT,
-      StrCat("etcdserver: ", server::Explain(divergence)));
+      StrCat("etcdserver: ", server::Explain(difference)));
 }
 
 // Returns kOk while the client still waits for the response.
@@ -243,14 +243,14 @@ Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
     co_return grpc::Status(grpc::StatusCode::FAILED_PRECONDITION, kIneffectiveGrant);
   }
   server::Normalize(request.get());
-  const server::Divergence divergence =
-      server::FindDivergence(*request, server().auth(), server().lessor());
+  const server::EtcdDifference difference =
+      server::FindEtcdDifference(*request, server().auth(), server().lessor());
   // Such a grant would only add a duplicate, so it succeeds without an entry.
-  if (divergence == server::Divergence::kPermissionOrder &&
+  if (difference == server::EtcdDifference::kPermissionOrder &&
       IsAlreadyGranted(request->auth_role_grant_permission(), server().auth())) {
     co_return NewResponse<Response>();
   }
-  if (divergence != server::Divergence::kNone) co_return Rejection(divergence);
+  if (difference != server::EtcdDifference::kNone) co_return Rejection(difference);
   const Error applied = co_await ProposeUnchecked(server(), call, std::move(request));
   if (applied != Error::kOk) co_return applied;
   co_return NewResponse<Response>();

@@ -5,7 +5,6 @@ add_subdirectory(flags)
 kvorum_library(kvorum_startup COLD
   SOURCES
     auto_tls.cc
-    backup_bootstrap.cc
     certificate_files.cc
     check_config.cc
     cpu_report.cc
@@ -14,14 +13,12 @@ kvorum_library(kvorum_startup COLD
     init_daemon.cc
     memory_lock.cc
     preflight.cc
-    recovery_restart.cc
     release_pages.cc
     restart.cc
     signals.cc
     start_check.cc
-    survivor_backup.cc
     upgrade_guard.cc
-  DEPS kvorum_backup_restore kvorum_features kvorum_flags kvorum_server_discovery)
+  DEPS kvorum_features kvorum_flags kvorum_server_discovery)
 kvorum_library(kvorum_thread_limit SOURCES thread_limit.cc DEPS kvorum_base)
 # For builds with KVORUM_FAILPOINTS, and tests.
 kvorum_library(kvorum_failpoint_port SOURCES failpoint_port.cc DEPS kvorum_http kvorum_base)

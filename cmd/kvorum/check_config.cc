@@ -18,8 +18,8 @@
 #include "features/audit/destination.h"
 #include "net/tls/inspect/differences.h"
 #include "server/bootstrap/cluster_plan.h"
-#include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/has_member.h"
+#include "server/datadir/data_paths.h"
 #include "server/discovery/find_cluster.h"
 
 namespace kvorum {

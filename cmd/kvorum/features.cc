@@ -6,13 +6,10 @@
 #include "base/log/log.h"
 #include "base/net/lookup_host.h"
 #include "base/strings.h"
-#include "cmd/kvorum/backup_bootstrap.h"
 #include "cmd/kvorum/check_config.h"
 #include "cmd/kvorum/init_daemon.h"
-#include "cmd/kvorum/recovery_inbox.h"
 #include "cmd/kvorum/signals.h"
 #include "cmd/kvorum/start_check.h"
-#include "cmd/kvorum/survivor_backup.h"
 #include "cmd/kvorum/upgrade_guard.h"
 #include "features/activity/activity_service.h"
 #include "features/audit/attach.h"
@@ -31,6 +28,9 @@
 #include "features/lease_keys/lease_keys_service.h"
 #include "features/maintenance/attach.h"
 #include "features/prefix_quota/prefix_quota_check.h"
+#include "features/recovery/backup_bootstrap.h"
+#include "features/recovery/recovery_inbox.h"
+#include "features/recovery/survivor_backup.h"
 #include "features/traffic/traffic_service.h"
 #include "features/usage/usage_service.h"
 #include "mvcc/backend/corruption.h"
@@ -93,7 +93,8 @@ Features::Features(const flags::Outcome& flags, server::peer::Transport* peers,
     : flags_(flags),
       certificates_(std::move(certificates)),
       relay_(peers),
-      recovery_(peers, NewBackupWitness(flags)) {
+      recovery_(peers, recovery::NewBackupWitness(flags.backup, *flags.config,
+                                                  flags.use_proxy_environment)) {
   if (flags.join.enabled) join_port_.emplace(peers);
 }
 
@@ -170,13 +171,13 @@ StatusOr<std::unique_ptr<server::EtcdServer>> Features::JoinCluster(
   if (!flags_.discovery.domain.empty()) {
     hooks.discover = [&] { return server::discovery::LookUpCluster(flags_.discovery, config); };
   }
-  std::optional<BackupBootstrap> bootstrap;
+  std::optional<recovery::BackupBootstrap> bootstrap;
   if (backup_target_ != nullptr) {
     hooks.backup = &bootstrap.emplace(flags_.backup.bootstrap, backup_target_.get(), deps.env,
                                       deps.clock, config.memory_limit_bytes);
     if (config.initial_cluster_state == "existing") bootstrap->RequireBackup();
   }
-  std::optional<RecoveryInbox> inbox;
+  std::optional<recovery::RecoveryInbox> inbox;
   hooks.take_recovery = [&] {
     if (!inbox) inbox.emplace(server::DataPaths::Of(config).member);
     return waiting ? inbox->Take() : nullptr;  // /livez must respond during a recovery.

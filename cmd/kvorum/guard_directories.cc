@@ -5,8 +5,8 @@
 #include "base/log/log.h"
 #include "base/log/log_setup.h"
 #include "cmd/kvorum/signals.h"
-#include "server/bootstrap/stale_copy.h"
 #include "server/fatal.h"
+#include "server/takeover/stale_copy.h"
 #include "wal/find_metadata.h"
 #include "wal/inspect.h"
 

@@ -38,23 +38,23 @@
 #include "cmd/kvorum/init_daemon.h"
 #include "cmd/kvorum/memory_lock.h"
 #include "cmd/kvorum/preflight.h"
-#include "cmd/kvorum/recovery_restart.h"
 #include "cmd/kvorum/release_pages.h"
 #include "cmd/kvorum/restart.h"
 #include "cmd/kvorum/signals.h"
 #include "cmd/kvorum/thread_limit.h"
+#include "features/recovery/recovery_restart.h"
 #include "mvcc/backend/corruption.h"
 #include "net/dial/library_log.h"
-#include "net/http/proxy_selector.h"
+#include "net/http/client/proxy_selector.h"
 #include "net/tls/inspect/expiry_monitor.h"
 #include "net/tls/inspect/flag_errors.h"
 #include "server/apply/quota.h"
 #include "server/auth/token_provider.h"
 #include "server/bootstrap/cluster_exists.h"
-#include "server/bootstrap/data_lock.h"
 #include "server/bootstrap/member_directories.h"
 #include "server/bootstrap/serving_quorum.h"
 #include "server/compaction/auto_compactor.h"
+#include "server/datadir/data_lock.h"
 #include "server/discovery/find_cluster.h"
 #include "server/exit_on_corruption.h"
 #include "server/memory_limit.h"
@@ -224,7 +224,7 @@ int ReportPreflight(const flags::Outcome& outcome) {
 // before then serves them too, so that its data can be saved.
 StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, Features& features,
                            const server::DirectoryGuard& guard, StopSignals& signals,
-                           RecoveryRestart& restart) {
+                           recovery::RecoveryRestart& restart) {
   const bool ready = member.WaitReady();
   if (!ready && !guard.lost()) return 0;
   signals.SetReady();  // A member that has responded to a client must stop gracefully.
@@ -250,7 +250,7 @@ StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, Feature
 // or for a recovery. That is left in `restart`, and the next call executes it.
 StatusOr<int> Serve(server::Config config, const flags::Outcome& flags,
                     const std::vector<std::string>& args, StopSignals& signals,
-                    RecoveryRestart& restart) {
+                    recovery::RecoveryRestart& restart) {
   const server::discovery::Options& discovery = flags.discovery;
   // These come first, because automatic TLS writes to the data directory.
   RETURN_IF_ERROR(server::CheckClusterExists(config, PosixEnv()));
@@ -381,7 +381,7 @@ int Main(int argc, char** argv) {
     if (const Status locked = LockMemory(); !locked.ok()) return FailStart(locked);
   }
   StatusOr<int> ended = EXIT_FAILURE;
-  RecoveryRestart restart;
+  recovery::RecoveryRestart restart;
   do {
     StopSignals signals;
     ended = Serve(config, outcome, args, signals, restart);

@@ -8,13 +8,13 @@
 #include "base/strings.h"
 #include "cmd/kvorum/auto_tls.h"
 #include "net/tls/session/context.h"
-#include "server/bootstrap/etcd_directory.h"
-#include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/serving_quorum.h"
 #include "server/bootstrap/start_plan.h"
-#include "server/bootstrap/takeover_plan.h"
 #include "server/peer/requests/peer_client.h"
 #include "server/peer/transport/transport.h"
+#include "server/takeover/etcd_directory.h"
+#include "server/takeover/etcd_files.h"
+#include "server/takeover/takeover_plan.h"
 #include "wal/inspect.h"
 
 namespace kvorum {

@@ -19,7 +19,7 @@
 #include "features/audit/startup_gap.h"
 #include "net/tls/inspect/flag_errors.h"
 #include "server/auth/token_provider.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum {
 namespace {

@@ -3,7 +3,7 @@
 //
 // With --expect-rollback, every start and every stop leaves the evidence by which a later start
 // detects an older copy of member/, until the member has run for kUpgradeProbation
-// (server/bootstrap/stale_copy.h). The member's data does not depend on the evidence, and a member
+// (server/takeover/stale_copy.h). The member's data does not depend on the evidence, and a member
 // on a full disk must start in order to free space. A failed write is therefore reported and
 // retried. Without that flag, the guard only removes the evidence that earlier runs have left.
 //
@@ -14,9 +14,9 @@
 #include <optional>
 #include <string>
 
-#include "server/bootstrap/stale_copy.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/extension/extension.h"
+#include "server/takeover/stale_copy.h"
 
 namespace kvorum {
 

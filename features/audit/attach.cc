@@ -14,9 +14,9 @@
 #include "features/audit/destination.h"
 #include "features/audit/rpc_auditor.h"
 #include "proto/kvorum.pb.h"
-#include "server/bootstrap/replicated_state.h"
 #include "server/health/watched_disk.h"
 #include "server/stages/raft_loop.h"
+#include "server/state/replicated_state.h"
 
 namespace kvorum::audit {
 namespace {

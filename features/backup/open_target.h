@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "base/status.h"
+#include "features/backup/open_store.h"
 #include "features/backup/options.h"
-#include "features/backup/store/open_store.h"
 #include "features/backup/target.h"
 
 namespace kvorum::backup {

@@ -1,6 +1,6 @@
 #pragma once
 // BackupSource tells a founding member whether its cluster starts from a backup, and restores it.
-// cmd/kvorum/backup_bootstrap.h implements it. Its methods block on the network.
+// features/recovery/backup_bootstrap.h implements it. Its methods block on the network.
 
 #include <functional>
 #include <map>

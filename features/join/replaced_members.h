@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/files/env.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "server/datadir/state_file.h"
 #include "server/extension/apply_observer.h"
 #include "server/extension/extension.h"

@@ -13,10 +13,10 @@
 #include "features/leadership/starvation_policy.h"
 #include "features/leadership/transfer_policy.h"
 #include "proto/kvorum.pb.h"
-#include "server/bootstrap/replicated_state.h"
 #include "server/calls/peer_service.h"
 #include "server/health/peer_view.h"
 #include "server/stages/raft_loop.h"
+#include "server/state/replicated_state.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::leadership {

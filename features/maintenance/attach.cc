@@ -6,8 +6,8 @@
 
 #include "features/maintenance/auto_maintenance.h"
 #include "proto/kvorum.pb.h"
-#include "server/bootstrap/replicated_state.h"
 #include "server/calls/proposer.h"
+#include "server/state/replicated_state.h"
 
 namespace kvorum::maintenance {
 namespace {

@@ -35,7 +35,7 @@
 #include "server/health/peer_view.h"
 #include "server/membership/membership.h"
 #include "server/stages/job_stage.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::maintenance {

@@ -24,7 +24,7 @@
 #include "proto/raft_internal.pb.h"
 #include "server/errors.h"
 #include "server/extension/extension.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::prefix_quota {
 

@@ -9,7 +9,7 @@
 
 #include "base/go/shell_word.h"
 #include "base/strings.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::recovery {
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 // BackupWitness shows the continuous backup to `kvorumutl recover-quorum`.
-// cmd/kvorum/survivor_backup.h provides it.
+// features/recovery/survivor_backup.h provides it.
 
 #include <cstdint>
 #include <functional>

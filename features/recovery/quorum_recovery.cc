@@ -15,10 +15,10 @@
 #include "net/tls/session/certificate_failure.h"
 #include "raft/log.h"
 #include "server/bootstrap/forced_snapshot.h"
-#include "server/bootstrap/replicated_state.h"
 #include "server/etcdserver/backend_catch_up.h"
 #include "server/stages/apply_stage.h"
 #include "server/stages/raft_loop.h"
+#include "server/state/replicated_state.h"
 
 namespace kvorum::recovery {
 namespace {

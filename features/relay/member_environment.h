@@ -10,7 +10,7 @@
 #include "api/async/event_loop.h"
 #include "api/transport/local_call.h"
 #include "features/relay/environment.h"
-#include "net/http/client.h"
+#include "net/http/client/client.h"
 #include "net/http/io_loop.h"
 #include "server/peer/link/url_picker.h"
 #include "server/server.h"

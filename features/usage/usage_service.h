@@ -10,7 +10,7 @@
 #include "api/rpc/service.h"
 #include "features/prefix_quota/options.h"
 #include "proto/usage.pb.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::usage {
 

@@ -23,7 +23,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "mvcc/backend/backend.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 
 namespace kvorum::mvcc::boltfile {
 

@@ -5,8 +5,12 @@ kvorum_library(kvorum_http
     accept_encoding.cc
     acceptor.cc
     body_reader.cc
-    client.cc
-    client_connection.cc
+    client/client.cc
+    client/client_connection.cc
+    client/proxy_rules.cc
+    client/proxy_selector.cc
+    client/resolver.cc
+    client/source_addresses.cc
     connection_exchange.cc
     io_loop.cc
     linger.cc
@@ -16,13 +20,9 @@ kvorum_library(kvorum_http
     parser.cc
     percent.cc
     port.cc
-    proxy_rules.cc
-    proxy_selector.cc
-    resolver.cc
     server.cc
     server_connection.cc
     socket.cc
-    source_addresses.cc
     tls_handshaker.cc
     url.cc
     websocket_exchange.cc

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "server/apply/divergence.h"
+#include "server/apply/etcd_differences.h"
 #include "server/auth/permissions.h"
 #include "server/fatal.h"
 
@@ -70,19 +70,20 @@ ApplyResult AuthApplier::LogIn(const etcdserverpb::InternalAuthenticateRequest& 
 }
 
 ApplyResult AuthApplier::Apply(const InternalRaftRequest& request, const ApplyContext& context) {
-  const Divergence divergence = FindDivergence(request, auth_, lessor_);
-  if (divergence == Divergence::kNone) return CheckAndApply(request, context);
+  const EtcdDifference difference = FindEtcdDifference(request, auth_, lessor_);
+  if (difference == EtcdDifference::kNone) return CheckAndApply(request, context);
   const auto revisions = [this] { return std::pair(store_->current_revision(), auth_.revision()); };
   const auto before = revisions();
   // Every kvorum release permits this txn, although the permission check gives etcd's result.
-  ApplyResult result = divergence == Divergence::kReversedRange ? next_.Apply(request, context)
-                                                                : CheckAndApply(request, context);
+  ApplyResult result = difference == EtcdDifference::kReversedRange
+                           ? next_.Apply(request, context)
+                           : CheckAndApply(request, context);
   if (revisions() == before) return result;
   ReportDivergentEntries({.index = context.index,
                           .request = FieldNameOf(request),
-                          .subject = SubjectOfDivergence(request),
-                          .reason = std::string(Explain(divergence))});
-  if (on_divergence_) on_divergence_();
+                          .subject = SubjectOfDifference(request),
+                          .reason = std::string(Explain(difference))});
+  if (on_etcd_difference_) on_etcd_difference_();
   return result;
 }
 

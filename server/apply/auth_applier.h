@@ -12,7 +12,7 @@
 #include "server/auth/auth_store.h"
 #include "server/auth/permissions.h"
 #include "server/lease/lessor.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 
@@ -22,14 +22,14 @@ Error CheckPermissions(const etcdserverpb::InternalRaftRequest& request, Request
 
 class AuthApplier : public Applier {
  public:
-  // All must outlive this. `on_divergence` is called after an entry that etcd applies differently.
+  // All must outlive this. `on_etcd_difference` is called after an entry that etcd applies differently.
   AuthApplier(Applier& next, AuthStore& auth, const Lessor& lessor, StoreSlot& store,
-              std::function<void()> on_divergence = {})
+              std::function<void()> on_etcd_difference = {})
       : next_(next),
         auth_(auth),
         lessor_(lessor),
         store_(store),
-        on_divergence_(std::move(on_divergence)) {}
+        on_etcd_difference_(std::move(on_etcd_difference)) {}
   ApplyResult Apply(const etcdserverpb::InternalRaftRequest& request,
                     const ApplyContext& context) override;
 
@@ -42,7 +42,7 @@ class AuthApplier : public Applier {
   AuthStore& auth_;
   const Lessor& lessor_;
   StoreSlot& store_;
-  const std::function<void()> on_divergence_;
+  const std::function<void()> on_etcd_difference_;
 };
 
 }  // namespace kvorum::server

@@ -9,7 +9,7 @@
 #include "server/apply/applier.h"
 #include "server/apply/key_ops.h"
 #include "server/lease/lessor.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 

@@ -21,8 +21,8 @@
 #include "base/raft_entry.h"
 #include "base/types.h"
 #include "raft/storage.h"
-#include "server/bootstrap/replicated_state.h"
 #include "server/peer/digest_report.h"
+#include "server/state/replicated_state.h"
 
 namespace kvorum::server {
 

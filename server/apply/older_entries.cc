@@ -1,7 +1,7 @@
 #include "server/apply/older_entries.h"
 
 #include "server/apply/applier.h"
-#include "server/apply/divergence.h"
+#include "server/apply/etcd_differences.h"
 #include "server/apply/older_requests.h"
 #include "server/apply/quota.h"
 #include "server/auth/older_checks.h"
@@ -18,7 +18,7 @@ void OlderEntries::OnRejected(Index index, const etcdserverpb::InternalRaftReque
   Add({.difference = *difference,
        .index = index,
        .request = FieldNameOf(request),
-       .subject = SubjectOfDivergence(request),
+       .subject = SubjectOfDifference(request),
        .changes_keys = KindOf(request) != RequestKind::kAuthChange});
 }
 
@@ -51,7 +51,7 @@ void OlderEntries::OnAlarmChanged(const etcdserverpb::AlarmRequest& request) {
 
 void OlderEntries::OnMemberChanged(Index index, const raftpb::ConfChange& change) {
   const Membership& membership = state_.membership();
-  if (change.type() != raftpb::ConfChangeUpdateNode || !membership.at_former_release()) return;
+  if (change.type() != raftpb::ConfChangeUpdateNode || !membership.allows_older_etcd()) return;
   const MemberId id(change.node_id());
   const StatusOr<ConfChangeContext> context = ContextOf(change);
   if (!context.ok() || context->member.is_learner == membership.IsLearner(id)) return;

@@ -125,14 +125,14 @@ std::optional<ReleaseDifference> FindReleaseDifference(
 
 Screening ScreenForOlderEtcd(etcdserverpb::InternalRaftRequest* request, ReplicatedState& state) {
   const etcdserverpb::TxnRequest& txn = request->txn();
-  if (EvadesNoSpaceAlarm(txn, state.alarms()) && state.membership().at_former_release()) {
+  if (EvadesNoSpaceAlarm(txn, state.alarms()) && state.membership().allows_older_etcd()) {
     ReplaceWithFailingPut(request->mutable_txn());
     return {.rewritten = true};
   }
   const bool affected = state.auth().enabled() ||
                         std::ranges::any_of(txn.success(), ReadsAtRevision) ||
                         std::ranges::any_of(txn.failure(), ReadsAtRevision);
-  if (!affected || !state.membership().at_former_release()) return {};
+  if (!affected || !state.membership().allows_older_etcd()) return {};
   // A later revision is that of a token for permissions that this member has not applied yet.
   const bool knows_permissions = request->header().auth_revision() <= state.auth().revision();
   const Error denial = knows_permissions ? DenialDuringAlarm(*request, state) : Error::kOk;
@@ -147,7 +147,7 @@ Screening ScreenForOlderEtcd(etcdserverpb::InternalRaftRequest* request, Replica
 }
 
 bool KeepLearnerFlag(const Membership& membership, raftpb::ConfChange* change) {
-  if (change->type() != raftpb::ConfChangeUpdateNode || !membership.at_former_release() ||
+  if (change->type() != raftpb::ConfChangeUpdateNode || !membership.allows_older_etcd() ||
       !membership.IsLearner(MemberId(change->node_id()))) {
     return false;
   }

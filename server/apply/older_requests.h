@@ -1,7 +1,7 @@
 #pragma once
 // Recognizes the requests that etcd 3.4 to 3.7.0 can apply although kvorum rejects them
 // (server/membership/etcd_releases.h), and keeps them out of the Raft log where that is possible.
-// divergence.h does the same for etcd 3.7.4.
+// etcd_differences.h does the same for etcd 3.7.4.
 //
 // No function here changes kvorum's result for an entry. They may be called on any thread.
 
@@ -9,9 +9,9 @@
 
 #include "proto/raft.pb.h"
 #include "proto/raft_internal.pb.h"
-#include "server/bootstrap/replicated_state.h"
 #include "server/errors.h"
 #include "server/membership/etcd_releases.h"
+#include "server/state/replicated_state.h"
 
 namespace kvorum::server {
 

@@ -6,7 +6,7 @@
 
 #include "proto/raft_internal.pb.h"
 #include "server/apply/applier.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 

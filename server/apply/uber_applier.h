@@ -6,19 +6,20 @@
 #include "server/apply/auth_applier.h"
 #include "server/apply/backend_applier.h"
 #include "server/apply/quota.h"
-#include "server/bootstrap/replicated_state.h"
+#include "server/state/replicated_state.h"
 
 namespace kvorum::server {
 
 class UberApplier final : public Applier {
  public:
-  // `state` must outlive this. See Quota for `quota_bytes` and AuthApplier for `on_divergence`.
-  UberApplier(ReplicatedState& state, int64_t quota_bytes, std::function<void()> on_divergence = {})
+  // `state` must outlive this. See Quota for `quota_bytes` and AuthApplier for `on_etcd_difference`.
+  UberApplier(ReplicatedState& state, int64_t quota_bytes,
+              std::function<void()> on_etcd_difference = {})
       : quota_(quota_bytes, state.store()),
         backend_(state.store(), state.lessor(), state.alarms()),
         quota_applier_(backend_, quota_),
         auth_(quota_applier_, state.auth(), state.lessor(), state.store(),
-              std::move(on_divergence)),
+              std::move(on_etcd_difference)),
         alarm_(auth_, state.alarms()) {}
 
   ApplyResult Apply(const etcdserverpb::InternalRaftRequest& request,

@@ -12,7 +12,7 @@
 // member that receives them (api/rpc/authenticator.h).
 //
 // A few changes have a different result in etcd. kvorum's results must stay as released, so such
-// requests are kept out of the Raft log instead (server/apply/divergence.h).
+// requests are kept out of the Raft log instead (server/apply/etcd_differences.h).
 //
 // A token is revoked when its user is deleted or gets a new password. Simple tokens are dropped. A
 // JWT cannot be dropped, so FindToken rejects it if its revision predates that change. Only the

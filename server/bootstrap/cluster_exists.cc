@@ -1,9 +1,9 @@
 #include "server/bootstrap/cluster_exists.h"
 
 #include "base/strings.h"
-#include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/has_member.h"
 #include "server/bootstrap/nearby_data.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::server {
 

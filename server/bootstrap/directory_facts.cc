@@ -7,15 +7,15 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "mvcc/boltfile/import.h"
-#include "server/bootstrap/etcd_directory.h"
-#include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/prebuilt_backend.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "server/bootstrap/restored_directory.h"
-#include "server/bootstrap/stale_copy.h"
+#include "server/takeover/etcd_directory.h"
+#include "server/takeover/etcd_files.h"
+#include "server/takeover/stale_copy.h"
 
 namespace kvorum::server {
 namespace {

@@ -12,9 +12,9 @@
 #include "base/files/env.h"
 #include "base/status.h"
 #include "raft/types.h"
-#include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/incomplete_backend.h"
-#include "server/bootstrap/takeover_plan.h"
+#include "server/datadir/data_paths.h"
+#include "server/takeover/takeover_plan.h"
 #include "wal/inspect.h"
 #include "wal/retained_entries.h"
 

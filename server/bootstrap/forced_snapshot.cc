@@ -8,7 +8,7 @@
 #include "base/files/missing_space.h"
 #include "base/files/unused_path.h"
 #include "base/strings.h"
-#include "mvcc/backend/checkpoint_dir.h"
+#include "mvcc/backend/directory/checkpoint_dir.h"
 #include "server/bootstrap/force_new_cluster.h"
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/restored_directory.h"

@@ -1,6 +1,6 @@
 #include "server/bootstrap/has_member.h"
 
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "server/bootstrap/start_plan.h"
 
 namespace kvorum::server {

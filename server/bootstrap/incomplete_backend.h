@@ -1,7 +1,7 @@
 #pragma once
 // Recovers from a RocksDB backend that lacks files, as a live copy of a data directory can.
 //
-// The backend returns to its newest complete version (mvcc/backend/store_version.h), or to an empty
+// The backend returns to its newest complete version (mvcc/backend/directory/store_version.h), or to an empty
 // state, and the start then treats it like any backend that is older than the WAL. The decision
 // only reads; start_plan.h completes it by checking that the WAL continues that state.
 
@@ -10,9 +10,9 @@
 
 #include "base/files/env.h"
 #include "base/status.h"
-#include "mvcc/backend/store_version.h"
+#include "mvcc/backend/directory/store_version.h"
 #include "raft/types.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "wal/inspect.h"
 #include "wal/wal.h"
 

@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "base/files/durable_dirs.h"
-#include "mvcc/backend/store_dir.h"
-#include "server/bootstrap/etcd_files.h"
+#include "mvcc/backend/directory/store_dir.h"
+#include "server/takeover/etcd_files.h"
 
 namespace kvorum::server {
 namespace {

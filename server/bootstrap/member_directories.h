@@ -11,8 +11,8 @@
 #include <string>
 
 #include "base/files/pinned_env.h"
-#include "server/bootstrap/data_paths.h"
 #include "server/conditions.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::server {
 

@@ -5,11 +5,11 @@
 #include "base/files/unused_path.h"
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "server/bootstrap/etcd_directory.h"
-#include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/forced_snapshot.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "server/bootstrap/restored_directory.h"
+#include "server/takeover/etcd_directory.h"
+#include "server/takeover/etcd_files.h"
 #include "wal/snap/snapshotter.h"
 
 namespace kvorum::server {

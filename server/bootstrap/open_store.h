@@ -12,10 +12,10 @@
 #include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "raft/types.h"
-#include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/start_plan.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::server {
 

@@ -1,8 +1,8 @@
 #include "server/bootstrap/prebuilt_backend.h"
 
 #include "base/log/log.h"
-#include "mvcc/backend/checkpoint_dir.h"
 #include "mvcc/backend/corruption.h"
+#include "mvcc/backend/directory/checkpoint_dir.h"
 #include "mvcc/boltfile/file_checksum.h"
 #include "server/bootstrap/restored_directory.h"
 

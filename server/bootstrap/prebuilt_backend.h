@@ -11,7 +11,7 @@
 #include <string>
 
 #include "mvcc/boltfile/import.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::server {
 

@@ -7,7 +7,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "mvcc/backend/checkpoint_dir.h"
+#include "mvcc/backend/directory/checkpoint_dir.h"
 #include "mvcc/boltfile/import.h"
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/snapshot_members.h"

@@ -17,8 +17,8 @@
 #include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
-#include "mvcc/backend/store_dir.h"
-#include "server/bootstrap/data_paths.h"
+#include "mvcc/backend/directory/store_dir.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::server {
 

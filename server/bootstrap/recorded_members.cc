@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/serialize.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "server/membership/membership.h"
 #include "server/membership/v2_store.h"
 #include "wal/inspect.h"

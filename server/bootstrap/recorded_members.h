@@ -4,7 +4,7 @@
 
 #include "base/files/env.h"
 #include "base/status.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "server/membership/member_table.h"
 #include "wal/wal.h"
 

@@ -10,10 +10,10 @@
 #include "mvcc/backend/schema.h"
 #include "mvcc/boltfile/import.h"
 #include "mvcc/revision.h"
-#include "server/bootstrap/bolt_backend.h"
-#include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/prebuilt_backend.h"
 #include "server/membership/membership.h"
+#include "server/takeover/bolt_backend.h"
+#include "server/takeover/etcd_files.h"
 
 namespace kvorum::server {
 namespace {

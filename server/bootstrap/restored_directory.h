@@ -20,9 +20,9 @@
 #include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "proto/raft.pb.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "wal/wal.h"
 
 namespace kvorum::server {

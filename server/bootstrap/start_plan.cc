@@ -7,10 +7,10 @@
 
 #include "base/strings.h"
 #include "server/bootstrap/cluster_plan.h"
-#include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/next_step.h"
 #include "server/bootstrap/received_snapshot.h"
 #include "server/exit_on_corruption.h"
+#include "server/takeover/etcd_directory.h"
 #include "wal/snap/snap_db.h"
 
 namespace kvorum::server {

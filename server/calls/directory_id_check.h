@@ -3,7 +3,7 @@
 //
 // If a majority starts on empty mount points, it forms an empty cluster with the IDs of the real
 // one. Raft cannot tell the two logs apart, so either could overwrite the other. This member
-// therefore records the directory ID of each peer (server/bootstrap/directory_ids.h), and rejects a
+// therefore records the directory ID of each peer (server/datadir/directory_ids.h), and rejects a
 // peer that later has another. A peer without a directory ID is always admitted, because it may
 // only have lost that file.
 //
@@ -27,8 +27,8 @@
 #include <string>
 
 #include "base/files/env.h"
-#include "server/bootstrap/directory_ids.h"
 #include "server/conditions.h"
+#include "server/datadir/directory_ids.h"
 #include "server/datadir/state_file.h"
 #include "server/health/quarantine.h"
 #include "server/membership/membership.h"

@@ -8,9 +8,8 @@
 #include "base/strings.h"
 #include "mvcc/boltfile/file_checksum.h"
 #include "server/apply/applier.h"
-#include "server/apply/divergence.h"
 #include "server/apply/legacy_request.h"
-#include "server/apply/older_requests.h"
+#include "server/apply/screening.h"
 #include "server/auth/auth_store.h"
 #include "server/auth/forwarded_credential.h"
 #include "server/bootstrap/forced_snapshot.h"
@@ -67,33 +66,6 @@ bool FitsWithoutOldSegments(const peer::CheckpointOffer& offer, const PeerServic
   const auto segments = wal::ListSegments(*deps.env, deps.paths.wal);
   const StatusOr<uint64_t> free = deps.env->FreeBytes(deps.paths.member);
   return segments.ok() && free.ok() && needed <= *free + segments->size() * segment_bytes;
-}
-
-// Returns false if no release applies this kind of request differently, which saves parsing it.
-bool NeedsScreening(RequestKind kind, ReplicatedState& state) {
-  switch (kind) {
-    case RequestKind::kAuthChange:
-    case RequestKind::kAuthenticate:
-    case RequestKind::kWithoutEffect:
-      return true;
-    case RequestKind::kTxn:
-      return state.auth().enabled() || state.membership().at_former_release();
-    case RequestKind::kDeleteRange:
-    case RequestKind::kLeaseRevoke:
-      return state.auth().enabled() && state.alarms().Any(etcdserverpb::NOSPACE);
-    default:
-      return false;
-  }
-}
-
-// etcd 3.7 and earlier kvorum releases exit on an entry with a name that is not UTF-8. Among the
-// screened requests, only those about users and roles have names outside the header.
-bool HasInvalidName(const etcdserverpb::InternalRaftRequest& request) {
-  if (request.has_txn()) return false;
-  etcdserverpb::InternalRaftRequest known = request;
-  known.DiscardUnknownFields();
-  known.clear_header();
-  return !etcdserverpb::InternalRaftRequest().ParseFromString(SerializeBounded(known));
 }
 
 peer::HashKvResult ToResult(const etcdserverpb::HashKVResponse& response) {
@@ -257,38 +229,6 @@ bool PeerService::DropWhatIsRefused(raft::Message& message) {
   return message.entries.empty();
 }
 
-// etcd and earlier releases of kvorum forward such requests unchecked.
-bool PeerService::NormalizeForwarded(MemberId from, LogEntry* entry) const {
-  if (entry->type == EntryType::kConfChange) NormalizeMemberChange(entry);
-  if (entry->type != EntryType::kNormal) return true;
-  const AuthStore& auth = deps_.server->auth();
-  if (!NeedsScreening(KindOfSerialized(entry->data.view()), *deps_.state)) return true;
-  etcdserverpb::InternalRaftRequest request;
-  if (!ParseLeniently(entry->data.view(), &request) || HasInvalidName(request)) {
-    LOG_WARN("dropped a forwarded proposal that not every release can parse",
-             {"from", HexId(from)});
-    return false;
-  }
-  const bool normalized = Normalize(&request);
-  const Screening older = ScreenForOlderEtcd(&request, *deps_.state);
-  if (normalized || older.rewritten) entry->data = SharedBytes(SerializeBounded(request));
-  const Divergence divergence = FindDivergence(request, auth, deps_.server->lessor());
-  if (divergence == Divergence::kNone && older.error == Error::kOk) return true;
-  LOG_WARN("dropped a forwarded proposal that etcd and kvorum would apply differently",
-           {"from", HexId(from)},
-           {"reason", older.error == Error::kOk
-                          ? std::string(Explain(divergence))
-                          : StrCat("etcd 3.5 ", Explain(ReleaseDifference::kPermissionsInAlarm))});
-  return false;
-}
-
-void PeerService::NormalizeMemberChange(LogEntry* entry) const {
-  raftpb::ConfChange change;
-  if (ParseLeniently(entry->data.view(), &change) && KeepLearnerFlag(*deps_.membership, &change)) {
-    entry->data = SharedBytes(SerializeBounded(change));
-  }
-}
-
 bool PeerService::RemovesLeader(const LogEntry& entry) const {
   if (entry.type != EntryType::kConfChange) return false;
   raftpb::ConfChange change;
@@ -307,7 +247,8 @@ bool PeerService::Receive(raft::Message message) {
   if (DropWhatIsRefused(message)) return true;
   if (message.type == raft::MessageType::kProp) {
     for (LogEntry& entry : std::exchange(message.entries, {})) {
-      if (NormalizeForwarded(message.from, &entry)) message.entries.push_back(std::move(entry));
+      if (ScreenForwardedEntry(message.from, &entry, *deps_.state))
+        message.entries.push_back(std::move(entry));
     }
     if (message.entries.empty()) return true;
     if (std::ranges::any_of(message.entries, [this](const auto& e) { return RemovesLeader(e); })) {

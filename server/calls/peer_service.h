@@ -35,7 +35,7 @@
 #include "server/stages/delayed_calls.h"
 #include "server/stages/leader_transfers.h"
 #include "server/stages/raft_loop.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 
@@ -137,9 +137,6 @@ class PeerService final : public peer::Handler {
                peer::Completion<std::vector<MemberInfo>> done);
   // Removes unsupported requests from a forwarded proposal. Returns true if no entry remains.
   static bool DropWhatIsRefused(raft::Message& message);
-  // Normalizes a forwarded proposal. Returns false if etcd would still apply it differently.
-  bool NormalizeForwarded(MemberId from, LogEntry* entry) const;
-  void NormalizeMemberChange(LogEntry* entry) const;
   bool RemovesLeader(const LogEntry& entry) const;
   void AddPeer(const MemberInfo& member) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 

@@ -8,8 +8,7 @@
 #include "base/log/log.h"
 #include "base/serialize.h"
 #include "server/apply/compaction_claim.h"
-#include "server/apply/divergence.h"
-#include "server/apply/older_requests.h"
+#include "server/apply/screening.h"
 
 namespace kvorum::server {
 namespace {
@@ -81,14 +80,8 @@ void Proposer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> reques
   if (overloaded || (cost > 0 && deps_.memory->Refuses())) {
     return ResumeOne(waiter, Error::kTooManyRequests);
   }
-  // The normalized txn would be permitted, but the client must get etcd's result.
-  if (kind == RequestKind::kTxn &&
-      FindDivergence(*request, *deps_.auth, *deps_.lessor) == Divergence::kReversedRange) {
-    return ResumeOne(waiter, Error::kPermissionDenied);
-  }
-  Normalize(request.get());
-  const Screening screening = ScreenForOlderEtcd(request.get(), *deps_.state);
-  if (screening.error != Error::kOk) return ResumeOne(waiter, screening.error);
+  const Error screened = ScreenClientRequest(request.get(), *deps_.state);
+  if (screened != Error::kOk) return ResumeOne(waiter, screened);
   Submit(*request, kind, deadline, waiter, {.suspend_no_space = exempt});
 }
 

@@ -22,7 +22,6 @@
 #include "server/auth/auth_store.h"
 #include "server/config.h"
 #include "server/extension/extensions.h"
-#include "server/lease/lessor.h"
 #include "server/memory_limit.h"
 #include "server/space/disk_space_guard.h"
 #include "server/stages/apply_stage.h"
@@ -56,7 +55,6 @@ class Proposer {
     const Quota* quota = nullptr;
     const AlarmStore* alarms = nullptr;
     const AuthStore* auth = nullptr;
-    const Lessor* lessor = nullptr;
     RequestIdGenerator* request_ids = nullptr;
     WaitList* wait_list = nullptr;
     RaftLoop* raft = nullptr;

@@ -16,13 +16,13 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "mvcc/store/compaction.h"
-#include "server/bootstrap/replicated_state.h"
 #include "server/config.h"
 #include "server/errors.h"
 #include "server/space/disk_space_guard.h"
 #include "server/stages/apply_stage.h"
 #include "server/stages/job_stage.h"
-#include "server/store_slot.h"
+#include "server/state/replicated_state.h"
+#include "server/state/store_slot.h"
 #include "server/waiter.h"
 
 namespace kvorum::server {

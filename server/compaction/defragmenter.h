@@ -22,7 +22,7 @@
 #include "server/compaction/compaction_runner.h"
 #include "server/errors.h"
 #include "server/stages/job_stage.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 #include "server/waiter.h"
 
 namespace kvorum::server {

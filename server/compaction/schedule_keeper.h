@@ -24,12 +24,12 @@
 #include <string>
 #include <vector>
 
-#include "server/bootstrap/replicated_state.h"
 #include "server/compaction/revision_times.h"
 #include "server/datadir/state_file.h"
 #include "server/peer/peers.h"
 #include "server/stages/job_stage.h"
 #include "server/stages/raft_loop.h"
+#include "server/state/replicated_state.h"
 
 namespace kvorum::server {
 

@@ -60,7 +60,7 @@ Status CorruptionChecks::CheckAtStart() const {
 void CorruptionChecks::AddJobs() {
   if (deps_.config->corrupt_check_time > Duration::zero()) AddPeriodicCheck();
   if (deps_.config->compact_hash_check) AddCompactHashCheck();
-  if (others_ != nullptr) AddDivergenceCheck();
+  if (others_ != nullptr) AddEtcdDifferencesCheck();
   if (others_ != nullptr && deps_.config->digest_check_time > Duration::zero()) {
     AddDigestCheck();
   } else {
@@ -71,11 +71,11 @@ void CorruptionChecks::AddJobs() {
 }
 
 void CorruptionChecks::OnDivergentEntry() {
-  if (divergence_ != nullptr) divergence_->Arm();
+  if (etcd_differences_ != nullptr) etcd_differences_->Arm();
 }
 
-void CorruptionChecks::AddDivergenceCheck() {
-  divergence_ = std::make_unique<DivergenceChecker>(DivergenceChecker::Deps{
+void CorruptionChecks::AddEtcdDifferencesCheck() {
+  etcd_differences_ = std::make_unique<EtcdDifferencesChecker>(EtcdDifferencesChecker::Deps{
       .peers = others_.get(),
       .catch_up = [this](OnDone done) { CatchUp(std::move(done)); },
       .run_on_pool = [this](auto work) { return deps_.server->RunOnReadPool(std::move(work)); },
@@ -85,7 +85,7 @@ void CorruptionChecks::AddDivergenceCheck() {
           [this] {
             if (!deps_.on_diverged()) RaiseCorrupt(deps_.membership->self());
           }});
-  deps_.timers->Add(*divergence_);
+  deps_.timers->Add(*etcd_differences_);
 }
 
 void CorruptionChecks::AddDigestCheck() {

@@ -2,7 +2,7 @@
 // CorruptionChecks: creates the corruption checks that the configuration enables and connects them
 // to the server. They are the startup check (initial_check.h), the periodic check of all keys
 // (periodic_checker.h) and the compaction hash check (compact_hash_checker.h). It also owns the
-// check in divergence_checker.h. These raise the CORRUPT alarm. The continuous comparison of
+// check in etcd_differences_checker.h. These raise the CORRUPT alarm. The continuous comparison of
 // digests (digest_checker.h) only reports a condition.
 //
 // Threads: call CheckAtStart and AddJobs before the stages start. The checks run on the `timers`
@@ -18,7 +18,7 @@
 #include "server/conditions.h"
 #include "server/config.h"
 #include "server/corruption/compact_hash_checker.h"
-#include "server/corruption/divergence_checker.h"
+#include "server/corruption/etcd_differences_checker.h"
 #include "server/corruption/member_hashes.h"
 #include "server/corruption/periodic_checker.h"
 #include "server/health/quarantine.h"
@@ -28,7 +28,7 @@
 #include "server/stages/apply_stage.h"
 #include "server/stages/job_stage.h"
 #include "server/stages/raft_loop.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 
@@ -59,24 +59,26 @@ class CorruptionChecks {
   Status CheckAtStart() const;
   // Adds the recurring checks to the job stages.
   void AddJobs();
-  // Starts the checks of divergence_checker.h. May be called on any thread after AddJobs.
+  // Starts the checks of etcd_differences_checker.h. May be called on any thread after AddJobs.
   void OnDivergentEntry();
   // Returns the number of those checks that have ended.
-  uint64_t divergence_checks() const { return divergence_ == nullptr ? 0 : divergence_->checks(); }
+  uint64_t etcd_differences_checks() const {
+    return etcd_differences_ == nullptr ? 0 : etcd_differences_->checks();
+  }
   // Calls `done` once everything that is committed now has been applied. Thread-safe.
   void CatchUp(OnDone done);
 
  private:
   void AddPeriodicCheck();
   void AddCompactHashCheck();
-  void AddDivergenceCheck();
+  void AddEtcdDifferencesCheck();
   void AddDigestCheck();
   void Hash(const std::function<void(PeriodicChecker::OwnHash)>& done);
   void RaiseCorrupt(MemberId id);
 
   const Deps deps_;
-  std::unique_ptr<MemberHashes> others_;           // Null if there are no other members.
-  std::unique_ptr<DivergenceChecker> divergence_;  // Null if `others_` is null.
+  std::unique_ptr<MemberHashes> others_;                      // Null if there are no other members.
+  std::unique_ptr<EtcdDifferencesChecker> etcd_differences_;  // Null if `others_` is null.
 };
 
 }  // namespace kvorum::server

@@ -16,7 +16,7 @@
 #include "server/conditions.h"
 #include "server/membership/membership.h"
 #include "server/stages/job_stage.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 

@@ -8,19 +8,18 @@
 #include "server/apply/entry_applier.h"
 #include "server/apply/uber_applier.h"
 #include "server/bootstrap/bootstrap.h"
-#include "server/bootstrap/replicated_state.h"
+#include "server/state/replicated_state.h"
 #include "server/wait/wait_list.h"
 
 namespace kvorum::server {
 
 Status CatchUpBackend(const Config& config, const Dependencies& deps, MemberId self,
                       std::unique_ptr<mvcc::Backend> backend, const wal::RetainedEntries& entries) {
-  Recovered recovered;
-  recovered.membership = std::make_unique<Membership>(self, config.max_learners);
-  RETURN_IF_ERROR(recovered.membership->Load(*backend));
-  recovered.backend = std::move(backend);
+  auto membership = std::make_unique<Membership>(self, config.max_learners);
+  RETURN_IF_ERROR(membership->Load(*backend));
   ASSIGN_OR_RETURN(const std::unique_ptr<ReplicatedState> state,
-                   ReplicatedState::Open(recovered, config, *deps.clock, deps.new_random()));
+                   ReplicatedState::Open(std::move(backend), std::move(membership), config,
+                                         *deps.clock, deps.new_random()));
   const std::shared_ptr<mvcc::Store> store = state->store().Get();
   CHECK_EQ(store->opened_at().index, entries.after.index);
   UberApplier requests(*state, config.quota_backend_bytes);

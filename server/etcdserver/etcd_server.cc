@@ -6,9 +6,9 @@
 
 #include "base/log/log.h"
 #include "base/threads/notification.h"
-#include "server/bootstrap/directory_ids.h"
 #include "server/bootstrap/next_step.h"
 #include "server/compaction/auto_compactor.h"
+#include "server/datadir/directory_ids.h"
 #include "server/etcdserver/backend_catch_up.h"
 #include "server/exit_on_corruption.h"
 #include "server/fatal.h"
@@ -122,8 +122,8 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
   if (deps.peers != nullptr) {
     RETURN_IF_ERROR(deps.peers->Open(recovered.identity.member, recovered.identity.cluster));
   }
-  auto state =
-      ReplicatedState::Open(recovered, config, *deps.clock, deps.new_random(), deps.memory);
+  auto state = ReplicatedState::Open(std::move(recovered.backend), std::move(recovered.membership),
+                                     config, *deps.clock, deps.new_random(), deps.memory);
   RETURN_IF_ERROR(WithNextStep(state.status(), DataPaths::Of(config)));
   ASSIGN_OR_RETURN(RaftLoop::Options raft, MakeRaft(recovered, config, deps));
   return std::unique_ptr<EtcdServer>(

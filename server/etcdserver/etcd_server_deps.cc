@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/health/cpu_meter.h"
 
@@ -91,7 +91,6 @@ Proposer::Deps EtcdServer::ProposerDeps() {
           .quota = &applier_.quota(),
           .alarms = &state_->alarms(),
           .auth = &state_->auth(),
-          .lessor = &state_->lessor(),
           .request_ids = &request_ids_,
           .wait_list = &wait_list_,
           .raft = &raft_,

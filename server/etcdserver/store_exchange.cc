@@ -2,8 +2,8 @@
 
 #include "base/failpoint/failpoint.h"
 #include "base/log/log.h"
-#include "server/bootstrap/bolt_backend.h"
 #include "server/bootstrap/received_snapshot.h"
+#include "server/takeover/bolt_backend.h"
 #include "wal/snap/snap_db.h"
 
 namespace kvorum::server {

@@ -25,13 +25,13 @@
 #include "base/clock.h"
 #include "base/files/env.h"
 #include "base/status.h"
-#include "mvcc/backend/store_dir.h"
-#include "server/bootstrap/data_paths.h"
-#include "server/bootstrap/replicated_state.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "server/calls/local_reads.h"
+#include "server/datadir/data_paths.h"
 #include "server/memory_limit.h"
 #include "server/snapshot/member_database.h"
 #include "server/stages/job_stage.h"
+#include "server/state/replicated_state.h"
 
 namespace kvorum::server {
 

@@ -5,8 +5,8 @@
 #include "base/go/human_bytes.h"
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "mvcc/backend/store_dir.h"
-#include "server/bootstrap/data_paths.h"
+#include "mvcc/backend/directory/store_dir.h"
+#include "server/datadir/data_paths.h"
 #include "server/health/disk_probe.h"
 #include "server/health/watched_disk.h"
 

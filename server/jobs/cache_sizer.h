@@ -11,7 +11,7 @@
 
 #include "server/memory_limit.h"
 #include "server/stages/job_stage.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "server/bootstrap/data_paths.h"
 #include "server/data_file.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::server {
 

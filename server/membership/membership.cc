@@ -293,9 +293,9 @@ std::string Membership::cluster_version() const {
   return cluster_version_;
 }
 
-bool Membership::at_former_release() const { return IsFormerRelease(cluster_version()); }
+bool Membership::allows_older_etcd() const { return AllowsOlderEtcd(cluster_version()); }
 
-bool IsFormerRelease(const std::string& cluster_version) {
+bool AllowsOlderEtcd(const std::string& cluster_version) {
   const std::optional<int> version = ParseMinorVersion(cluster_version);
   return version >= ParseMinorVersion(kOldestPeerVersion) &&
          version < ParseMinorVersion(kServerVersion);

@@ -74,8 +74,8 @@ class Membership {
   std::vector<MemberId> RecentlyRemoved() const;
   // Returns a version such as "3.7.0", or an empty string if none has been decided yet.
   std::string cluster_version() const;
-  // Returns IsFormerRelease of the cluster version.
-  bool at_former_release() const;
+  // Returns AllowsOlderEtcd of the cluster version.
+  bool allows_older_etcd() const;
   Downgrade downgrade() const;
   // Returns the schema version, such as "3.7.0", or an empty string if the backend records none.
   std::string storage_version() const;
@@ -112,6 +112,6 @@ StatusOr<raftpb::ConfState> ParseConfStateJson(std::string_view json);
 std::optional<int> ParseMinorVersion(std::string_view version);
 
 // Returns true for 3.5 and 3.6, where etcd of that release may be a member or replace one.
-bool IsFormerRelease(const std::string& cluster_version);
+bool AllowsOlderEtcd(const std::string& cluster_version);
 
 }  // namespace kvorum::server

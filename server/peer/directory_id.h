@@ -1,6 +1,6 @@
 #pragma once
 // A random number that a member draws at its first start, and sends to its peers
-// (server/bootstrap/directory_ids.h).
+// (server/datadir/directory_ids.h).
 
 #include <cstdint>
 

@@ -11,10 +11,10 @@
 #include "proto/auth.pb.h"
 #include "proto/rpc.pb.h"
 #include "raft/types.h"
-#include "server/bootstrap/bolt_backend.h"
 #include "server/lease/lease.h"
 #include "server/lenient_protobuf.h"
 #include "server/membership/membership.h"
+#include "server/takeover/bolt_backend.h"
 
 namespace kvorum::server {
 namespace {

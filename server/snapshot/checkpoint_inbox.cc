@@ -7,7 +7,7 @@
 #include "base/files/env_posix.h"
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "mvcc/backend/checkpoint_dir.h"
+#include "mvcc/backend/directory/checkpoint_dir.h"
 #include "server/metrics.h"
 #include "server/snapshot/check_received_database.h"
 

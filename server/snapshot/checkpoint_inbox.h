@@ -30,8 +30,8 @@
 #include "base/clock.h"
 #include "base/files/env.h"
 #include "base/status.h"
-#include "mvcc/backend/store_dir.h"
-#include "server/bootstrap/data_paths.h"
+#include "mvcc/backend/directory/store_dir.h"
+#include "server/datadir/data_paths.h"
 #include "server/peer/handler.h"
 #include "server/stages/job_stage.h"
 

@@ -7,7 +7,7 @@
 
 #include "raft/types.h"
 #include "server/peer/checkpoint.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 

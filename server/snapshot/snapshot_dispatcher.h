@@ -24,7 +24,7 @@
 #include "server/snapshot/snapshot_pacer.h"
 #include "server/stages/delayed_calls.h"
 #include "server/stages/job_stage.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 

@@ -69,7 +69,7 @@ bool DiskSpace::NearlyFull() const {
 
 WalPurger::Needs DiskSpace::WalNeeds() const {
   ReplicatedState& state = *deps_.state;
-  const bool for_rollback = deps_.config->snap_db_on_stop || state.membership().at_former_release();
+  const bool for_rollback = deps_.config->snap_db_on_stop || state.membership().allows_older_etcd();
   // Partly filled pages make a bbolt file up to twice as large as its records.
   const auto file_bytes = 2 * static_cast<uint64_t>(state.store()->size_in_use_bytes());
   return {.applied = deps_.apply->applied(),

@@ -12,7 +12,6 @@
 
 #include <string>
 
-#include "server/bootstrap/replicated_state.h"
 #include "server/conditions.h"
 #include "server/config.h"
 #include "server/extension/extensions.h"
@@ -20,6 +19,7 @@
 #include "server/space/wal_purger.h"
 #include "server/stages/apply_stage.h"
 #include "server/stages/raft_loop.h"
+#include "server/state/replicated_state.h"
 
 namespace kvorum::server {
 

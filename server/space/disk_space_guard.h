@@ -22,11 +22,11 @@
 
 #include "base/clock.h"
 #include "base/files/env.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "server/space/disk_usage.h"
 #include "server/stages/job_stage.h"
 #include "server/stages/wal_stage.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/log/log.h"
-#include "server/bootstrap/etcd_files.h"
+#include "server/takeover/etcd_files.h"
 
 namespace kvorum::server {
 

@@ -23,7 +23,7 @@
 #include "base/clock.h"
 #include "base/files/env.h"
 #include "base/metrics/metrics.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::server {
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/log/log.h"
-#include "server/bootstrap/etcd_database_writer.h"
+#include "server/takeover/etcd_database_writer.h"
 #include "wal/purge.h"
 #include "wal/segment.h"
 

@@ -16,7 +16,7 @@
 #include "base/files/env.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "server/stages/job_stage.h"
 
 namespace kvorum::server {

@@ -29,7 +29,7 @@
 #include "server/apply/trace_log.h"
 #include "server/stages/local_snapshot.h"
 #include "server/stages/stage.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 #include "server/wait/read_index.h"
 #include "server/wait/wait_list.h"
 

@@ -23,7 +23,7 @@
 #include "base/types.h"
 #include "server/membership/membership.h"
 #include "server/stages/wal_stage.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 
 namespace kvorum::server {
 
@@ -45,7 +45,7 @@ class LocalSnapshots {
   void OnCommitted(Index applied, Term term, uint64_t bytes);
   // Reports that the cluster version was set. Call it before OnCommitted for the same batch.
   void OnClusterVersion() {
-    if (membership_.at_former_release()) Want();
+    if (membership_.allows_older_etcd()) Want();
   }
   // Forces a snapshot at the next commit, regardless of the thresholds. Thread-safe.
   void Want() { wanted_.store(true); }

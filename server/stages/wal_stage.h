@@ -33,8 +33,8 @@
 #include "raft/raft.h"
 #include "server/io_activity.h"
 #include "server/stages/stage.h"
+#include "server/state/wal_progress.h"
 #include "server/wait/log_timeline.h"
-#include "server/wal_progress.h"
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"
 

@@ -6,7 +6,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "server/apply/divergence.h"
+#include "server/apply/etcd_differences.h"
 
 namespace kvorum::server {
 namespace {
@@ -23,7 +23,7 @@ std::optional<std::string> AffectedRelease(ReleaseDifference difference,
   for (const auto& [id, version] : versions) {
     const std::optional<Release> release = ParseServerVersion(version.value_or(""));
     if (!release) {
-      if (!membership.at_former_release()) continue;
+      if (!membership.allows_older_etcd()) continue;
       affected = StrCat("member ", HexId(id), " is unreachable, and older etcd");
     } else if (HasDifference(*release, difference)) {
       return StrCat("etcd ", release->text());

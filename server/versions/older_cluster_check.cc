@@ -72,7 +72,7 @@ TimePoint OlderClusterCheck::Step(TimePoint now) {
     if (!caught_up) return catch_up();
     // The hashes replace the findings of the interrupted check, but nothing replaces its v2 data.
     if (version.starts_with("3.5.")) ExitAsRefused(kInterruptedJoin);
-    awaited_comparisons_ = deps_.corruption->divergence_checks() + 2;
+    awaited_comparisons_ = deps_.corruption->etcd_differences_checks() + 2;
     deps_.corruption->OnDivergentEntry();
   }
   started_ = true;
@@ -116,10 +116,10 @@ bool OlderClusterCheck::HasComparedHashes() {
   if (!awaited_comparisons_) {
     if (!deps_.entries->first_finding()) return true;
     // The next comparison to end may have begun before this member had caught up.
-    awaited_comparisons_ = deps_.corruption->divergence_checks() + 2;
+    awaited_comparisons_ = deps_.corruption->etcd_differences_checks() + 2;
     deps_.corruption->OnDivergentEntry();
   }
-  return deps_.corruption->divergence_checks() >= *awaited_comparisons_;
+  return deps_.corruption->etcd_differences_checks() >= *awaited_comparisons_;
 }
 
 void OlderClusterCheck::Mark(const std::string& reason) {

@@ -6,9 +6,9 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/cluster_plan.h"
-#include "server/bootstrap/etcd_files.h"
-#include "server/bootstrap/stale_copy.h"
 #include "server/exit_on_corruption.h"
+#include "server/takeover/etcd_files.h"
+#include "server/takeover/stale_copy.h"
 #include "server/version.h"
 
 namespace kvorum::server {
@@ -28,7 +28,7 @@ void RemoveOrWarn(Env& env, const DataPaths& paths) {
 }  // namespace
 
 void SnapDbKeeper::Take(WalStage::LocalSnapshot own) {
-  if (!deps_.membership->at_former_release()) return deps_.save(std::move(own));
+  if (!deps_.membership->allows_older_etcd()) return deps_.save(std::move(own));
   {
     absl::MutexLock lock(&mutex_);
     next_ = std::move(own);
@@ -45,7 +45,7 @@ void SnapDbKeeper::Forget() {
 }
 
 std::string SnapDbKeeper::storage_version() const {
-  if (deps_.membership->at_former_release() && !whole()) return OwnMinorVersion();
+  if (deps_.membership->allows_older_etcd() && !whole()) return OwnMinorVersion();
   return deps_.membership->storage_version();
 }
 
@@ -80,7 +80,7 @@ bool SnapDbKeeper::MayFinishCompaction(Revision revision) {
 }
 
 TimePoint SnapDbKeeper::Step(TimePoint now) {
-  if (deps_.membership->at_former_release()) {
+  if (deps_.membership->allows_older_etcd()) {
     raised_by_.reset();
     TryAgain(now);
   } else {
@@ -117,7 +117,7 @@ StatusOr<SnapDbFacts> SnapDbKeeper::GatherFacts(TimePoint now) {
                         .live_bytes = static_cast<uint64_t>(live),
                         .compacted_bytes = static_cast<uint64_t>(compacted)};
   }
-  if (deps_.on_stop || deps_.membership->at_former_release()) facts.quota_bytes = deps_.quota_bytes;
+  if (deps_.on_stop || deps_.membership->allows_older_etcd()) facts.quota_bytes = deps_.quota_bytes;
   absl::MutexLock lock(&mutex_);
   if (!waiting_) waiting_ = std::exchange(next_, std::nullopt);
   if (waiting_) facts.snapshot = Index(waiting_->snapshot.metadata().index());
@@ -140,7 +140,7 @@ void SnapDbKeeper::BeginIfDue(TimePoint now) {
     ReleaseSnapshot(facts->file);
     RunSoon();  // Another one may have arrived.
   }
-  if (whole() || !deps_.membership->at_former_release()) Report("");
+  if (whole() || !deps_.membership->allows_older_etcd()) Report("");
 }
 
 void SnapDbKeeper::Begin(TimePoint now, const SnapDbPlan& plan) {

@@ -41,16 +41,16 @@
 #include "base/files/env.h"
 #include "base/status.h"
 #include "raft/types.h"
-#include "server/bootstrap/data_paths.h"
-#include "server/bootstrap/etcd_database_writer.h"
 #include "server/conditions.h"
+#include "server/datadir/data_paths.h"
 #include "server/membership/membership.h"
 #include "server/stages/job_stage.h"
 #include "server/stages/local_snapshot.h"
 #include "server/stages/wal_stage.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
+#include "server/state/wal_progress.h"
+#include "server/takeover/etcd_database_writer.h"
 #include "server/versions/snap_db_plan.h"
-#include "server/wal_progress.h"
 
 namespace kvorum::server {
 
@@ -141,7 +141,7 @@ class SnapDbKeeper final : public Job {
   // Marks the existing bbolt file as no longer matching the WAL.
   void Forget();
   bool whole() const;
-  bool maintained() const { return deps_.keep || deps_.membership->at_former_release(); }
+  bool maintained() const { return deps_.keep || deps_.membership->allows_older_etcd(); }
   // Returns false in two cases before the first election. A founder without restored keys gets no
   // file, which would suggest that it has data. A file from another restore is reported and kept.
   bool MayRefresh();

@@ -10,9 +10,9 @@
 //
 // Threads: add the jobs before the stages start. The headers of the parts give their own rules.
 
-#include "server/bootstrap/replicated_state.h"
 #include "server/config.h"
 #include "server/stages/apply_stage.h"
+#include "server/state/replicated_state.h"
 #include "server/versions/difference_reporter.h"
 #include "server/versions/downgrade_monitor.h"
 #include "server/versions/first_proposal_gate.h"

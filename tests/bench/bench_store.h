@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/files/unsynced_env.h"
 #include "base/log/log.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "mvcc/store/store.h"
 #include "tests/testing/temp_dir.h"
 

@@ -14,7 +14,7 @@
 #include "server/apply/range.h"
 #include "server/auth/simple_tokens.h"
 #include "server/metrics.h"
-#include "server/store_slot.h"
+#include "server/state/store_slot.h"
 #include "tests/bench/bench_store.h"
 #include "tests/testing/run_threads.h"
 

@@ -10,7 +10,7 @@
 #include <set>
 #include <sstream>
 
-#include "cmd/kvorum/flags/yaml.h"
+#include "cmd/kvorum/flags/syntax/yaml.h"
 #include "tests/e2e/cluster.h"
 
 namespace kvorum::e2e {

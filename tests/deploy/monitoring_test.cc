@@ -12,7 +12,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cmd/kvorum/flags/yaml.h"
+#include "cmd/kvorum/flags/syntax/yaml.h"
 #include "tests/e2e/cluster.h"
 #include "tests/testing/missing_tool.h"
 

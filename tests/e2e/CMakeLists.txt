@@ -10,21 +10,21 @@ add_dependencies(kvorum_e2e kvorum)
 kvorum_test_program(disk_tests)
 
 # Crash tests, which kill a process before a chosen disk operation.
-add_library(halting_library MODULE halting_library.cc)
+add_library(halting_library MODULE preload/halting_library.cc)
 target_link_libraries(halting_library PRIVATE ${CMAKE_DL_LIBS})
 kvorum_library(kvorum_e2e_crash
-  SOURCES client.cc crash_rounds.cc halting_disk.cc history.cc small_disk.cc
+  SOURCES client.cc crash/crash_rounds.cc halting_disk.cc history.cc small_disk.cc
   DEPS kvorum_e2e kvorum_proto_grpc)
 target_compile_definitions(kvorum_e2e_crash
   PRIVATE HALTING_LIBRARY="$<TARGET_FILE:halting_library>")
 add_dependencies(kvorum_e2e_crash halting_library)
 kvorum_test(compaction_crash_test PROGRAM disk_tests SLOW
-  SOURCES compaction_crash_test.cc
+  SOURCES crash/compaction_crash_test.cc
   DEPS kvorum_base kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 1200)
 kvorum_test(defragment_crash_test PROGRAM disk_tests SLOW
-  SOURCES defragment_crash_test.cc
+  SOURCES crash/defragment_crash_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 1200)
@@ -44,7 +44,7 @@ kvorum_test(lost_directory_test PROGRAM disk_tests SLOW
   LABELS e2e
   TIMEOUT 900)
 kvorum_test(snapshot_crash_test PROGRAM disk_tests SLOW
-  SOURCES snapshot_crash_test.cc
+  SOURCES crash/snapshot_crash_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 2400)
@@ -54,7 +54,7 @@ kvorum_test(snapshot_space_test PROGRAM disk_tests SLOW
   LABELS e2e crash
   TIMEOUT 1200)
 kvorum_test(restore_crash_test PROGRAM disk_tests SLOW
-  SOURCES restore_crash_test.cc
+  SOURCES crash/restore_crash_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 1200)
@@ -71,7 +71,7 @@ target_compile_definitions(e2e_health_test PRIVATE
 add_dependencies(e2e_health_test kvorumctl stalled_disk)
 if(KVORUM_FAILPOINTS)
   kvorum_test(failpoint_crash_test SLOW
-    SOURCES failpoint_crash_test.cc
+    SOURCES crash/failpoint_crash_test.cc
     DEPS kvorum_e2e_crash
     LABELS e2e crash
     TIMEOUT 1200)
@@ -83,7 +83,7 @@ kvorum_test(copies_test PROGRAM disk_tests SLOW
   LABELS e2e
   TIMEOUT 600)
 
-add_library(stepped_clock MODULE stepped_clock.cc)
+add_library(stepped_clock MODULE preload/stepped_clock.cc)
 target_link_libraries(stepped_clock PRIVATE ${CMAKE_DL_LIBS})
 kvorum_test(clock_step_test PROGRAM disk_tests SLOW
   SOURCES clock_step_test.cc
@@ -94,11 +94,11 @@ target_compile_definitions(disk_tests
   PRIVATE STEPPED_CLOCK_LIBRARY="$<TARGET_FILE:stepped_clock>")
 add_dependencies(disk_tests stepped_clock)
 
-add_library(large_host MODULE large_host.cc)
+add_library(large_host MODULE preload/large_host.cc)
 target_link_libraries(large_host PRIVATE ${CMAKE_DL_LIBS})
-add_library(stalled_disk MODULE stalled_disk.cc)
+add_library(stalled_disk MODULE preload/stalled_disk.cc)
 target_link_libraries(stalled_disk PRIVATE ${CMAKE_DL_LIBS})
-add_library(other_name_server MODULE other_name_server.cc)
+add_library(other_name_server MODULE preload/other_name_server.cc)
 target_link_libraries(other_name_server PRIVATE ${CMAKE_DL_LIBS})
 kvorum_test_parts(e2e_test
   DEPS kvorum_e2e_crash kvorum_testing kvorum_proto_grpc
@@ -125,7 +125,7 @@ kvorum_test_parts(e2e_test
     scraper_test scraper_test.cc 300
     e2e_tracing_test tracing_test.cc 300
     units_test units_test.cc 120)
-kvorum_test(kill_test PROGRAM e2e_test SOURCES kill_test.cc LABELS e2e crash TIMEOUT 1200)
+kvorum_test(kill_test PROGRAM e2e_test SOURCES crash/kill_test.cc LABELS e2e crash TIMEOUT 1200)
 target_compile_definitions(e2e_test PRIVATE
   KVORUMUTL_PROGRAM="$<TARGET_FILE:kvorumutl>"
   LARGE_HOST_LIBRARY="$<TARGET_FILE:large_host>"
@@ -134,24 +134,24 @@ target_compile_definitions(e2e_test PRIVATE
 add_dependencies(e2e_test kvorumutl large_host stalled_disk other_name_server)
 
 # Runbook tests, which run the commands that operators type. Each runs for seconds.
-kvorum_library(kvorum_e2e_runbook SOURCES runbook.cc DEPS kvorum_e2e GTest::gmock)
+kvorum_library(kvorum_e2e_runbook SOURCES runbooks/runbook.cc DEPS kvorum_e2e GTest::gmock)
 target_compile_definitions(kvorum_e2e_runbook
   PRIVATE KVORUMUTL_DIR="$<TARGET_FILE_DIR:kvorumutl>")
 add_dependencies(kvorum_e2e_runbook kvorumutl)
-add_library(fast_clock MODULE fast_clock.cc)
+add_library(fast_clock MODULE preload/fast_clock.cc)
 target_link_libraries(fast_clock PRIVATE ${CMAKE_DL_LIBS})
 kvorum_test_parts(runbooks
   DEPS kvorum_e2e_runbook
   LABELS e2e
   SLOW_PARTS
-    auto_join_runbook auto_join_runbook.cc 900
-    backup_runbook backup_runbook.cc 300
-    compaction_runbook compaction_runbook.cc 300
-    kubernetes_restore_runbook kubernetes_restore_runbook.cc 300
-    mirror_runbook mirror_runbook.cc 300
-    pages_runbook pages_runbook.cc 300
-    quota_runbook quota_runbook.cc 300
-    restore_runbook restore_runbook.cc 300
-    utl_progress_test progress_test.cc 300)
+    auto_join_runbook runbooks/auto_join_runbook.cc 900
+    backup_runbook runbooks/backup_runbook.cc 300
+    compaction_runbook runbooks/compaction_runbook.cc 300
+    kubernetes_restore_runbook runbooks/kubernetes_restore_runbook.cc 300
+    mirror_runbook runbooks/mirror_runbook.cc 300
+    pages_runbook runbooks/pages_runbook.cc 300
+    quota_runbook runbooks/quota_runbook.cc 300
+    restore_runbook runbooks/restore_runbook.cc 300
+    utl_progress_test runbooks/progress_test.cc 300)
 target_compile_definitions(runbooks PRIVATE FAST_CLOCK_LIBRARY="$<TARGET_FILE:fast_clock>")
 add_dependencies(runbooks fast_clock)

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "tests/e2e/client.h"
-#include "tests/e2e/crash_rounds.h"
+#include "tests/e2e/crash/crash_rounds.h"
 #include "tests/e2e/process.h"
 #include "tests/e2e/small_disk.h"
 

@@ -11,7 +11,7 @@
 #include <sstream>
 
 #include "tests/e2e/client.h"
-#include "tests/e2e/crash_rounds.h"
+#include "tests/e2e/crash/crash_rounds.h"
 #include "tests/e2e/process.h"
 #include "tests/e2e/rounds.h"
 #include "tests/e2e/small_disk.h"

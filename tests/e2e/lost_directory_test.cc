@@ -15,7 +15,7 @@
 #include "base/files/env.h"
 #include "tests/e2e/client.h"
 #include "tests/e2e/cluster.h"
-#include "tests/e2e/crash_rounds.h"
+#include "tests/e2e/crash/crash_rounds.h"
 #include "tests/e2e/process.h"
 #include "tests/e2e/small_disk.h"
 #include "tests/testing/tree_state.h"

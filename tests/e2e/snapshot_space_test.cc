@@ -13,7 +13,7 @@
 
 #include "tests/e2e/client.h"
 #include "tests/e2e/cluster.h"
-#include "tests/e2e/crash_rounds.h"
+#include "tests/e2e/crash/crash_rounds.h"
 #include "tests/e2e/halting_disk.h"
 #include "tests/e2e/small_disk.h"
 

@@ -43,6 +43,12 @@ kvorum_test(quorum_recovery_test PROGRAM features_tests
   SOURCES recovery/comparison_test.cc
   DEPS kvorum_features
   LABELS unit asan)
+kvorum_test(backup_bootstrap_test
+  SOURCES
+    recovery/backup_bootstrap_test.cc
+    recovery/recovery_inbox_test.cc
+    recovery/survivor_backup_test.cc
+  DEPS kvorum_features kvorum_testing)
 kvorum_test(join_port_test PROGRAM network_tests
   SOURCES join/protocol/join_port_test.cc
   DEPS kvorum_features

@@ -26,9 +26,9 @@ kvorum_fuzz(boltfile_fuzz.cc DEPS kvorum_mvcc)
 kvorum_fuzz(checkpoint_fuzz.cc
   DEPS kvorum_proto
   SOURCES
-    mvcc/backend/checkpoint_dir.cc
     mvcc/backend/counters.cc
-    mvcc/backend/manifest_format.cc
+    mvcc/backend/directory/checkpoint_dir.cc
+    mvcc/backend/files/manifest_format.cc
     server/peer/codec/checkpoint_codec.cc
     server/peer/codec/codec.cc
     tests/testing/fault_env.cc

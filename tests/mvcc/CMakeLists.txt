@@ -16,21 +16,21 @@ kvorum_test(watch_test PROGRAM mvcc_tests
   LABELS unit asan)
 kvorum_test(mvcc_test PROGRAM mvcc_tests
   SOURCES
-    backend/checkpoint_test.cc
-    backend/closable_env_test.cc
     backend/corruption_test.cc
-    backend/history_scan_test.cc
-    backend/manifest_guard_test.cc
-    backend/no_space_recovery_test.cc
+    backend/directory/store_dir_test.cc
+    backend/directory/store_version_test.cc
+    backend/engine/checkpoint_test.cc
+    backend/engine/no_space_recovery_test.cc
+    backend/files/closable_env_test.cc
+    backend/files/manifest_guard_test.cc
+    backend/files/reserving_file_system_test.cc
+    backend/files/torn_manifest_test.cc
+    backend/history/history_scan_test.cc
     backend/read_only_test.cc
-    backend/reserving_file_system_test.cc
     backend/rocksdb_options_test.cc
     backend/row_summaries_test.cc
     backend/small_files_test.cc
     backend/status_convert_test.cc
-    backend/store_dir_test.cc
-    backend/store_version_test.cc
-    backend/torn_manifest_test.cc
     index/key_index_test.cc
     index/tree_index_test.cc
     index/value_cache_test.cc

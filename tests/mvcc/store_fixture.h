@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/log/log.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "mvcc/store/store.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"

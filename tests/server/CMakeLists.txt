@@ -14,18 +14,16 @@ kvorum_test(server_unit_test PROGRAM server_tests
     auth/auth_store_test.cc
     auth/key_ranges_test.cc
     auth/permission_tree_test.cc
-    snapshot/snapshot_dispatcher_test.cc
-    snapshot/snapshot_pacer_test.cc
+    compaction/auto_compactor_test.cc
     corruption/compact_hash_checker_test.cc
-    corruption/divergence_checker_test.cc
+    corruption/etcd_differences_checker_test.cc
     corruption/periodic_checker_test.cc
     fatal_test.cc
     go_sort_test.cc
     health/checks_test.cc
     health/peer_view_test.cc
     health/slowness_check_test.cc
-    compaction/auto_compactor_test.cc
-    versions/version_monitor_test.cc
+    lenient_protobuf_test.cc
     member_test.cc
     membership/membership_test.cc
     membership/same_machine_test.cc
@@ -33,7 +31,8 @@ kvorum_test(server_unit_test PROGRAM server_tests
     membership/strict_reconfig_test.cc
     memory_limit_test.cc
     own_facts_test.cc
-    lenient_protobuf_test.cc
+    snapshot/snapshot_dispatcher_test.cc
+    snapshot/snapshot_pacer_test.cc
     stages/apply_stage_test.cc
     stages/held_proposals_test.cc
     stages/job_stage_test.cc
@@ -46,6 +45,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     stages/sent_proposals_test.cc
     stages/timeout_reason_test.cc
     stages/wal_stage_test.cc
+    versions/version_monitor_test.cc
     wait/log_timeline_test.cc
     wait/read_index_test.cc
     wait/request_id_test.cc
@@ -58,27 +58,27 @@ kvorum_test(server_test PROGRAM server_tests
     bootstrap/directory_facts_test.cc
     bootstrap/has_member_test.cc
     bootstrap/start_plan_test.cc
-    snapshot/checkpoint_inbox_test.cc
-    snapshot/database_snapshot_test.cc
     calls/lease_calls_test.cc
     calls/member_calls_test.cc
     calls/page_counts_test.cc
-    snapshot/member_database_test.cc
-    divergence_test.cc
+    compaction/defragment_test.cc
+    etcd_differences_test.cc
     etcdserver/etcd_server_metrics_test.cc
     etcdserver/etcd_server_test.cc
-    compaction/defragment_test.cc
+    snapshot/checkpoint_inbox_test.cc
+    snapshot/database_snapshot_test.cc
+    snapshot/member_database_test.cc
     space/disk_full_test.cc
   DEPS kvorum_server kvorum_testing)
 kvorum_test(server_jobs_test PROGRAM server_tests
   SOURCES
     compaction/compaction_pace_test.cc
+    compaction/schedule_keeper_test.cc
     jobs/cache_sizer_test.cc
+    space/wal_purger_test.cc
+    versions/downgrade_monitor_test.cc
     versions/snap_db_keeper_test.cc
     versions/snap_db_plan_test.cc
-    versions/downgrade_monitor_test.cc
-    space/wal_purger_test.cc
-    compaction/schedule_keeper_test.cc
   DEPS kvorum_server kvorum_testing)
 target_compile_definitions(server_tests PRIVATE
   KVORUM_SNAPSHOT_FIXTURES="${CMAKE_CURRENT_SOURCE_DIR}/snapshot")
@@ -99,10 +99,10 @@ kvorum_test(server_digest_test PROGRAM server_fault_tests
 kvorum_test(directory_guard_test PROGRAM server_fault_tests
   SOURCES
     bootstrap/member_directories_test.cc
-    bootstrap/stale_copy_test.cc
     calls/directory_id_check_test.cc
     etcdserver/directory_guard_test.cc
     etcdserver/etcd_server_fence_test.cc
+    takeover/stale_copy_test.cc
   DEPS kvorum_server kvorum_testing)
 # This test is a separate program because it replaces operator new.
 kvorum_test(memory_peak_test
@@ -114,12 +114,12 @@ kvorum_test(server_threads_test
   LABELS unit threads)
 kvorum_test(restored_directory_test PROGRAM server_tests
   SOURCES
-    bootstrap/etcd_directory_test.cc
     bootstrap/received_snapshot_test.cc
     bootstrap/restored_directory_test.cc
     bootstrap/returned_directory_test.cc
-    bootstrap/takeover_plan_test.cc
     jobs/abstention_test.cc
+    takeover/etcd_directory_test.cc
+    takeover/takeover_plan_test.cc
   DEPS kvorum_server kvorum_utl kvorum_testing
   SLOW_CASES
     EtcdDirectoryTest.InterruptedStartIsRedoneOrCompleted

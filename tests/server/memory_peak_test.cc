@@ -12,7 +12,7 @@
 
 #include "base/strings.h"
 #include "features/audit/writer.h"
-#include "mvcc/backend/checkpoint_dir.h"
+#include "mvcc/backend/directory/checkpoint_dir.h"
 #include "server/apply/backend_applier.h"
 #include "server/peer/codec/stream_codec.h"
 #include "server/snapshot/check_received_database.h"

@@ -12,10 +12,10 @@ add_subdirectory(clients)
 
 kvorum_library(kvorum_sim_scheduler
   SOURCES
-    fiber.cc
-    seeded_scheduler.cc
-    system_calls.cc
-    trace.cc
+    scheduler/fiber.cc
+    scheduler/seeded_scheduler.cc
+    scheduler/system_calls.cc
+    scheduler/trace.cc
   DEPS kvorum_base)
 
 kvorum_library(kvorum_sim_cluster
@@ -58,7 +58,9 @@ foreach(target kvorum_sim kvorum_sim_backend kvorum_sim_check kvorum_sim_clients
   target_compile_options(${target} PRIVATE -O1)
 endforeach()
 
-kvorum_test(sim_scheduler_test SLOW SOURCES seeded_scheduler_test.cc DEPS kvorum_sim_scheduler)
+kvorum_test(sim_scheduler_test SLOW
+  SOURCES scheduler/seeded_scheduler_test.cc
+  DEPS kvorum_sim_scheduler)
 
 kvorum_test_entry(sim_replay_test SLOW NEEDS kvorum_sim
   COMMAND ${CMAKE_COMMAND} -DSIMULATOR=$<TARGET_FILE:kvorum_sim>

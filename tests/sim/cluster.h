@@ -8,7 +8,7 @@
 #include <cstddef>
 
 #include "base/clock.h"
-#include "tests/sim/scheduler.h"
+#include "tests/sim/scheduler/scheduler.h"
 
 namespace kvorum::server {
 class Server;

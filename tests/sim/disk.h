@@ -18,7 +18,7 @@
 #include "mvcc/backend/backend_factory.h"
 #include "tests/sim/backend/memory_backend.h"
 #include "tests/sim/draw.h"
-#include "tests/sim/seeded_scheduler.h"
+#include "tests/sim/scheduler/seeded_scheduler.h"
 #include "tests/sim/unsynced_records.h"
 #include "tests/testing/fault_env.h"
 

@@ -8,7 +8,7 @@
 #include "server/stages/proposal_filter.h"
 #include "tests/sim/backend/memory_backend.h"
 #include "tests/sim/coverage.h"
-#include "tests/sim/seeded_scheduler.h"
+#include "tests/sim/scheduler/seeded_scheduler.h"
 
 namespace kvorum::sim {
 namespace {

@@ -20,7 +20,7 @@
 #include "features/join/protocol/join_port.h"
 #include "server/peer/directory_id.h"
 #include "tests/sim/draw.h"
-#include "tests/sim/seeded_scheduler.h"
+#include "tests/sim/scheduler/seeded_scheduler.h"
 
 namespace kvorum::raft {
 struct Message;

@@ -6,7 +6,7 @@
 #include "features/join/protocol/survey.h"
 #include "features/join/replaced_members.h"
 #include "features/join/service/drain.h"
-#include "tests/sim/trace.h"
+#include "tests/sim/scheduler/trace.h"
 
 namespace kvorum::sim {
 

@@ -7,7 +7,7 @@
 
 #include "raft/raft.h"
 #include "server/extension/host.h"
-#include "tests/sim/scheduler.h"
+#include "tests/sim/scheduler/scheduler.h"
 
 namespace kvorum::sim {
 

@@ -15,7 +15,7 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/draw.h"
 #include "tests/sim/network.h"
-#include "tests/sim/seeded_scheduler.h"
+#include "tests/sim/scheduler/seeded_scheduler.h"
 #include "tests/sim/unsynced_records.h"
 
 namespace kvorum::sim {

@@ -9,7 +9,7 @@
 #include "proto/rpc.pb.h"
 #include "tests/sim/check/checkers.h"
 #include "tests/sim/clients/workload.h"
-#include "tests/sim/trace.h"
+#include "tests/sim/scheduler/trace.h"
 
 namespace kvorum::sim {
 namespace {

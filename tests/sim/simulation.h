@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/clock.h"
-#include "tests/sim/trace.h"
+#include "tests/sim/scheduler/trace.h"
 
 namespace kvorum::sim {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "server/bootstrap/replicated_state.h"
+#include "server/state/replicated_state.h"
 
 namespace kvorum::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "server/extension/host.h"
-#include "tests/sim/scheduler.h"
+#include "tests/sim/scheduler/scheduler.h"
 
 namespace kvorum::sim {
 

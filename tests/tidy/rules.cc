@@ -103,6 +103,8 @@ std::string_view FeatureOf(std::string_view path) {
 bool FeatureMayInclude(std::string_view feature, std::string_view path) {
   return FeatureOf(path).empty() || FeatureOf(path) == feature ||
          (feature == "features/console" && FeatureOf(path) == "features/health") ||
+         (feature == "features/recovery" &&
+          IsAnyOf(FeatureOf(path), {"features/backup", "features/join"})) ||
          (feature == "features/usage" && path == "features/prefix_quota/options.h");
 }
 
@@ -114,20 +116,23 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
       {"raft", {"quorum", "tracker", "confchange", ""}},
       {"wal", {"", "snap"}},
       {"mvcc", {"", "backend", "boltfile", "index", "usage", "store", "watch"}},
+      {"mvcc/backend", {"", "files", "history", "directory", "engine"}},
       {"net",
        {"tls", "tls/files", "tls/x509", "tls/verify", "tls/session", "tls/inspect", "protojson",
         "http", "dial"}},
-      {"server", {"",           "extension",  "wait",     "membership", "lease", "alarm",
-                  "auth",       "peer",       "datadir",  "bootstrap",  "apply", "discovery",
-                  "stages",     "space",      "health",   "snapshot",   "calls", "jobs",
-                  "compaction", "corruption", "versions", "etcdserver"}},
+      {"net/http", {"", "client"}},
+      {"server", {"",          "extension", "wait",       "membership", "lease",    "alarm",
+                  "auth",      "peer",      "datadir",    "state",      "apply",    "takeover",
+                  "bootstrap", "discovery", "stages",     "space",      "health",   "snapshot",
+                  "calls",     "jobs",      "compaction", "corruption", "versions", "etcdserver"}},
       {"server/peer", {"", "codec", "link", "messages", "snapshots", "requests", "transport"}},
       {"api",
        {"", "async", "wire", "listener", "transport", "tracing", "rpc", "services", "http",
         "http/gateway", "main"}},
-      {"features/backup", {"store", "format", "catalog", "", "restore", "upload"}},
+      {"features/backup", {"store", "s3", "format", "catalog", "", "restore", "upload"}},
       {"features/join", {"", "protocol", "newcomer", "service"}},
       {"cmd/kvorum", {"flags", ""}},
+      {"cmd/kvorum/flags", {"syntax", ""}},
       {"cmd/kvorumctl",
        {"client", "restore", "status", "history", "top", "console", "bug_report", "commands", ""}},
       {"cmd/kvorumutl", {"database", "commands", ""}},
@@ -162,8 +167,8 @@ const std::vector<LibraryBoundary>& LibraryBoundaries() {
       {"OpenSSL",
        {"openssl/", "boost/asio/ssl"},
        {"net/tls/", "server/auth/", "base/constant_time.h", "base/sha",
-        "features/backup/store/signature", "features/backup/format/cipher"}},
-      {"expat", {"expat"}, {"features/backup/store/xml"}},
+        "features/backup/s3/signature", "features/backup/format/cipher"}},
+      {"expat", {"expat"}, {"features/backup/s3/xml"}},
       {"zstd", {"zstd"}, {"features/backup/format/"}},
       // These headers declare OpenSSL's types.
       {"OpenSSL",
@@ -177,7 +182,7 @@ const std::vector<LibraryBoundary>& LibraryBoundaries() {
       {"nghttp2", {"nghttp2/"}, {"api/http/", "api/transport/"}},
       {"prometheus-cpp", {"prometheus/"}, {"base/metrics"}},
       {"c-ares", {"ares"}, {"net/dial/srv_lookup.cc", "net/tls/verify/reverse_lookup.cc"}},
-      {"libyaml", {"yaml.h"}, {"cmd/kvorum/flags/yaml"}},
+      {"libyaml", {"yaml.h"}, {"cmd/kvorum/flags/syntax/yaml"}},
       {"libprofiler", {"gperftools/"}, {"api/http/cpu_profile"}},
   };
   return boundaries;

@@ -102,7 +102,7 @@ TEST(LibraryBoundaries, LargeLibrariesStayInTheirFolders) {
         .size();
   };
   EXPECT_EQ(count("mvcc/store/store.cc", "rocksdb/db.h"), 1u);
-  EXPECT_EQ(count("mvcc/backend/rocksdb_backend.cc", "rocksdb/db.h"), 0u);
+  EXPECT_EQ(count("mvcc/backend/engine/rocksdb_backend.cc", "rocksdb/db.h"), 0u);
   EXPECT_EQ(count("server/server.cc", "boost/beast/core.hpp"), 1u);
   EXPECT_EQ(count("net/http/stream.cc", "boost/beast/core.hpp"), 0u);
   EXPECT_EQ(count("server/server.cc", "grpcpp/grpcpp.h"), 1u);

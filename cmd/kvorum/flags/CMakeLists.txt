@@ -16,7 +16,6 @@ kvorum_library(kvorum_flags COLD
     flag_values.cc
     flag_warnings.cc
     flags.cc
-    go_flag.cc
     help.cc
     log_flags.cc
     make_config.cc
@@ -24,11 +23,12 @@ kvorum_library(kvorum_flags COLD
     prefix_quota_flag.cc
     removed_flags.cc
     report_settings.cc
-    stray_text.cc
+    syntax/go_flag.cc
+    syntax/stray_text.cc
+    syntax/yaml.cc
+    syntax/yaml_scalar.cc
     url_checks.cc
     validate.cc
-    yaml.cc
-    yaml_scalar.cc
   DEPS
     kvorum_base kvorum_build_info absl::strings Boost::headers nlohmann_json::nlohmann_json
     PkgConfig::PC_YAML)

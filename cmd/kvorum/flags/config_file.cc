@@ -13,7 +13,7 @@
 #include "base/strings.h"
 #include "cmd/kvorum/flags/config_settings.h"
 #include "cmd/kvorum/flags/flag_values.h"
-#include "cmd/kvorum/flags/yaml.h"
+#include "cmd/kvorum/flags/syntax/yaml.h"
 
 namespace kvorum::flags {
 namespace {

@@ -10,7 +10,7 @@
 #include "cmd/kvorum/flags/config_value.h"
 #include "cmd/kvorum/flags/flag_values.h"
 #include "cmd/kvorum/flags/removed_flags.h"
-#include "cmd/kvorum/flags/yaml.h"
+#include "cmd/kvorum/flags/syntax/yaml.h"
 
 namespace kvorum::flags {
 

@@ -17,7 +17,7 @@
 #include "base/strings.h"
 #include "cmd/kvorum/flags/audit_options.h"
 #include "cmd/kvorum/flags/prefix_quota_flag.h"
-#include "cmd/kvorum/flags/stray_text.h"
+#include "cmd/kvorum/flags/syntax/stray_text.h"
 #include "features/audit/destination.h"
 
 namespace kvorum::flags {

@@ -140,7 +140,7 @@ void SetFeatureGates(std::string_view gates, Config* config) {
                                 .enabled = Enabled(settings, gate)});
   }
   // Only etcd's fixed address requires the gate. Without a setting, the member selects an address
-  // for each connection (net/http/source_addresses.h).
+  // for each connection (net/http/client/source_addresses.h).
   if (!settings.contains("SetMemberLocalAddr")) config->set_member_local_addr = true;
 }
 

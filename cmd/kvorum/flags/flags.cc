@@ -11,13 +11,13 @@
 #include "cmd/kvorum/flags/derived_memory_limit.h"
 #include "cmd/kvorum/flags/doubt_rules.h"
 #include "cmd/kvorum/flags/flag_values.h"
-#include "cmd/kvorum/flags/go_flag.h"
 #include "cmd/kvorum/flags/help.h"
 #include "cmd/kvorum/flags/log_flags.h"
 #include "cmd/kvorum/flags/make_config.h"
 #include "cmd/kvorum/flags/passwords.h"
 #include "cmd/kvorum/flags/removed_flags.h"
-#include "cmd/kvorum/flags/stray_text.h"
+#include "cmd/kvorum/flags/syntax/go_flag.h"
+#include "cmd/kvorum/flags/syntax/stray_text.h"
 
 namespace kvorum::flags {
 namespace {

@@ -12,7 +12,7 @@
 #include "base/status.h"
 #include "cmd/kvorumctl/client/cancellation.h"
 #include "cmd/kvorumctl/client/options.h"
-#include "net/http/client.h"
+#include "net/http/client/client.h"
 #include "net/tls/session/context.h"
 
 namespace kvorum::ctl::console {

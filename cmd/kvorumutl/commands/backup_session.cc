@@ -11,9 +11,9 @@
 #include "base/random.h"
 #include "base/strings.h"
 #include "features/backup/catalog/catalog.h"
+#include "features/backup/open_store.h"
 #include "features/backup/options.h"
 #include "features/backup/restore/latest_timeline.h"
-#include "features/backup/store/open_store.h"
 
 namespace kvorum::utl {
 namespace {

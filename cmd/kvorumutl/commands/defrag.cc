@@ -8,7 +8,7 @@
 #include "cmd/kvorumutl/database/file_owner.h"
 #include "cmd/kvorumutl/database/member_database.h"
 #include "cmd/kvorumutl/database/store_defrag.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 
 namespace kvorum::utl {
 namespace {

@@ -17,8 +17,8 @@
 #include "cmd/kvorumutl/database/salvage.h"
 #include "mvcc/boltfile/export.h"
 #include "mvcc/store/store.h"
-#include "server/bootstrap/copy_log.h"
-#include "server/bootstrap/stale_copy.h"
+#include "server/takeover/copy_log.h"
+#include "server/takeover/stale_copy.h"
 #include "wal/segment.h"
 
 namespace kvorum::utl {

@@ -14,7 +14,7 @@
 #include "cmd/kvorumutl/database/log_version.h"
 #include "cmd/kvorumutl/database/member_database.h"
 #include "mvcc/backend/backend.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "mvcc/boltfile/import.h"
 #include "mvcc/boltfile/reader.h"
 #include "wal/wal.h"

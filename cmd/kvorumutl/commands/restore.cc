@@ -24,7 +24,7 @@
 #include "mvcc/revision.h"
 #include "mvcc/store/store.h"
 #include "server/bootstrap/prebuilt_backend.h"
-#include "server/bootstrap/stale_copy.h"
+#include "server/takeover/stale_copy.h"
 #include "wal/segment.h"
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"

@@ -9,8 +9,8 @@
 
 #include "base/strings.h"
 #include "cmd/cli/progress.h"
-#include "mvcc/backend/store_dir.h"
-#include "mvcc/backend/verify_sst.h"
+#include "mvcc/backend/directory/store_dir.h"
+#include "mvcc/backend/directory/verify_sst.h"
 #include "mvcc/boltfile/checker.h"
 #include "mvcc/boltfile/import.h"
 #include "mvcc/store/store.h"

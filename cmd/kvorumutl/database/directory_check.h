@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cmd/cli/command.h"
-#include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/start_plan.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::utl {
 

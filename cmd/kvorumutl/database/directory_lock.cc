@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 
 namespace kvorum::utl {
 
@@ -23,7 +23,7 @@ StatusOr<DirectoryLock> LockForReading(Env& env, const server::DataPaths& paths,
   };
   // The first use pins a directory, so these are used before any wait. They need not exist.
   for (const std::string& dir : {paths.wal, paths.snap}) env.Stat(dir).IgnoreError();
-  // The holders are kvorum (server/bootstrap/data_lock.h), RocksDB and etcd, in this order.
+  // The holders are kvorum (server/datadir/data_lock.h), RocksDB and etcd, in this order.
   RETURN_IF_ERROR(take(JoinPath(paths.member, "LOCK"), FileLock::Kind::kSharedFcntl));
   if (const StatusOr<std::string> store = mvcc::CurrentStoreDir(env, paths.member); store.ok()) {
     RETURN_IF_ERROR(take(JoinPath(*store, "LOCK"), FileLock::Kind::kSharedFcntl));

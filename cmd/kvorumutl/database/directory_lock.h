@@ -11,7 +11,7 @@
 #include "base/files/env.h"
 #include "base/status.h"
 #include "cmd/kvorumutl/database/file_lock.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::utl {
 

@@ -9,12 +9,12 @@
 #include "cmd/kvorumutl/database/output_dirs.h"
 #include "cmd/kvorumutl/database/salvage_wal.h"
 #include "cmd/kvorumutl/database/wal_contents.h"
-#include "mvcc/backend/store_dir.h"
-#include "mvcc/backend/version_view.h"
+#include "mvcc/backend/directory/store_dir.h"
+#include "mvcc/backend/directory/version_view.h"
 #include "mvcc/boltfile/import.h"
-#include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/start_plan.h"
 #include "server/membership/membership.h"
+#include "server/takeover/etcd_files.h"
 #include "wal/segment.h"
 
 namespace kvorum::utl {

@@ -14,7 +14,7 @@
 #include "cmd/cli/command.h"
 #include "cmd/kvorumutl/database/directory_lock.h"
 #include "mvcc/store/store.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "wal/retained_entries.h"
 
 namespace kvorum::utl {

@@ -10,7 +10,7 @@
 #include "cmd/cli/progress.h"
 #include "cmd/kvorumutl/database/database_file.h"
 #include "cmd/kvorumutl/database/file_owner.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "mvcc/boltfile/checker.h"
 #include "mvcc/boltfile/file_checksum.h"
 #include "mvcc/boltfile/meta.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/files/durable_dirs.h"
-#include "server/bootstrap/stale_copy.h"
+#include "server/takeover/stale_copy.h"
 
 namespace kvorum::utl {
 

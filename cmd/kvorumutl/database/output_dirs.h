@@ -12,7 +12,7 @@ namespace kvorum::utl {
 
 // Returns true if `dir` is a readable directory that is empty or a new volume, which holds only
 // the directory lost+found. An entry named `ignored` does not count, nor do the files that a
-// deleted member/ leaves behind (server/bootstrap/stale_copy.h), which the caller must remove.
+// deleted member/ leaves behind (server/takeover/stale_copy.h), which the caller must remove.
 bool IsUnusedDirectory(Env& env, const std::string& dir, std::string_view ignored = {});
 
 // Returns `path` if it exists, otherwise its closest ancestor that does.

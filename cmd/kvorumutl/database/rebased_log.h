@@ -9,7 +9,7 @@
 #include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "wal/retained_entries.h"
 
 namespace kvorum::utl {

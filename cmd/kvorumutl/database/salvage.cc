@@ -14,7 +14,7 @@
 #include "cmd/kvorumutl/database/output_dirs.h"
 #include "cmd/kvorumutl/database/salvage_backend.h"
 #include "cmd/kvorumutl/database/salvage_wal.h"
-#include "mvcc/backend/store_version.h"
+#include "mvcc/backend/directory/store_version.h"
 
 namespace kvorum::utl {
 namespace {

@@ -15,7 +15,7 @@
 #include "base/status.h"
 #include "cmd/cli/command.h"
 #include "cmd/kvorumutl/database/export_source.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::utl {
 

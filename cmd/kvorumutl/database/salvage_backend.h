@@ -10,8 +10,8 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "mvcc/backend/sst_salvage.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/sst_salvage.h"
+#include "mvcc/backend/directory/store_dir.h"
 
 namespace kvorum::utl {
 

@@ -13,7 +13,7 @@
 #include "base/status.h"
 #include "cmd/kvorumutl/database/salvage_backend.h"
 #include "features/backup/restore/replica.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "wal/wal.h"
 
 namespace kvorum::utl {

@@ -7,7 +7,7 @@
 #include "base/files/durable_dirs.h"
 #include "base/strings.h"
 #include "cmd/cli/progress.h"
-#include "mvcc/backend/torn_manifest.h"
+#include "mvcc/backend/files/torn_manifest.h"
 #include "mvcc/store/compaction.h"
 #include "server/bootstrap/open_store.h"
 #include "wal/inspect.h"

@@ -61,12 +61,12 @@ StatusOr<std::unique_ptr<server::ReplicatedState>> OpenBaseState(
   // Replica::Apply enforces the recorded settings, so the state gets the loosest possible ones.
   config.election_timeout_ms = config.heartbeat_interval_ms;
   config.max_learners = std::numeric_limits<int64_t>::max();
-  server::Recovered recovered;
   RETURN_IF_ERROR(mvcc::PublishStoreDir(*store.env, store.member_dir, 0));
-  ASSIGN_OR_RETURN(recovered.backend, mvcc::OpenStoreDir(store));
-  recovered.membership = std::make_unique<server::Membership>(MemberId(), config.max_learners);
-  RETURN_IF_ERROR(recovered.membership->Load(*recovered.backend));
-  return server::ReplicatedState::Open(recovered, config, *request.clock, NewSeededRandom(0));
+  ASSIGN_OR_RETURN(auto backend, mvcc::OpenStoreDir(store));
+  auto membership = std::make_unique<server::Membership>(MemberId(), config.max_learners);
+  RETURN_IF_ERROR(membership->Load(*backend));
+  return server::ReplicatedState::Open(std::move(backend), std::move(membership), config,
+                                       *request.clock, NewSeededRandom(0));
 }
 
 Status CheckRequestApplies(std::string_view data) {

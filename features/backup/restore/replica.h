@@ -13,11 +13,11 @@
 #include "base/status.h"
 #include "features/backup/format/segment.h"
 #include "features/backup/restore/restore.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "mvcc/store/compaction.h"
 #include "server/apply/entry_applier.h"
 #include "server/apply/uber_applier.h"
-#include "server/bootstrap/replicated_state.h"
+#include "server/state/replicated_state.h"
 #include "server/wait/wait_list.h"
 
 namespace kvorum::backup {

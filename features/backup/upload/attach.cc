@@ -5,10 +5,10 @@
 
 #include "base/threads/notification.h"
 #include "features/backup/upload/timeline_finder.h"
-#include "server/bootstrap/replicated_state.h"
 #include "server/health/peer_view.h"
 #include "server/stages/apply_stage.h"
 #include "server/stages/raft_loop.h"
+#include "server/state/replicated_state.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::backup {

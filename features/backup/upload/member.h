@@ -7,12 +7,12 @@
 #include "base/files/env.h"
 #include "base/strings.h"
 #include "features/backup/target.h"
-#include "server/bootstrap/data_paths.h"
 #include "server/conditions.h"
+#include "server/datadir/data_paths.h"
 #include "server/error_text.h"
 #include "server/health/peer_facts.h"
 #include "server/server.h"
-#include "server/wal_progress.h"
+#include "server/state/wal_progress.h"
 
 namespace kvorum::backup {
 

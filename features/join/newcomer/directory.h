@@ -16,7 +16,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "features/join/files.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 #include "server/datadir/state_file.h"
 #include "server/member.h"
 #include "wal/wal.h"

@@ -5,7 +5,7 @@
 
 #include "base/files/durable_dirs.h"
 #include "mvcc/backend/backend.h"
-#include "mvcc/backend/checkpoint_dir.h"
+#include "mvcc/backend/directory/checkpoint_dir.h"
 #include "mvcc/store/placeholder_store.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/prebuilt_backend.h"

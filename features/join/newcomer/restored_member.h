@@ -10,8 +10,8 @@
 #include "base/status.h"
 #include "features/join/backup_source.h"
 #include "server/bootstrap/cluster_plan.h"
-#include "server/bootstrap/data_paths.h"
 #include "server/config.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::join {
 

@@ -15,7 +15,7 @@
 #include "base/status.h"
 #include "features/join/backup_source.h"
 #include "features/join/newcomer/recovery.h"
-#include "server/bootstrap/data_paths.h"
+#include "server/datadir/data_paths.h"
 
 namespace kvorum::join {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/types.h"
-#include "net/http/client.h"
+#include "net/http/client/client.h"
 #include "net/http/io_loop.h"
 #include "raft/types.h"
 #include "server/peer/handler.h"

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "net/http/client_connection.h"
+#include "net/http/client/client_connection.h"
 #include "net/http/io_loop.h"
 #include "raft/types.h"
 #include "server/peer/codec/stream_codec.h"

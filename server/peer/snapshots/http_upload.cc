@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/strings.h"
 #include "base/varint.h"
-#include "net/http/client_connection.h"
+#include "net/http/client/client_connection.h"
 #include "server/peer/codec/checkpoint_codec.h"
 
 namespace kvorum::server::peer {

@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/log/log.h"
 #include "net/http/acceptor.h"
-#include "net/http/source_addresses.h"
+#include "net/http/client/source_addresses.h"
 #include "server/peer/link/metrics.h"
 
 namespace kvorum::server::peer {

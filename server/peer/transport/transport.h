@@ -51,9 +51,9 @@
 #include <vector>
 
 #include "base/threads/worker_pool.h"
+#include "net/http/client/proxy_selector.h"
 #include "net/http/io_loop.h"
 #include "net/http/port.h"
-#include "net/http/proxy_selector.h"
 #include "net/http/server.h"
 #include "net/tls/session/context.h"
 #include "server/config.h"

@@ -1,11 +1,5 @@
-kvorum_test(backup_bootstrap_test
-  SOURCES backup_bootstrap_test.cc survivor_backup_test.cc
-  DEPS kvorum_startup)
 kvorum_test(auto_tls_test PROGRAM server_tests
-  SOURCES
-    auto_tls_test.cc
-    memory_lock_test.cc
-    recovery_inbox_test.cc
+  SOURCES auto_tls_test.cc memory_lock_test.cc
   DEPS kvorum_startup kvorum_testing)
 kvorum_test(guard_directories_test
   SOURCES data_files_test.cc guard_directories_test.cc upgrade_guard_test.cc

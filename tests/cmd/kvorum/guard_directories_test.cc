@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "server/bootstrap/stale_copy.h"
+#include "server/takeover/stale_copy.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 #include "wal/wal.h"

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/bootstrap/etcd_files.h"
+#include "server/takeover/etcd_files.h"
 #include "tests/server/cluster_harness.h"
 #include "tests/server/member_harness.h"
 #include "tests/testing/expect_ok.h"

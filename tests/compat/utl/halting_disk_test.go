@@ -18,7 +18,7 @@ import (
 const halted = "halted before "
 
 // haltingDisk stops a process before one of its changes of the disk, to be killed there: which one is
-// drawn at random, every other time of those that are no plain writes. tests/e2e/halting_library.cc does
+// drawn at random, every other time of those that are no plain writes. tests/e2e/preload/halting_library.cc does
 // it, and has the form of the order.
 type haltingDisk struct {
 	t      testing.TB

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "mvcc/backend/backend.h"
-#include "mvcc/backend/verify_sst.h"
+#include "mvcc/backend/directory/verify_sst.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 #include "tests/testing/tree_state.h"

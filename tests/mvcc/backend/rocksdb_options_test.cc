@@ -4,8 +4,8 @@
 #include <rocksdb/db.h>
 
 #include "base/random.h"
-#include "mvcc/backend/closable_env.h"
-#include "mvcc/backend/purge_filter.h"
+#include "mvcc/backend/files/closable_env.h"
+#include "mvcc/backend/history/purge_filter.h"
 #include "mvcc/backend/small_files.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "mvcc/backend/closable_env.h"
+#include "mvcc/backend/files/closable_env.h"
 #include "mvcc/backend/rocksdb_options.h"
 #include "mvcc/store/compaction.h"
 #include "tests/mvcc/boltfile/database_fixture.h"

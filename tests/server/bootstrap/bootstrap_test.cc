@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "mvcc/backend/directory/store_dir.h"
 #include "mvcc/backend/schema.h"
-#include "mvcc/backend/store_dir.h"
 #include "tests/server/member_harness.h"
 #include "tests/server/torn_wal.h"
 #include "wal/snap/snapshotter.h"

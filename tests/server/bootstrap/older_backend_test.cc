@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/strings.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "server/datadir/core_files.h"
 #include "server/exit_on_corruption.h"
 #include "server/fatal.h"

@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "mvcc/key_value_view.h"
-#include "server/bootstrap/etcd_database_writer.h"
-#include "server/bootstrap/etcd_files.h"
+#include "server/takeover/etcd_database_writer.h"
+#include "server/takeover/etcd_files.h"
 #include "tests/mvcc/boltfile/bolt_image.h"
 #include "tests/server/member_harness.h"
 

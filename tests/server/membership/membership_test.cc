@@ -144,14 +144,14 @@ TEST_F(MembershipTest, StorageVersionFollowsAClusterVersionDowngrade) {
 }
 
 TEST_F(MembershipTest, ReportsWhenThePreviousReleaseMayParticipate) {
-  EXPECT_FALSE(members_.at_former_release()) << "of a cluster without version";
+  EXPECT_FALSE(members_.allows_older_etcd()) << "of a cluster without version";
   for (const auto& [version, former] : {std::pair("3.0.0", false),
                                         {"3.4.0", false},
                                         {"3.5.0", true},
                                         {"3.6.0", true},
                                         {"3.7.0", false}}) {
     members_.ApplyClusterVersion(version, backend_->batch());
-    EXPECT_EQ(members_.at_former_release(), former) << version;
+    EXPECT_EQ(members_.allows_older_etcd(), former) << version;
   }
 }
 

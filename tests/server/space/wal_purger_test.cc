@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/strings.h"
-#include "server/bootstrap/etcd_database_writer.h"
+#include "server/takeover/etcd_database_writer.h"
 #include "tests/server/cluster_harness.h"
 #include "wal/segment.h"
 

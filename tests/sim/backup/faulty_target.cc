@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "base/threads/notification.h"
 #include "tests/sim/coverage.h"
-#include "tests/sim/trace.h"
+#include "tests/sim/scheduler/trace.h"
 
 namespace kvorum::sim {
 namespace {

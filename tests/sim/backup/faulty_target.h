@@ -10,7 +10,7 @@
 #include <string>
 
 #include "tests/sim/draw.h"
-#include "tests/sim/scheduler.h"
+#include "tests/sim/scheduler/scheduler.h"
 #include "tests/testing/memory_object_store.h"
 
 namespace kvorum::sim {

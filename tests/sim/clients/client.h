@@ -17,7 +17,7 @@
 #include "tests/sim/check/history.h"
 #include "tests/sim/clients/rpc.h"
 #include "tests/sim/draw.h"
-#include "tests/sim/scheduler.h"
+#include "tests/sim/scheduler/scheduler.h"
 
 namespace kvorum::sim {
 

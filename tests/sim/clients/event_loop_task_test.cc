@@ -7,7 +7,7 @@
 
 #include "api/async/event_loop.h"
 #include "api/async/task.h"
-#include "tests/sim/seeded_scheduler.h"
+#include "tests/sim/scheduler/seeded_scheduler.h"
 
 namespace kvorum::sim {
 namespace {

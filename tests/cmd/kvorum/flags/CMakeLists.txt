@@ -3,10 +3,10 @@ kvorum_test(flags_test PROGRAM server_tests
     config_file_test.cc
     discovery_options_test.cc
     flags_test.cc
-    go_flag_test.cc
     log_flags_test.cc
+    syntax/go_flag_test.cc
+    syntax/yaml_test.cc
     urls_test.cc
-    yaml_test.cc
   DEPS kvorum_flags kvorum_testing)
 target_compile_definitions(server_tests PRIVATE FLAGS_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}")
 kvorum_test(backup_options_test SOURCES backup_options_test.cc DEPS kvorum_flags)

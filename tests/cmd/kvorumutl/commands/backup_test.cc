@@ -10,7 +10,7 @@
 #include "base/files/env_posix.h"
 #include "cmd/kvorumutl/commands/backup_session.h"
 #include "features/backup/catalog/drills.h"
-#include "features/backup/store/open_store.h"
+#include "features/backup/open_store.h"
 #include "tests/cmd/kvorumutl/tool_fixture.h"
 #include "tests/features/backup/restore/recorded_member.h"
 #include "tests/testing/temp_dir.h"

@@ -4,9 +4,9 @@
 #include <nlohmann/json.hpp>
 
 #include "cmd/kvorumutl/database/file_lock.h"
-#include "mvcc/backend/store_dir.h"
-#include "server/bootstrap/data_lock.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "server/bootstrap/start_plan.h"
+#include "server/datadir/data_lock.h"
 #include "tests/cmd/kvorumutl/member_fixture.h"
 #include "tests/testing/tree_state.h"
 #include "wal/inspect.h"

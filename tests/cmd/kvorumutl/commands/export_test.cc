@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "cmd/kvorumutl/database/export_source.h"
-#include "server/bootstrap/data_lock.h"
+#include "server/datadir/data_lock.h"
 #include "tests/cmd/kvorumutl/member_fixture.h"
 #include "tests/testing/tree_state.h"
 #include "wal/inspect.h"

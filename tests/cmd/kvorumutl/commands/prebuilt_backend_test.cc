@@ -9,9 +9,9 @@
 
 #include "base/files/copy_file.h"
 #include "cmd/kvorumutl/database/member_database.h"
-#include "features/backup/store/open_store.h"
-#include "mvcc/backend/checkpoint_dir.h"
-#include "mvcc/backend/store_version.h"
+#include "features/backup/open_store.h"
+#include "mvcc/backend/directory/checkpoint_dir.h"
+#include "mvcc/backend/directory/store_version.h"
 #include "mvcc/boltfile/export.h"
 #include "mvcc/boltfile/meta.h"
 #include "server/bootstrap/bootstrap.h"

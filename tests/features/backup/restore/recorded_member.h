@@ -36,11 +36,11 @@ class RecordedMember {
         keys_(keys),
         timeline_(NewTimelineName(kStart, timeline_number)),
         settings_(ApplySettingsOf(config)) {
-    server::Recovered recovered;
-    recovered.backend =
-        mvcc::OpenBackend({.env = &env_, .directory = "/store", .create = true}).value();
-    recovered.membership = std::make_unique<server::Membership>(MemberId(1), config.max_learners);
-    state_ = server::ReplicatedState::Open(recovered, config, clock_, NewSeededRandom(1)).value();
+    auto backend = mvcc::OpenBackend({.env = &env_, .directory = "/store", .create = true}).value();
+    auto membership = std::make_unique<server::Membership>(MemberId(1), config.max_learners);
+    state_ = server::ReplicatedState::Open(std::move(backend), std::move(membership), config,
+                                           clock_, NewSeededRandom(1))
+                 .value();
     store_ = state_->store().Get();
     compactor_ = std::make_unique<mvcc::Compactor>(*store_, clock_);
     // Every write exceeds this quota, which must not affect the state.

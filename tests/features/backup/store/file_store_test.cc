@@ -4,8 +4,8 @@
 #include <future>
 
 #include "base/threads/notification.h"
+#include "features/backup/open_store.h"
 #include "features/backup/store/object_directory.h"
-#include "features/backup/store/open_store.h"
 #include "tests/features/backup/store/contract.h"
 #include "tests/testing/fault_env.h"
 #include "tests/testing/memory_object_store.h"

@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "tests/features/backup/store/variables.h"
+#include "tests/features/backup/s3/variables.h"
 #include "tests/testing/expect_ok.h"
 
 namespace kvorum::backup {

@@ -2,7 +2,7 @@
 // FakeBackup restores an empty database.
 
 #include "features/join/backup_source.h"
-#include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/directory/store_dir.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 
