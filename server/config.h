@@ -181,8 +181,8 @@ struct Config {
   bool lease_checkpoint = false;
   bool lease_checkpoint_persist = false;  // only with lease_checkpoint
   bool priority_request = false;
-  bool set_member_local_addr = false;
-  // Source address chosen by set_member_local_addr. If empty, the OS chooses.
+  bool set_member_local_addr = false;  // If false, the OS chooses the source address for peers.
+  // The fixed source address of that gate. If empty, each connection gets one of its own.
   std::string member_local_address;
   bool stop_grpc_service_on_defrag = false;
 
