@@ -27,7 +27,8 @@ namespace {
 constexpr char kRequestSocket[] = "request.tmp";
 constexpr size_t kMaxPacketBytes = 64 << 10;
 constexpr Duration kPollInterval = std::chrono::milliseconds(100);
-// The flag of a tool that accepts kCancellable and kCommit, which kvorum 0.4 neither has nor sends.
+// The tool announces with this flag, and the server with kCancellable, that it knows kCommit.
+// Otherwise an interrupted tool could not tell the outcome, so each end refuses such a partner.
 constexpr char kKnowsCommit[] = "knows-commit";
 
 // A packet is one of these bytes, followed by text. The tool begins with its flags and its command.
@@ -92,7 +93,9 @@ class SocketRequest final : public LocalRequest {
       const auto [kind, text] = AwaitPacket();
       if (kind != Packet::kFlag) {
         command_.name = text;
-        return kind == Packet::kCommand;
+        if (command_.flags.contains(kKnowsCommit)) return kind == Packet::kCommand;
+        Finish(absl::FailedPreconditionError("this server requires kvorumutl 0.5 or later"));
+        return false;
       }
       const size_t equals = text.find('=');
       command_.flags[text.substr(0, equals)] = text.substr(equals + 1);
@@ -106,7 +109,7 @@ class SocketRequest final : public LocalRequest {
   void Say(std::string_view line) override { SendPacket(fd_.get(), Packet::kLine, line); }
   Status Confirm(std::string_view question) override {
     if (IsStopping()) return absl::CancelledError("the server is stopping, so nothing was changed");
-    if (ToolKnowsCommit()) SendPacket(fd_.get(), Packet::kCancellable);
+    SendPacket(fd_.get(), Packet::kCancellable);
     SendPacket(fd_.get(), Packet::kQuestion, question);
     if (AwaitPacket().first == Packet::kYes) return absl::OkStatus();
     return absl::CancelledError("the request was not confirmed, and nothing was changed");
@@ -119,7 +122,7 @@ class SocketRequest final : public LocalRequest {
   }
   Status Commit() override {
     if (state() == State::kCancelled) return RequestCancelled();
-    committed_ = SendPacket(fd_.get(), ToolKnowsCommit() ? Packet::kCommit : Packet::kLine,
+    committed_ = SendPacket(fd_.get(), Packet::kCommit,
                             "The point of no return has passed. The recovery continues if this "
                             "command is interrupted.");
     return committed_ ? absl::OkStatus() : RequestCancelled();
@@ -129,7 +132,6 @@ class SocketRequest final : public LocalRequest {
   }
 
  private:
-  bool ToolKnowsCommit() const { return command_.flags.contains(kKnowsCommit); }
   bool IsStopping() const { return in_handler_ && stop_->WaitFor(Duration::zero()); }
   std::pair<Packet, std::string> AwaitPacket() const {
     while (!BecomesReadable(fd_.get(), kPollInterval)) {
@@ -163,8 +165,8 @@ Status NoServerError(const std::string& member_dir) {
   }
   return absl::UnavailableError(
       StrCat("the server in ", data_dir, " has not taken the request within --timeout. It is ",
-             "still starting, busy with an earlier recovery, or older than kvorum 0.4. Check its ",
-             "log, and repeat the command with a longer --timeout"));
+             "still starting, or busy with an earlier recovery. Check its log, and repeat the ",
+             "command with a longer --timeout"));
 }
 
 // A tool may linger at a question after its session has dropped. Each tool therefore holds a POSIX
@@ -207,7 +209,6 @@ StatusOr<int> AcceptServer(const std::string& member_dir, const std::function<bo
 
 Status RunDialogue(int server, const LocalTerminal& terminal) {
   bool interrupted = false;
-  bool agreed = false;  // No server changes anything unless its last question was confirmed.
   bool cancellable = false;
   bool committed = false;
   while (true) {
@@ -223,13 +224,17 @@ Status RunDialogue(int server, const LocalTerminal& terminal) {
     } else if (kind == Packet::kCancellable) {
       cancellable = true;
     } else if (kind == Packet::kQuestion) {
-      agreed = !interrupted && terminal.confirm(text);
+      if (!cancellable) {
+        return absl::FailedPreconditionError(
+            "the server runs kvorum 0.4, so nothing was changed. Use its own kvorumutl");
+      }
+      const bool agreed = !interrupted && terminal.confirm(text);
       if (!terminal.interrupted()) SendPacket(server, agreed ? Packet::kYes : Packet::kNo);
     } else {
       break;
     }
   }
-  if (!committed && (cancellable || !agreed)) {
+  if (!committed) {
     if (interrupted) return RequestCancelled();
     return absl::AbortedError(
         "the server has stopped or joined a cluster before the point of no return, so nothing was "
@@ -241,10 +246,8 @@ Status RunDialogue(int server, const LocalTerminal& terminal) {
         "the command");
   }
   return absl::AbortedError(
-      StrCat("the recovery is NOT cancelled, because ",
-             committed ? "the point of no return has passed"
-                       : "a server of kvorum 0.4 cannot cancel a confirmed recovery",
-             ". It continues in the server; follow it in the server's log"));
+      "the recovery is NOT cancelled, because the point of no return has passed. It continues in "
+      "the server; follow it in the server's log");
 }
 
 }  // namespace

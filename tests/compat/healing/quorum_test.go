@@ -56,6 +56,7 @@ func (m *member) awaitRecoveryQuestion() recoveryDialogue {
 	m.t.Cleanup(func() { conn.Close() })
 	peers.Must(m.t, conn.SetDeadline(deadline))
 	d := recoveryDialogue{conn, m.t}
+	d.send("Fknows-commit=true")
 	d.send("Crecover-quorum")
 	if packet := d.await("QE"); packet[0] != 'Q' {
 		m.t.Fatalf("%s asked no question: %s", m.Name, packet)

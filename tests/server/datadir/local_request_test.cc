@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
 #include <atomic>
 #include <filesystem>
@@ -10,6 +12,7 @@
 #include <thread>
 
 #include "base/files/env.h"
+#include "base/files/env_posix.h"
 #include "base/threads/notification.h"
 #include "tests/testing/temp_dir.h"
 
@@ -49,6 +52,21 @@ TEST_F(LocalRequestTest, CarriesADialogueAndStoresNothing) {
   EXPECT_TRUE(Send([this] { return std::filesystem::is_empty(dir_); }).ok());
   EXPECT_EQ(printed_, "run a=b");
   EXPECT_THAT(Send([] { return false; }).ToString(), testing::HasSubstr("not confirmed"));
+}
+
+TEST_F(LocalRequestTest, ConfirmsNothingAtAServerThatCannotCancel) {
+  sockaddr_un address = {.sun_family = AF_UNIX};
+  (root_.path() + "/request.tmp").copy(address.sun_path, sizeof(address.sun_path) - 1);
+  const OwnedFd server(socket(AF_UNIX, SOCK_SEQPACKET, 0));
+  const auto ask = [&] {
+    if (connect(server.get(), reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0) {
+      EXPECT_EQ(send(server.get(), "Q?", 2, 0), 2);
+    }
+    return false;
+  };
+  const Status result =
+      SendLocalRequest(root_.path(), {}, {.interrupted = ask}, std::chrono::minutes(1));
+  EXPECT_THAT(result.ToString(), HasSubstr("Use its own kvorumutl"));
 }
 
 TEST_F(LocalRequestTest, IsWithdrawnWithoutAServer) {
