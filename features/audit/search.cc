@@ -66,19 +66,16 @@ StatusOr<SearchCursor> ParseCursor(const std::string& text) {
   SearchCursor cursor;
   if (text.empty()) return cursor;
   const std::vector<std::string> parts = absl::StrSplit(text, absl::MaxSplits(':', 8));
-  // The cursors of earlier releases have only the position.
-  bool valid = parts.size() >= 2 && absl::SimpleAtoi(parts[0], &cursor.end.file) &&
-               absl::SimpleAtoi(parts[1], &cursor.end.offset);
-  if (valid && parts.size() > 2) {
-    valid = parts.size() == 9 && absl::SimpleAtoi(parts[2], &cursor.skip) &&
-            absl::SimpleAtoi(parts[3], &cursor.revision) &&
-            absl::SimpleAtoi(parts[4], &cursor.startup_micros) &&
-            absl::SimpleAtoi(parts[5], &cursor.startup_revision) &&
-            absl::SimpleAtoi(parts[6], &cursor.start_micros) &&
-            absl::SimpleAtoi(parts[7], &cursor.start_revision);
-    cursor.time = parts.back();
-  }
+  const bool valid = parts.size() == 9 && absl::SimpleAtoi(parts[0], &cursor.end.file) &&
+                     absl::SimpleAtoi(parts[1], &cursor.end.offset) &&
+                     absl::SimpleAtoi(parts[2], &cursor.skip) &&
+                     absl::SimpleAtoi(parts[3], &cursor.revision) &&
+                     absl::SimpleAtoi(parts[4], &cursor.startup_micros) &&
+                     absl::SimpleAtoi(parts[5], &cursor.startup_revision) &&
+                     absl::SimpleAtoi(parts[6], &cursor.start_micros) &&
+                     absl::SimpleAtoi(parts[7], &cursor.start_revision);
   if (!valid) return absl::InvalidArgumentError("invalid cursor");
+  cursor.time = parts.back();
   return cursor;
 }
 

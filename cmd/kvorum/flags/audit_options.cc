@@ -2,12 +2,10 @@
 
 #include <absl/strings/ascii.h>
 #include <fcntl.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <string>
 
-#include "base/files/durable_dirs.h"
 #include "base/strings.h"
 #include "features/audit/destination.h"
 
@@ -31,8 +29,8 @@ Status ValidateAuditStream(const FlagValues& values, int fd) {
 
 Status ValidateAuditFile(const FlagValues& values, const std::string& path) {
   if (path.ends_with('/')) return Invalid("--audit-log must name a file, not a directory");
-  // Earlier releases took a URL for a relative path. A member that has written there still starts.
-  if (BeginsWithUrlScheme(path) && access(ParentDir(path).c_str(), F_OK) != 0) {
+  const size_t colon = path.find(":/");
+  if (colon != std::string::npos && colon + 1 == path.find('/')) {
     return Invalid(
         "--audit-log must be a path or /dev/stdout, not a URL; use a log shipper to send the "
         "records elsewhere");
@@ -44,11 +42,6 @@ Status ValidateAuditFile(const FlagValues& values, const std::string& path) {
 }
 
 }  // namespace
-
-bool BeginsWithUrlScheme(std::string_view path) {
-  const size_t colon = path.find(":/");
-  return colon != std::string_view::npos && colon + 1 == path.find('/');
-}
 
 Status ValidateAudit(const FlagValues& values) {
   const std::string& path = values.audit.path;

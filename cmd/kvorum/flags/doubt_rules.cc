@@ -15,7 +15,6 @@
 #include "base/go/go_duration.h"
 #include "base/go/go_quote.h"
 #include "base/strings.h"
-#include "cmd/kvorum/flags/audit_options.h"
 #include "cmd/kvorum/flags/prefix_quota_flag.h"
 #include "cmd/kvorum/flags/syntax/stray_text.h"
 #include "features/audit/destination.h"
@@ -188,7 +187,7 @@ void DoubtDestinations(const FlagValues& values, health::Doubts* doubts) {
              !cause.empty()) {
     AddDoubt(values.FlagOf(&values.audit.path),
              StrCat(" writes to a local file named ", GoQuote(path), ". ", cause),
-             /*ineffective=*/BeginsWithUrlScheme(path), doubts);
+             /*ineffective=*/false, doubts);
   }
   // The URL is not quoted, because it may contain credentials.
   const std::string url = values.backup.url.substr(0, values.backup.url.find('?'));

@@ -234,7 +234,7 @@ Settings Resolve(const FlagValues& values, std::vector<LogLine>* lines) {
   ResolveTls(settings);
   ResolveDiscovery(settings.discovery.service, lines);
   ResolveBackup(settings);
-  // In release 0.3.0 this flag alone controlled the delay, so `false` must override the image.
+  // --expect-rollback=false also overrides the delay that the image for kubeadm sets by default.
   if (values.FlagOf(&values.expect_rollback).is_set) {
     settings.delay_version_upgrade = values.expect_rollback;
   }

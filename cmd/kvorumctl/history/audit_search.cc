@@ -11,20 +11,7 @@ namespace {
 constexpr size_t kMaxAuditRecords = 100'000;
 constexpr size_t kMaxAuditGaps = 10'000;
 
-bool IsInPeriod(const kvorumpb::AuditSearchRequest& request, int64_t from, int64_t to) {
-  return (to == 0 || to >= request.since_unix_micros()) &&
-         (request.until_unix_micros() == 0 || from <= request.until_unix_micros());
-}
-
-bool PassesFilters(const kvorumpb::AuditSearchRequest& request,
-                   const kvorumpb::AuditChange& change) {
-  return IsInPeriod(request, change.time_unix_micros(), change.time_unix_micros()) &&
-         (request.user().empty() || change.user() == request.user() ||
-          change.certificate_name() == request.user());
-}
-
-void AddGaps(const kvorumpb::AuditSearchRequest& request, const kvorumpb::AuditSearchResponse& page,
-             MemberAudit* audit) {
+void AddGaps(const kvorumpb::AuditSearchResponse& page, MemberAudit* audit) {
   for (const kvorumpb::AuditGap& gap : page.gaps()) {
     // A gap can be reported before and after it is written, and before and after its end is known.
     const bool repeated = std::ranges::any_of(audit->gaps, [&gap](const kvorumpb::AuditGap& newer) {
@@ -33,7 +20,7 @@ void AddGaps(const kvorumpb::AuditSearchRequest& request, const kvorumpb::AuditS
     });
     if (gap.reason() == "output stream") {
       audit->state = AuditState::kStreamed;
-    } else if (!repeated && IsInPeriod(request, gap.from_unix_micros(), gap.to_unix_micros())) {
+    } else if (!repeated) {
       audit->gaps.push_back(gap);
     }
   }
@@ -45,15 +32,13 @@ Status ReadPages(const SearchRpc& search, kvorumpb::AuditSearchRequest& request,
   while (audit->changes.size() < kMaxAuditRecords) {
     kvorumpb::AuditSearchResponse page;
     RETURN_IF_ERROR(search(request, &page));
-    if (page.enabled() && request.prefix() && !page.supports_filters()) {
-      audit->state = AuditState::kTooOld;
-      return absl::OkStatus();
+    if (page.enabled() && !page.supports_filters()) {
+      return absl::FailedPreconditionError("the member runs kvorum 0.2; upgrade it");
     }
     if (page.excluded()) audit->state = AuditState::kExcluded;
     if (!page.enabled()) audit->state = AuditState::kDisabled;
-    AddGaps(request, page, audit);
+    AddGaps(page, audit);
     for (const kvorumpb::AuditChange& change : page.changes()) {
-      if (!page.supports_filters() && !PassesFilters(request, change)) continue;
       audit->changes.push_back(change);
       if (IsCertain(request.key(), request.prefix(), change)) --missing;
     }
@@ -65,12 +50,8 @@ Status ReadPages(const SearchRpc& search, kvorumpb::AuditSearchRequest& request,
       return absl::InternalError("the search makes no progress");
     }
     request.set_cursor(page.next_cursor());
-    // Pages grow, so that many range deletes need few requests. If the member cannot filter, they
-    // have the maximum size.
-    const bool filters_here =
-        !page.supports_filters() && (request.until_unix_micros() != 0 ||
-                                     request.since_unix_micros() != 0 || !request.user().empty());
-    request.set_limit(filters_here ? 0 : std::max<int64_t>(missing, std::ssize(audit->changes)));
+    // Pages grow, so that many range deletes need few requests.
+    request.set_limit(std::max<int64_t>(missing, std::ssize(audit->changes)));
   }
   return absl::ResourceExhaustedError("too many range deletes cover the key");
 }
@@ -92,8 +73,6 @@ MemberAudit SearchAuditLog(const SearchRpc& search, kvorumpb::AuditSearchRequest
     audit.state = AuditState::kDisabled;
   } else if (status.message() == "etcdserver: permission denied") {
     audit.state = AuditState::kDenied;
-  } else if (request.prefix() && status.message() == "etcdserver: key is not provided") {
-    audit.state = AuditState::kTooOld;
   } else if (!status.ok()) {
     audit.state = AuditState::kFailed;
     audit.error = std::string(status.message());

@@ -14,11 +14,10 @@ namespace kvorum::ctl::history {
 
 enum class AuditState {
   kSearched,
-  kDisabled,  // The member runs without --audit-log, or is etcd or an older release.
+  kDisabled,  // The member runs without --audit-log, or is etcd.
   kExcluded,  // The member does not log this key.
   kDenied,    // The user lacks the root role.
   kStreamed,  // The member writes its log to standard output or standard error.
-  kTooOld,    // The member's release cannot search by prefix.
   kFailed,
 };
 
@@ -47,7 +46,7 @@ using SearchRpc =
     std::function<Status(const kvorumpb::AuditSearchRequest&, kvorumpb::AuditSearchResponse*)>;
 
 // Reads pages until the log ends or `request.limit()` changes are found. Only certain changes count
-// towards that limit. Filters by time and user if the member cannot. Leaves `id` and `name` unset.
+// towards that limit. Leaves `id` and `name` unset.
 MemberAudit SearchAuditLog(const SearchRpc& search, kvorumpb::AuditSearchRequest request);
 
 }  // namespace kvorum::ctl::history

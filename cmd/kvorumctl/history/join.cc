@@ -111,8 +111,7 @@ bool HidesChanges(const AuditGap& gap, const History& history) {
 
 bool HidesChanges(const MemberAudit& member, const History& history) {
   if (member.state == AuditState::kSearched) return false;
-  return member.state == AuditState::kFailed || history.query.needs_audit() ||
-         (member.state == AuditState::kTooOld && history.revisions.compacted);
+  return member.state == AuditState::kFailed || history.query.needs_audit();
 }
 
 bool HasFailure(const History& history) {

@@ -139,8 +139,6 @@ std::vector<std::string> MemberSentences(const History& history, bool hiding) {
   add(AuditState::kStreamed,
       "An audit log on standard output cannot be searched. Times, users and compacted changes are "
       "only in the collected output of ");
-  add(AuditState::kTooOld,
-      "An older release cannot filter its audit log by prefix. Search single keys, or upgrade ");
   int64_t removed = 0;
   int64_t restored = 0;
   for (const MemberAudit& member : history.members) {
@@ -308,8 +306,6 @@ const char* StateName(AuditState state) {
       return "denied";
     case AuditState::kStreamed:
       return "streamed";
-    case AuditState::kTooOld:
-      return "too-old";
     case AuditState::kFailed:
       break;
   }

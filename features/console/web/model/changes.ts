@@ -25,7 +25,7 @@ export interface MemberLog {
   readonly peer: Peer;
   readonly changes: AuditChange[];
   readonly gaps: AuditGap[];
-  /** "unsupported" is the state of etcd, and of the releases that cannot search by prefix. */
+  /** "unsupported" is the state of etcd, and of a member that ignores the filters. */
   state: "more" | "complete" | "disabled" | "unsupported" | "failed";
   /** Set if the member logs no key under the prefix. */
   isExcluded: boolean;

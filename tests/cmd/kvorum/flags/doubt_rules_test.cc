@@ -3,7 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <filesystem>
 #include <fstream>
 #include <string>
 #include <vector>
@@ -180,14 +179,6 @@ TEST_F(OwnSettingsTest, ADestinationIsAFileOrAStream) {
   }
   EXPECT_EQ(Read({"--audit-log=audit.log", "--backup-url=s3://b/p?endpoint=http://h"}), "");
   EXPECT_THAT(Read({"--backup-url=file:///a,s3://b"}), HasSubstr("!--backup-url"));
-}
-
-TEST_F(OwnSettingsTest, AMemberThatHasWrittenToAUrlAsAPathStillStarts) {
-  const std::filesystem::path before = std::filesystem::current_path();
-  std::filesystem::current_path(dir_.path());
-  std::filesystem::create_directory("syslog:");
-  EXPECT_THAT(Read({"--audit-log=syslog://host"}), HasSubstr("!--audit-log writes to a local"));
-  std::filesystem::current_path(before);
 }
 
 TEST_F(OwnSettingsTest, SettingsThatAreNeverReadAreReported) {

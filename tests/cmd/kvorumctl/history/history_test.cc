@@ -138,6 +138,7 @@ TEST(HistoryTest, SearchPagesPastRangeDeletes) {
     EXPECT_EQ(request.cursor(), pages == 0 ? "" : StrCat(pages));
     if (++pages == 6) return absl::DeadlineExceededError("late");
     page->set_enabled(true);
+    page->set_supports_filters(true);
     page->set_next_cursor(StrCat(pages));
     *page->add_changes() =
         Record(9 - pages, pages < 4 ? AuditChange::DELETE_RANGE : AuditChange::PUT);
@@ -167,22 +168,15 @@ TEST(HistoryTest, OnlyLostRecordsThatCanHideAChangeAreAFailure) {
   EXPECT_FALSE(history::HasFailure(Join({.first = 9, .compacted = true}, {member}, 9)));
 }
 
-TEST(HistoryTest, AnOlderMemberIsFilteredHereButCannotSearchAPrefix) {
+TEST(HistoryTest, TheSearchFailsIfTheMemberIgnoresFilters) {
   const SearchRpc search = [](const auto&, kvorumpb::AuditSearchResponse* page) {
     page->set_enabled(true);
-    *page->add_changes() = Record(3, AuditChange::PUT, "bob");
-    *page->add_changes() = Record(2, AuditChange::PUT, "alice");
+    *page->add_changes() = Record(3, AuditChange::PUT);
     return absl::OkStatus();
   };
-  kvorumpb::AuditSearchRequest request;
-  request.set_user("alice");
-  FakeKey key;
-  Query query = {.key = "k", .user = "alice"};
-  EXPECT_EQ(Outline(JoinFromAudit(query, key, 9, {SearchAuditLog(search, request)}, 9)), "2+alice");
-  request.set_prefix(query.prefix = true);
-  const History history = JoinFromAudit(query, key, 9, {SearchAuditLog(search, request)}, 9);
-  EXPECT_TRUE(history::HasFailure(history));
-  EXPECT_NE(HistoryText(history).find("WARNING: An older release"), std::string::npos);
+  const MemberAudit audit = SearchAuditLog(search, {});
+  EXPECT_EQ(audit.state, AuditState::kFailed);
+  EXPECT_TRUE(audit.changes.empty());
 }
 
 TEST(HistoryTest, MvccDecidesUnderAPrefixEvenIfTheLogsShowNoGap) {
