@@ -65,7 +65,6 @@ health::MemberState SurveyedState(const SurveyedMember& surveyed) {
     return state;
   }
   if (surveyed.program() == "etcd") state.program = health::Program::kEtcd;
-  if (surveyed.program() == "kvorum") state.program = health::Program::kKvorum;
   state.describe_error = surveyed.describe_error();
   if (surveyed.has_served_certificate()) {
     const kvorumpb::Certificate& served = surveyed.served_certificate();

@@ -71,7 +71,7 @@ std::string ProgramOf(const MemberState& state) {
     case Program::kEtcd:
       return StrCat("etcd ", state.etcd_version);
     case Program::kKvorum:
-      return StrCat("kvorum ", state.kvorum_version.empty() ? "(older)" : state.kvorum_version);
+      return StrCat("kvorum ", state.kvorum_version);
     case Program::kUnknown:
       break;
   }

@@ -96,7 +96,7 @@ struct MemberState {
   MemberId id;
   Program program = Program::kUnknown;
   std::string etcd_version;
-  std::string kvorum_version;  // Empty for etcd, and for releases without kvorumpb.Diagnostics.
+  std::string kvorum_version;  // Empty unless `program` is kKvorum.
   bool is_learner = false;
   MemberId leader;  // 0 if the member has no leader.
   Term term;
@@ -119,7 +119,7 @@ struct MemberState {
   std::vector<Condition> conditions;
   bool audit_strict = false;
   std::map<std::string, std::string> shared_settings;  // By flag. Empty before release 0.6.
-  bool may_read_all_keys = false;  // Whether the caller may. Releases before 0.5 do not tell.
+  bool may_read_all_keys = false;                      // Whether the caller has that permission.
   std::optional<int64_t> uptime_milliseconds;
   std::vector<PrefixQuotaUse> prefix_quotas;
   // Is measured only on one member, and only if MayHaveLargeHistory.

@@ -17,22 +17,6 @@ constexpr char kMemberListMethod[] = "/etcdserverpb.Cluster/MemberList";
 constexpr char kDescribeMethod[] = "/kvorumpb.Diagnostics/Describe";
 constexpr char kUsageMethod[] = "/kvorumpb.Usage/Measure";
 
-// Tells etcd from the releases of kvorum that predate Describe, which identify themselves only over
-// HTTP. They link the descriptor of OpenTelemetry's trace service, so they reject an RPC of that
-// service as an unknown method, whereas etcd rejects it as an unknown service.
-void IdentifyWithoutDescribe(Connection& connection, const CallOptions& call, MemberState* state) {
-  kvorumpb::DescribeResponse unused;
-  const Status status =
-      connection.Call("/opentelemetry.proto.collector.trace.v1.TraceService/Identify",
-                      kvorumpb::DescribeRequest(), &unused, call);
-  if (!absl::IsUnimplemented(status)) {
-    state->describe_error = std::string(status.message());
-    return;
-  }
-  const bool knows_service = std::string(status.message()).starts_with("unknown method");
-  state->program = knows_service ? Program::kKvorum : Program::kEtcd;
-}
-
 Status TestLinearizableRead(MemberRoute& route, CallOptions call) {
   call.require_leader = true;
   etcdserverpb::MemberListRequest request;
@@ -69,7 +53,7 @@ void CompleteMemberState(MemberRoute& route, const CallOptions& call, const Desc
     if (filter) filter(&response);
     AddDescription(response, state);
   } else if (absl::IsUnimplemented(status) && direct != nullptr) {
-    IdentifyWithoutDescribe(*direct, call, state);
+    state->program = Program::kEtcd;
   } else {
     state->describe_error = std::string(status.message());
   }

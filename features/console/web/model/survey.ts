@@ -19,7 +19,6 @@ import type { Peer } from "./peers";
 import { type Report, nameOf } from "./report";
 
 const TIMEOUT_MS = 3000;
-const IDENTIFY_INTERVAL_MS = 60_000;
 
 /** A member's entry in the request of /ui/diagnose, as proto/console.proto defines it. */
 interface Observation {
@@ -71,7 +70,6 @@ function peersOf({ members }: Report, contacts: readonly Contact[]): Peer[] {
 export class Survey {
   private members: Member[] = [];
   private readonly contacts: Contacts;
-  private readonly programs = new Map<string, { program: string; checkedAt: number }>();
 
   constructor(private readonly client: Client) {
     this.contacts = new Contacts(client);
@@ -134,24 +132,9 @@ export class Survey {
     try {
       return { describe: await requestFrom(this.client, target, "describe", {}, options) };
     } catch (error) {
-      if (hasCode(error, Code.unimplemented) && !target.isRelayed) {
-        return { program: await this.identify(target.endpoint, options) };
-      }
+      if (hasCode(error, Code.unimplemented) && !target.isRelayed) return { program: "etcd" };
       return { describe_error: faultOf(error) };
     }
-  }
-
-  /** Tells etcd from the releases of kvorum that predate Describe, by their metrics. */
-  private async identify(endpoint: string, options: RequestOptions): Promise<string> {
-    const cached = this.programs.get(endpoint);
-    if (cached && performance.now() - cached.checkedAt < IDENTIFY_INTERVAL_MS)
-      return cached.program;
-    const program = await this.client
-      .fetchText(endpoint, "/metrics", options)
-      .then((text) => (text.includes("\nkvorum_build_info") ? "kvorum" : "etcd"))
-      .catch(() => "etcd");
-    this.programs.set(endpoint, { program, checkedAt: performance.now() });
-    return program;
   }
 
   /** Returns the error, or "". */

@@ -32,7 +32,7 @@ const ROLE_TONES: Record<Role, Tone | undefined> = {
 };
 
 function programOf({ program, kvorumVersion, etcdVersion }: MemberStatus): string {
-  if (program === "kvorum") return `kvorum ${kvorumVersion ?? "(older)"}`;
+  if (kvorumVersion !== null) return `kvorum ${kvorumVersion}`;
   return program === "etcd" ? `etcd ${etcdVersion}` : etcdVersion;
 }
 
