@@ -47,10 +47,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has {{ $value }} failed Raft proposals per second"
-      - alert: etcdHighNumberOfFailedGRPCRequests # Up to 0.3.0, kvorumpb has the same labels as etcd.
+      - alert: etcdHighNumberOfFailedGRPCRequests
         expr: |
           sum by (job, instance, grpc_service, grpc_method) (rate(grpc_server_handled_total{job=~".*(etcd|kvorum).*",
-            grpc_service!~"kvorumpb.*",
             grpc_code=~"Unknown|FailedPrecondition|ResourceExhausted|Internal|Unavailable|DataLoss|DeadlineExceeded"}[5m]))
             / sum by (job, instance, grpc_service, grpc_method) (rate(grpc_server_handled_total{job=~".*(etcd|kvorum).*"}[5m]))
             > 0.05
@@ -61,7 +60,7 @@ groups:
       - alert: etcdGRPCRequestsSlow # Requires --metrics=extensive
         expr: |
           histogram_quantile(0.99, sum by (job, instance, grpc_method, le) (rate(
-            grpc_server_handling_seconds_bucket{job=~".*(etcd|kvorum).*", grpc_type="unary", grpc_method!="Defragment", grpc_service!~"kvorumpb.*"}[5m])))
+            grpc_server_handling_seconds_bucket{job=~".*(etcd|kvorum).*", grpc_type="unary", grpc_method!="Defragment"}[5m])))
             > 0.15
         for: 10m
         labels: {severity: warning}
@@ -174,8 +173,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps failing to access its backup"
           description: "Its server log gives the error. See docs/backup.md#when-the-backup-is-behind."
-      - alert: kvorumBackupGap # Release 0.3.0 has only the counter, which includes filled gaps.
-        expr: sum by (job) (kvorum_backup_recent_gap or increase(kvorum_backup_gaps_total[1h])) > 0
+      - alert: kvorumBackupGap
+        expr: sum by (job) (kvorum_backup_recent_gap) > 0
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -246,12 +246,9 @@ tests:
           - {labels: '{alertname="kvorumPeerLinkDown", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumTwoVoters"}', value: 1}
           - {labels: '{alertname="kvorumMemberLagging", instance="b"}', value: 1}
-  - name: failed and slow RPCs of etcd, and those of kvorum on a 0.3.0 member
+  - name: failed and slow RPCs
     interval: 1m
     input_series:
-      - {series: 'grpc_server_handled_total{job="etcd", grpc_service="kvorumpb.Relay", grpc_method="Ask", grpc_code="Unavailable"}', values: 0+2x15}
-      - {series: 'grpc_server_handling_seconds_bucket{job="etcd", grpc_service="kvorumpb.Relay", grpc_method="Ask", grpc_type="unary", le="1"}', values: 0+2x15}
-      - {series: 'grpc_server_handling_seconds_bucket{job="etcd", grpc_service="kvorumpb.Relay", grpc_method="Ask", grpc_type="unary", le="+Inf"}', values: 0+2x15}
       - {series: 'grpc_server_handled_total{job="etcd", grpc_service="etcdserverpb.KV", grpc_method="Put", grpc_code="Unavailable"}', values: 0+2x15}
       - {series: 'grpc_server_handling_seconds_bucket{job="etcd", grpc_service="etcdserverpb.KV", grpc_method="Put", grpc_type="unary", le="1"}', values: 0+2x15}
       - {series: 'grpc_server_handling_seconds_bucket{job="etcd", grpc_service="etcdserverpb.KV", grpc_method="Put", grpc_type="unary", le="+Inf"}', values: 0+2x15}
@@ -521,8 +518,6 @@ tests:
       - {series: 'kvorum_backup_age_seconds{job="b", instance="b"}', values: 20x15 60+60x4 1x49}
       - {series: 'kvorum_backup_failures_total{job="a", instance="a"}', values: 0+2x70}
       - {series: 'kvorum_backup_failures_total{job="b", instance="b"}', values: 0x15 2+2x4 10x49}
-      - {series: 'kvorum_backup_gaps_total{job="a", instance="a"}', values: 0x4 1x65}
-      - {series: 'kvorum_backup_gaps_total{job="b", instance="b"}', values: 0x70}
     alert_rule_test:
       - eval_time: 20m
         alertname: kvorumBackupBehind
@@ -546,21 +541,11 @@ tests:
             exp_annotations:
               summary: a keeps failing to access its backup
               description: Its server log gives the error. See docs/backup.md#when-the-backup-is-behind.
-      - eval_time: 20m
-        alertname: kvorumBackupGap
-        exp_alerts:
-          - exp_labels: {severity: warning, job: a}
-            exp_annotations:
-              summary: The backup of a has a gap, whose revisions cannot be restored
-              description: kvorumutl backup list shows the restorable ranges. See docs/backup.md#when-the-backup-has-a-gap.
-      - {eval_time: 70m, alertname: kvorumBackupGap}
   - name: a gap that a former host has recorded, and one that a peer fills
     interval: 1m
     input_series:
       - {series: 'kvorum_backup_recent_gap{job="a", instance="a"}', values: 1x20}
-      - {series: 'kvorum_backup_gaps_total{job="a", instance="a"}', values: 0x20}
       - {series: 'kvorum_backup_recent_gap{job="b", instance="b"}', values: 0x4 1 0x14}
-      - {series: 'kvorum_backup_gaps_total{job="b", instance="b"}', values: 0x4 1x15}
     alert_rule_test:
       - eval_time: 20m
         alertname: kvorumBackupGap
