@@ -25,7 +25,7 @@ struct PeerFacts {
   // failed request discards it, unless it holds an operator's choice of this leader.
   std::optional<peer::Report> report;
   Duration report_age{0};
-  bool lacks_reports = false;    // True for etcd and releases before 0.3, which get a default one.
+  bool lacks_reports = false;    // True for etcd, which gets a default report.
   bool has_been_polled = false;  // True once a request has ended in this term and connection.
   bool timed_out = false;        // True if the last request did.
   uint32_t priority = peer::Report().priority;  // From the last report, however old.

@@ -9,7 +9,7 @@ namespace kvorum::server::peer {
 
 struct LinkState {
   std::optional<TimePoint> active_since;  // See Peers::ActiveSince.
-  // True if the peer's latest stream had an incarnation (identity.h), as from kvorum 0.3 or later.
+  // True if the peer's latest stream had an incarnation (identity.h), which etcd does not send.
   bool has_incarnation = false;
   // The latest and the shortest round trip of a probe since `active_since`, or 0 if there is none.
   Duration round_trip{0};

@@ -13,7 +13,7 @@
 namespace kvorum::server::peer {
 
 // The faults of a member that lacks CPU time, and of one that has given up the leadership for that
-// reason. Release 0.3 withholds the leadership for any fault, and so respects both.
+// reason.
 inline constexpr char kStarvedFault[] = "starved";
 inline constexpr char kRecentlyStarvedFault[] = "recently_starved";
 
@@ -30,7 +30,6 @@ struct Report {
   MemberId chosen_leader;
   Term chosen_term;
 
-  // Release 0.3 lacks the remaining fields.
   bool nearly_full = false;
   // See server/health/slowness_check.h. Each is absent unless it was measured recently.
   std::optional<Duration> cpu_delay;

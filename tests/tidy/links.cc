@@ -180,27 +180,6 @@ Findings CheckNamedPages(const std::vector<SourceFile>& files, const std::vector
   return findings;
 }
 
-Findings CheckNoFormerPages(const std::vector<SourceFile>& files) {
-  const std::set<std::string> former = {
-      "docs/auto-maintenance.md", "docs/continuous-backup.md", "docs/disk.md",
-      "docs/downgrade.md",        "docs/older-etcd.md",        "docs/prefix-quota.md",
-      "docs/preflight.md"};
-  Findings findings;
-  for (const SourceFile& file : files) {
-    if (file.path == "docs/README.md" || file.path.starts_with("tests/")) continue;
-    std::vector<Reference> references = PagePathsIn(file.text);
-    if (file.path.ends_with(".md")) {
-      for (Reference& link : LinksOf(file)) references.push_back(std::move(link));
-    }
-    for (const Reference& reference : references) {
-      if (!former.contains(reference.path)) continue;
-      findings.push_back(
-          {file.path, reference.line, "cite the page that replaced " + reference.path});
-    }
-  }
-  return findings;
-}
-
 Findings CheckPagesAreListed(const std::vector<SourceFile>& pages) {
   std::map<std::string, std::set<std::string>> targets;
   for (const SourceFile& page : pages) {

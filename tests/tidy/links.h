@@ -23,10 +23,6 @@ Findings CheckLinks(const std::vector<SourceFile>& pages, const Exists& exists);
 Findings CheckNamedPages(const std::vector<SourceFile>& files, const std::vector<SourceFile>& pages,
                          const std::vector<std::string>& folders);
 
-// Checks that no message, script or page cites one of the pages that remain only because released
-// alerts name them. The index of the manual and the tests may do so.
-Findings CheckNoFormerPages(const std::vector<SourceFile>& files);
-
 // Checks that each page under docs/ has a link in the README.md of its folder. The README.md of a
 // subfolder needs a link in that of its parent.
 Findings CheckPagesAreListed(const std::vector<SourceFile>& pages);

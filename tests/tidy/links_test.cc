@@ -101,22 +101,6 @@ TEST(Links, PagesMustBeListedInTheirFolder) {
   EXPECT_THAT(check("[a](a.md)"), ElementsAre(Field(&Finding::path, "docs/design/README.md")));
 }
 
-TEST(Links, FormerPagesMustNotBeCited) {
-  EXPECT_THAT(CheckNoFormerPages({{"a.cc", "\"See docs/preflight.md#x.\""},
-                                  {"deploy/a.yaml", "/usr/share/doc/kvorum/docs/disk.md"},
-                                  {"docs/a.md", "[a](downgrade.md)"}}),
-              SizeIs(3));
-  EXPECT_THAT(CheckNoFormerPages({{"a.cc", "docs/migrate.md docs/design/disk.md"},
-                                  {"docs/design/a.md", "[a](disk.md)"},
-                                  {"docs/README.md", "[a](downgrade.md)"}}),
-              SizeIs(0));
-}
-
-TEST(TidyTest, NothingCitesAFormerPage) {
-  const Findings findings = CheckNoFormerPages(ReadTextFiles());
-  EXPECT_TRUE(findings.empty()) << "\n" << ToString(findings);
-}
-
 TEST(TidyTest, EveryPageIsOnTheMap) {
   const Findings findings = CheckPagesAreListed(ReadPages());
   EXPECT_TRUE(findings.empty()) << "\n" << ToString(findings);

@@ -1,7 +1,7 @@
 #pragma once
 // Handover carries what a member knows of its backup to the members that will replace it. A new
 // member cannot learn that from a target that is down or not mounted, so it travels in the members'
-// reports to each other. etcd and release 0.3 report nothing.
+// reports to each other. etcd reports nothing.
 //
 // Thread-safe.
 
