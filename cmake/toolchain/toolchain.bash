@@ -41,80 +41,52 @@ as_root() {
   fi
 }
 
-# Print "NAME VERSION" for each of the packages that is installed, or that apt offers.
-installed_versions() { # <package>...
-  # shellcheck disable=SC2016  # dpkg-query expands these fields.
-  { dpkg-query -W -f='${db:Status-Status} ${Package} ${Version}\n' "$@" 2>/dev/null || true; } |
-    sed -n 's/^installed //p'
-}
-offered_versions() { # <package>...
-  { LC_ALL=C apt-cache policy "$@" 2>/dev/null || true; } |
-    sed -n '/^[^ ].*:$/{s/:$//;h}; /^  Candidate: [0-9]/{s/.*: //;H;g;s/\n/ /p}'
-}
-
-# Prints the first alternative whose version is sufficient, and fails if there is none.
-first_sufficient() { # <versions> <alternatives> <oldest version>
-  local name version
-  for name in ${2//,/ }; do
-    [[ $'\n'$1 =~ $'\n'"$name "([0-9]+:)?([^$'\n']+) ]] || continue
-    version=${BASH_REMATCH[2]}
-    if [[ $3 == - ]] || dpkg --compare-versions "$version" ge "$3"; then
-      echo "$name"
-      return
-    fi
-  done
-  return 1
-}
-
-# Sets $to_install to the packages that apt must install for the rows, and $not_offered to the
-# requirements that it cannot meet.
-plan_apt() { # <rows>
-  local alternatives oldest name names installed offered='' has_queried=false
-  to_install=() not_offered=()
-  mapfile -t names < <(cut -d ' ' -f 1 <<<"$1" | tr , '\n' | grep -vx -- -)
-  installed=$(installed_versions "${names[@]}")
+# Prints the rows as the dependencies of a Debian package, such as "a (>= 1.2) | b (>= 1.2)".
+apt_requirements() { # <rows>
+  local alternatives oldest version
   while read -r alternatives oldest _; do
-    if [[ $alternatives == - ]]; then continue; fi
-    if first_sufficient "$installed" "$alternatives" "${oldest:=-}" >/dev/null; then continue; fi
-    $has_queried || offered=$(offered_versions "${names[@]}")
-    has_queried=true
-    if name=$(first_sufficient "$offered" "$alternatives" "$oldest"); then
-      to_install+=("$name")
-    elif [[ $oldest == - ]]; then
-      not_offered+=("${alternatives%%,*}")
-    else
-      not_offered+=("${alternatives%%,*} $oldest")
-    fi
+    version=" (>= $oldest)"
+    if [[ ${oldest:--} == - ]]; then version=''; fi
+    if [[ $alternatives != - ]]; then echo "${alternatives//,/$version | }$version"; fi
   done <<<"$1"
 }
 
-install_planned() {
-  echo "dev: installing ${to_install[*]}"
+simulate_apt() { LC_ALL=C apt-get satisfy --simulate --no-install-recommends "$@" 2>&1; }
+
+# Succeeds if the installed packages meet the requirements. Without its package lists, apt can add
+# nothing, and responds at once. "Conf" marks a package that another apt is still installing.
+are_installed() { # <requirement>...
+  local plan
+  plan=$(simulate_apt --fix-broken -o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts=/dev/null \
+    -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@") && [[ $plan != *$'\nConf '* ]]
+}
+
+install_with_apt() { # <requirement>...
+  echo "dev: installing the missing packages with apt"
   # Another ./dev, or the system's own upgrade, may be using apt.
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -o DPkg::Lock::Timeout=600 \
-    --no-install-recommends "${to_install[@]}" </dev/null
+  local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600)
+  # If an installed package lacks a dependency, "satisfy" would remove that package.
+  as_root "${apt[@]}" check && as_root "${apt[@]}" satisfy -y --no-install-recommends "$@" </dev/null
 }
 
 # Installs the missing packages of the rows. If apt cannot provide them, installs nothing, sets
 # $apt_obstacle to the reason and fails. The package lists are fetched only if they lack a package,
 # or if an installation with the old lists has failed.
 provide_with_apt() { # <rows>
+  local requirements unmet
   apt_obstacle='this system is not Debian or one of its derivatives'
   has_apt || return 1
-  plan_apt "$1"
-  ((${#to_install[@]} + ${#not_offered[@]} > 0)) || return 0
+  mapfile -t requirements < <(apt_requirements "$1")
+  if are_installed "${requirements[@]}"; then return 0; fi
   apt_obstacle='packages are missing, and apt requires root or sudo'
   can_become_root || return 1
-  if ((${#not_offered[@]} == 0)) && install_planned; then return 0; fi
+  if simulate_apt "${requirements[@]}" >/dev/null && install_with_apt "${requirements[@]}"; then return 0; fi
   as_root apt-get update || echo "dev: apt could not update all of its package lists" >&2
-  plan_apt "$1"
-  if ((${#not_offered[@]} > 0)); then
-    printf -v apt_obstacle '%s, ' "${not_offered[@]}"
-    apt_obstacle="apt does not offer ${apt_obstacle%, }"
-    return 1
-  fi
-  ((${#to_install[@]} == 0)) || install_planned ||
-    die "apt failed. To build without it, set KVORUM_TOOLCHAIN=conda."
+  if install_with_apt "${requirements[@]}"; then return 0; fi
+  unmet=$(simulate_apt "${requirements[@]}" | sed -n 's/.*Depends: \(.*\) but .*/\1/p') || true
+  [[ -n $unmet ]] || die "apt failed. To build without it, set KVORUM_TOOLCHAIN=conda."
+  apt_obstacle="apt does not offer ${unmet//$'\n'/, }"
+  return 1
 }
 
 # Installs the tools of commands for which conda-forge is no alternative. An argument may list

@@ -20,8 +20,8 @@ using ::testing::Not;
 using ::testing::UnorderedElementsAre;
 
 // By default, the system is Debian with sudo, and has a sufficient GCC and CMake in the PATH. It
-// has no package installed, and apt offers version 99 of each. The files "installed" and "offered"
-// override that with lines of "NAME VERSION".
+// has no package installed, and apt offers all. The file "missing" names the only package that is
+// not installed, and "unoffered" a package that apt lacks.
 class DevTest : public ::testing::Test {
  protected:
   DevTest() {
@@ -32,19 +32,13 @@ class DevTest : public ::testing::Test {
                     "head ln mkdir mv nproc printenv rm sed sort tr) bin"),
               "");
     Write("os-release", "ID=debian");
-    Write("installed", "");
-    Write("offered", "");
+    Write("missing", "");
+    Write("unoffered", "nothing");
     Fake("bin/sudo", R"([[ $1 == -n ]] || exec "$@")");
-    Fake("bin/dpkg", R"(printf '%s\n' "$4" "$2" | sort -VC)");
-    Fake("bin/dpkg-query", R"(for name in "${@:3}"; do
-        version=$(sed -n "s/^\($name\|all\) //p" installed | head -n 1)
-        [[ ${version:--} == - ]] || echo "installed $name $version"
-      done)");
-    Fake("bin/apt-cache", R"(for name in "${@:2}"; do
-        version=$(sed -n "s/^$name //p" offered)
-        printf '%s:\n  Installed: (none)\n  Candidate: %s\n' "$name" "${version:-1:99}"
-      done)");
-    Fake("bin/apt-get", R"(echo "apt-get $* ")");
+    Fake("bin/apt-get",
+         R"([[ $* != *SourceList=/dev/null* ]] || { [[ $* != *$(<missing)* ]]; exit; }
+        [[ $* != *$(<unoffered)* ]] || { echo " Depends: $(<unoffered) but it is not"; exit 100; }
+        echo "apt-get $* ")");
     FakeGcc("bin/c++", "16.1.0");
     FakeCMake("4.4.0");
     Fake("bin/npm", R"(echo "npm $*")");
@@ -93,18 +87,12 @@ class DevTest : public ::testing::Test {
   ScratchDir dir_;
 };
 
-TEST_F(DevTest, ChoosesPackageNamesByWhatAptOffers) {
-  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("apt-get install"), HasSubstr(" libboost-dev ")));
-
+TEST_F(DevTest, GivesAptTheAlternativesAndTheOldestVersions) {
   Write("os-release", "ID=linuxmint\nID_LIKE='ubuntu debian'");
-  Write("offered", "libboost-dev 1.74.0.3\nlibboost1.83-dev (none)\nlibboost1.81-dev 1.81.0-5");
-  EXPECT_THAT(Dev("build"), AllOf(HasSubstr(" libboost1.81-dev "), Not(HasSubstr(" libboost-dev ")),
-                                  Not(HasSubstr("apt-get update")), HasSubstr("cmake --build")));
-}
-
-TEST_F(DevTest, UpgradesOnlyThePackageThatIsTooOld) {
-  Write("installed", "libnghttp2-dev 1.52.0-1\nall 99");
-  EXPECT_THAT(Dev("build"), HasSubstr("--no-install-recommends libnghttp2-dev \n"));
+  EXPECT_THAT(Dev("build"),
+              AllOf(HasSubstr(" libboost-dev (>= 1.81) | libboost1.83-dev (>= 1.81) | "),
+                    HasSubstr(" ccache mold "), Not(HasSubstr(" - ")),
+                    Not(HasSubstr("apt-get update")), HasSubstr("cmake --build")));
 }
 
 TEST_F(DevTest, UpInstallsNothingForTests) {
@@ -114,7 +102,7 @@ TEST_F(DevTest, UpInstallsNothingForTests) {
 
 TEST_F(DevTest, NeedsNoRootIfNothingIsMissing) {
   Fake("bin/sudo", "exit 1");
-  Write("installed", "all 99");
+  Write("missing", "nothing");
   EXPECT_THAT(Dev("build"), AllOf(HasSubstr("cmake --build"), Not(HasSubstr("apt-get")),
                                   Not(HasSubstr("conda"))));
 }
@@ -128,10 +116,10 @@ TEST_F(DevTest, UsesCondaForgeIfSudoIsRefused) {
 }
 
 TEST_F(DevTest, UsesCondaForgeIfAptOffersOnlyAnOldVersion) {
-  Write("offered", "librocksdb-dev 6.11.4-3");
+  Write("unoffered", "librocksdb-dev (>= 7.8)");
   FakeConda("mamba");
-  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("apt does not offer librocksdb-dev 7.8"),
-                                  HasSubstr("mamba create"), Not(HasSubstr("apt-get install"))));
+  EXPECT_THAT(Dev("build"), AllOf(HasSubstr("apt does not offer librocksdb-dev (>= 7.8)"),
+                                  HasSubstr("apt-get update"), HasSubstr("mamba create")));
 }
 
 TEST_F(DevTest, PrefersASufficientGccInThePath) {
@@ -265,7 +253,7 @@ TEST_F(DevTest, DiscardsTheCacheOfAnotherToolchainOrCompiler) {
 
 TEST_F(DevTest, BuildsWithoutEtcdctl) {
   const auto builds = AllOf(HasSubstr("cannot install etcdctl"), HasSubstr("cmake --build"));
-  Write("offered", "etcd-client (none)");
+  Write("unoffered", "etcd-client");
   EXPECT_THAT(Dev("build"), AllOf(builds, HasSubstr("-DKVORUM_TOOLCHAIN=apt")));
 
   Write("os-release", "ID=rhel");
@@ -317,7 +305,7 @@ TEST_F(DevTest, AToolThatIsBuiltPrintsOnlyItsOwnOutput) {
 }
 
 TEST_F(DevTest, TestBuildsOnlyTheSelectedTests) {
-  Write("installed", "all 99");
+  Write("missing", "nothing");
   Fake("bin/ctest", R"(echo "ctest $*"
       [[ $* == *-LE* ]] || printf '  Test   #7: a_test\n  Test #12: b_test\n')");
   EXPECT_THAT(Dev("test"),
@@ -333,15 +321,13 @@ TEST_F(DevTest, TestBuildsOnlyTheSelectedTests) {
 
 TEST_F(DevTest, AMissingToolOfTheSlowTestsDoesNotChangeTheToolchain) {
   Fake("bin/sudo", "exit 1");
-  Write("installed", "xfsprogs -\nall 99");
-  Write("offered", "etcd-server (none)\npromtool (none)\nprometheus (none)");
+  Write("missing", "xfsprogs");
   Fake("bin/ctest", R"(echo "ctest $*"; echo '  Test #1: a_test')");
   EXPECT_THAT(Dev("test --all"), AllOf(HasSubstr("Assuming that"), HasSubstr("-L unit|e2e\n"),
                                        Not(HasSubstr("conda"))));
 }
 
 TEST_F(DevTest, InstallsABrowserUnlessOnlyTheConsolesUnitTestsRun) {
-  Write("offered", "etcd-server (none)");
   Fake("build/nginx/usr/sbin/nginx", "");
   EXPECT_THAT(Dev("console test"), HasSubstr(" chromium "));
   EXPECT_THAT(Dev("console test unit browser"), HasSubstr(" chromium "));
@@ -350,11 +336,10 @@ TEST_F(DevTest, InstallsABrowserUnlessOnlyTheConsolesUnitTestsRun) {
 }
 
 TEST_F(DevTest, CommandsThatRunAtTheSameTimeUnpackAPackageOnce) {
-  Write("installed", "all 99");
-  Write("offered", "etcd-server (none)");
-  Fake("bin/apt-get", R"(echo "apt-get $*" && : >nginx_1.deb && /bin/sleep 1)");
+  Fake("bin/apt-get", R"([[ $1 == download ]] || exit 0
+      echo "apt-get $*" && : >nginx_1.deb && /bin/sleep 1)");
   Fake("bin/tar", R"(mkdir -p "$3/usr/sbin" && cp "$0" "$3/$4")");
-  Fake("bin/dpkg", R"([[ $1 == --fsys-tarfile ]] || printf '%s\n' "$4" "$2" | sort -VC)");
+  Fake("bin/dpkg", "");
   auto other = std::async(std::launch::async, [&] { return Dev("console test browser"); });
   const std::string output = Dev("console test browser");
   EXPECT_THAT((std::vector{output, other.get()}),
@@ -363,9 +348,8 @@ TEST_F(DevTest, CommandsThatRunAtTheSameTimeUnpackAPackageOnce) {
 }
 
 TEST_F(DevTest, NamesAToolThatAptDoesNotOffer) {
-  Write("offered", "clang-format-22 (none)");
-  EXPECT_THAT(Dev("fmt"), AllOf(HasSubstr("apt does not offer clang-format-22"),
-                                Not(HasSubstr("apt-get install"))));
+  Write("unoffered", "clang-format-22");
+  EXPECT_THAT(Dev("fmt"), HasSubstr("apt does not offer clang-format-22"));
 }
 
 }  // namespace
