@@ -8,8 +8,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// With --auth, calls are made by this user, who may read and write all keys, but is not root: so
-// each is judged by its permissions.
+// With authentication, this user sends the requests. It may read and write all keys.
 const (
 	benchUser     = "bench"
 	benchPassword = "bench"
@@ -21,13 +20,6 @@ func (s *Server) authFlags() []string {
 		return nil
 	}
 	return []string{"--bcrypt-cost=4"}
-}
-
-func (s *Server) generatorUser() []string {
-	if !s.auth {
-		return nil
-	}
-	return []string{"--user=" + benchUser + ":" + benchPassword}
 }
 
 // logIn sets the user of a client that is about to be made.

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"kvorum/tests/compat/bench/peerbytes"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -76,13 +78,13 @@ func (c Cluster) addLearner(ctx context.Context, learner *Server) (id uint64, er
 // catchUp starts a learner during the traffic to the other members. The sample is that of the traffic,
 // with the time until the learner has caught up, and the bytes that it has received from its peers.
 func (o *k8sObjects) catchUp(ctx context.Context, members Cluster, learner *Server) (Sample, error) {
-	var received *peerBytes
+	var received *peerbytes.Counter
 	sample, err := o.duringTraffic(ctx, members, func() error {
 		if err := learner.launch(); err != nil {
 			return err
 		}
-		received = countPeerBytes(learner.pid(), learner.port)
-		return errors.Join(learner.awaitCatchUp(ctx, members[0]), received.stop())
+		received = peerbytes.Start(learner.pid(), learner.port)
+		return errors.Join(learner.awaitCatchUp(ctx, members[0]), received.Stop())
 	})
 	if err != nil {
 		return nil, err
@@ -91,7 +93,7 @@ func (o *k8sObjects) catchUp(ctx context.Context, members Cluster, learner *Serv
 		return nil, errors.Join(errors.New("the new member caught up without a snapshot"), err)
 	}
 	delete(sample, CPUPerOp) // Most of the CPU time is not that of the writes.
-	sample[Sent] = mebibytes(received.total())
+	sample[Sent] = mebibytes(received.Total())
 	return sample, nil
 }
 

@@ -14,8 +14,7 @@ import (
 
 // childCommands maps the first argument of a child process to the function that takes the others.
 var childCommands = map[string]func(args []string) error{
-	reconnectCommand: connectClients,
-	listCommand:      listResource,
+	listCommand: listResource,
 }
 
 // runChild runs one of childCommands in a new process, and returns its standard output.

@@ -9,19 +9,24 @@ import (
 	"strings"
 	"time"
 
+	"kvorum/tests/compat/bench/certs"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 )
 
 // Cluster is all members of one cluster, in the order of their ports; one of them, or more.
 type Cluster []*Server
 
 // newCluster makes members whose directories are in dir. Nothing is started. secure: nil in plain text.
-func newCluster(binary, dir string, members, port int, secure *secure) Cluster {
+func newCluster(binary, dir string, members, port int, secure *certs.Set) Cluster {
 	var cluster Cluster
 	for i := range members {
 		name := fmt.Sprintf("bench%d", i)
-		member := &Server{name: name, binary: binary, dir: filepath.Join(dir, name), port: port + 2*i, secure: secure,
-			peerSecure: secure}
+		member := &Server{name: name, binary: binary, dir: filepath.Join(dir, name), port: port + 2*i, secure: secure}
 		cluster = append(cluster, member)
 	}
 	cluster.setInitialCluster()
@@ -167,4 +172,42 @@ func (c Cluster) logTails() error {
 		}
 	}
 	return errors.Join(tails...)
+}
+
+// memberClients are connections to single members, in their order, without clientv3's own tries and
+// waits between tries, and redialed almost at once.
+type memberClients []*grpc.ClientConn
+
+func connectAll(cluster Cluster) (memberClients, error) {
+	return connectAllEvery(cluster, 2*time.Millisecond)
+}
+
+// connectAllEvery is like connectAll, with a given pause between two attempts to connect.
+func connectAllEvery(cluster Cluster, redial time.Duration) (memberClients, error) {
+	var clients memberClients
+	for _, member := range cluster {
+		transport := insecure.NewCredentials()
+		if member.secure != nil {
+			transport = credentials.NewTLS(member.secure.ClientConfig())
+		}
+		conn, err := grpc.NewClient("passthrough:///"+member.Addr(),
+			grpc.WithTransportCredentials(transport),
+			grpc.WithConnectParams(grpc.ConnectParams{
+				Backoff:           backoff.Config{BaseDelay: redial, Multiplier: 1, MaxDelay: redial},
+				MinConnectTimeout: time.Second,
+			}))
+		if err != nil {
+			return nil, errors.Join(err, clients.Close())
+		}
+		clients = append(clients, conn)
+	}
+	return clients, nil
+}
+
+func (m memberClients) Close() error {
+	var failures []error
+	for _, conn := range m {
+		failures = append(failures, conn.Close())
+	}
+	return errors.Join(failures...)
 }

@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"kvorum/tests/compat/bench/keyrange"
+
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -90,17 +92,19 @@ func (d *dataSet) storeLeased(ctx context.Context, b *Bed) error {
 }
 
 // whole returns the range of all objects.
-func (d *dataSet) whole() []keyRange { return []keyRange{{d.prefix, d.keys, d.checksums}} }
+func (d *dataSet) whole() []keyrange.Range {
+	return []keyrange.Range{{Prefix: d.prefix, Keys: d.keys, Checksums: d.checksums}}
+}
 
 // namespaces returns the range of each namespace.
-func (d *dataSet) namespaces() []keyRange {
-	var ranges []keyRange
+func (d *dataSet) namespaces() []keyrange.Range {
+	var ranges []keyrange.Range
 	for first, end := 0, 0; first < len(d.keys); first = end {
 		prefix := d.keys[first][:strings.LastIndexByte(d.keys[first], '/')+1]
 		for end < len(d.keys) && strings.HasPrefix(d.keys[end], prefix) {
 			end++
 		}
-		ranges = append(ranges, keyRange{prefix, d.keys[first:end], d.checksums[first:end]})
+		ranges = append(ranges, keyrange.Range{Prefix: prefix, Keys: d.keys[first:end], Checksums: d.checksums[first:end]})
 	}
 	return ranges
 }

@@ -6,11 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/metadata"
 )
 
 const (
@@ -151,4 +153,10 @@ func besideUnrelatedWatch(ctx context.Context, server *Server, operation func() 
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
+}
+
+// streamContext gives watches a stream of their own: the client shares one among those with the same
+// metadata.
+func streamContext(ctx context.Context, stream int) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "stream", strconv.Itoa(stream))
 }

@@ -26,14 +26,7 @@ func deployedSession(sizes Sizes) Session {
 	return phasedSession(Workload{keyword: deployedKeyword, configure: snapshotsWithin(sizes.DeployedPods)},
 		Workload{Name: "create", Run: deployedCreate},
 		Workload{Name: "update", Run: deployedUpdate},
-		Workload{Name: "unbatched", Run: deployedUnbatched},
 		Workload{Name: "catch-up", Run: deployedCatchUp})
-}
-
-// plaintextSession creates the pods with TLS only between the members.
-func plaintextSession() Session {
-	return phasedSession(Workload{keyword: deployedKeyword, configure: func(s *Server) { s.secure = nil }},
-		Workload{Name: "plaintext", Run: deployedCreate})
 }
 
 var deployedGoals = []Goal{
@@ -44,7 +37,6 @@ var deployedGoals = []Goal{
 	{Workload: "deployed-update", Metric: Anonymous, Bound: 0.65},
 	{Workload: "deployed-catch-up", Metric: Took, Bound: 0.5},
 	{Workload: "deployed-catch-up", Metric: Sent, Bound: 0.35},
-	{Workload: "deployed-plaintext", Metric: CPUPerOp, Bound: 0.55},
 }
 
 // phasedSession returns a session on three members with mTLS. Each phase is named after the keyword of

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -28,8 +27,7 @@ func loadFlags(total, clients, conns int) []string {
 }
 
 func runGenerator(ctx context.Context, b *Bed, args []string) (string, error) {
-	args = slices.Concat([]string{"--endpoints=" + b.Cluster.endpoints(), "--precise"},
-		b.Server.secure.generatorFlags(), b.Server.generatorUser(), args)
+	args = append([]string{"--endpoints=" + b.Cluster.endpoints(), "--precise"}, args...)
 	cmd := exec.CommandContext(ctx, b.Generator, args...)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
@@ -39,19 +37,7 @@ func runGenerator(ctx context.Context, b *Bed, args []string) (string, error) {
 	return stdout.String(), nil
 }
 
-// withoutRefusals cuts the errors off the generator's output if all say that the server was overloaded, and
-// returns their number.
-func withoutRefusals(output string) (string, int) {
-	match := onlyRefusals.FindStringSubmatch(output)
-	if match == nil {
-		return output, 0
-	}
-	count, _ := strconv.Atoi(match[1]) // digits
-	return strings.TrimSuffix(output, match[0]), count
-}
-
 var (
-	onlyRefusals   = regexp.MustCompile(`Error distribution:\s+\[(\d+)\]\s+etcdserver: too many requests\s*$`)
 	secondsLine    = regexp.MustCompile(`^(\S+):\s+(\S+) secs\.$`)
 	rateLine       = regexp.MustCompile(`^Requests/sec:\s+(\S+)$`)
 	percentileLine = regexp.MustCompile(`^(\S+)% in (\S+) secs\.$`)

@@ -58,14 +58,3 @@ func TestOutputWithoutASummaryIsAnError(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyRefusalsAreCutOff(t *testing.T) {
-	const refusals = "Error distribution:\n  [12]\tetcdserver: too many requests\n"
-	if rest, count := withoutRefusals("Summary:\n" + refusals + "\n"); rest != "Summary:\n" || count != 12 {
-		t.Errorf("%q is left, with %d refusals", rest, count)
-	}
-	const mixed = refusals + "  [1]\tetcdserver: request timed out\n"
-	if rest, count := withoutRefusals(mixed); rest != mixed || count != 0 {
-		t.Errorf("%q is left, with %d refusals", rest, count)
-	}
-}

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -68,37 +69,17 @@ func TestAGoalShowsTheSpreadOfItsRounds(t *testing.T) {
 	}
 }
 
-func TestAGoalShowsHowFarItIsFromItsFloor(t *testing.T) {
-	report := reportOf("put-1", Sample{P50: 3.5}, Sample{P50: 3})
-	report.add("empty-and-sync", "kvorum", Sample{P50: 2}, nil)
-	report.summarise()
-	if got := report.Goals[0]; got.Met || !strings.HasSuffix(got.String(), "; 1.50x of empty-and-sync") {
-		t.Error(got)
-	}
-}
-
-func TestAFloorThatTookTurnsSaysItselfHowFarTheGoalIs(t *testing.T) {
-	report := reportOf("put-1", Sample{P50: 4}, Sample{P50: 3})
-	for _, work := range []float64{2.2, 2.8, 2.4} {
-		report.add("empty-and-sync", "kvorum", floorOf(Sample{P50: work}, Sample{P50: 2}), nil)
-	}
-	report.summarise()
-	if got := report.Goals[0].String(); !strings.HasSuffix(got, "; 1.20x (1.10 to 1.40) of empty-and-sync") {
-		t.Error(got)
-	}
-}
-
 func TestAGoalCanBeARatioToItsBaseline(t *testing.T) {
 	for cpu, want := range map[float64]string{
-		20: "met     cores-get cpu_us_per_op: 2.00x, goal <= 2x of cores-get-default",
-		21: "missed  cores-get cpu_us_per_op: 2.10x, goal <= 2x of cores-get-default",
+		150: "met     deletion-400k cpu_s: 15.00x, goal <= 15x of deletion-40k",
+		151: "missed  deletion-400k cpu_s: 15.10x, goal <= 15x of deletion-40k",
 	} {
-		report := newReport(Plan{Members: 1, Only: regexp.MustCompile("cores-get")})
-		report.add("cores-get", "kvorum", Sample{CPUPerOp: cpu}, nil)
+		report := newReport(Plan{Members: 1, Only: regexp.MustCompile("deletion")})
+		report.add("deletion-400k", "kvorum", Sample{CPUTime: cpu}, nil)
 		if report.summarise(); len(report.Goals) != 0 {
 			t.Errorf("judged without a baseline: %v", report.Goals)
 		}
-		report.add("cores-get-default", "kvorum", Sample{CPUPerOp: 10}, nil)
+		report.add("deletion-40k", "kvorum", Sample{CPUTime: 10}, nil)
 		if report.summarise(); len(report.Goals) != 1 || report.Goals[0].String() != want {
 			t.Errorf("got %v, want %s", report.Goals, want)
 		}
@@ -125,19 +106,19 @@ func TestRoundsThatAreAskedForAllRun(t *testing.T) {
 
 func TestLongSessionsRunOnlyByTheirName(t *testing.T) {
 	for pattern, want := range map[string][2]bool{
-		"": {}, "pages|put": {}, "big-pages": {true, false}, "^growth-put": {false, true},
+		"": {}, "restart|load": {}, "large-restart": {true, false}, "^growth-shape": {false, true},
 	} {
 		report := newReport(Plan{Members: 1, Only: regexp.MustCompile(pattern)})
-		got := [2]bool{report.line("big-fill") != nil, report.line("growth-put-bytes-16") != nil}
+		got := [2]bool{report.line("large-fill") != nil, report.line("growth-shape-users-100-load") != nil}
 		if got != want {
-			t.Errorf("%q selects big and growth: %v", pattern, got)
+			t.Errorf("%q selects large and growth: %v", pattern, got)
 		}
 	}
 }
 
 func TestPhasesAreSelectedByName(t *testing.T) {
 	for args, want := range map[string]string{
-		"--run deployed":                     "deployed-create, deployed-update, deployed-unbatched, deployed-catch-up",
+		"--run deployed":                     "deployed-create, deployed-update, deployed-catch-up",
 		"--run deployed --phases catch-up":   "deployed-create, deployed-catch-up",
 		"--run deployed --phases create":     "deployed-create",
 		"--run deployed --phases restart":    "invalid --phases",
@@ -159,9 +140,9 @@ func TestPhasesAreSelectedByName(t *testing.T) {
 }
 
 func TestEveryGoalNamesAWorkload(t *testing.T) {
-	for _, members := range []int{1, 3} {
-		report := newReport(Plan{Members: members, Only: regexp.MustCompile(".|big|cores|k8s|deletion|snap-db")})
-		for _, goal := range goals(members) {
+	for members, goals := range map[int][]Goal{1: slices.Concat(oneMemberGoals, deletionGoals, snapDBGoals), 3: failoverGoals} {
+		report := newReport(Plan{Members: members, Only: regexp.MustCompile(".|deletion|snap-db")})
+		for _, goal := range goals {
 			if report.line(goal.Workload) == nil {
 				t.Errorf("%d members: no workload is called %s", members, goal.Workload)
 			}

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -23,7 +22,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"kvorum/tests/compat/bench/certs"
 	"kvorum/tests/compat/bench/k8sobjects"
+	"kvorum/tests/compat/bench/keyrange"
 )
 
 const (
@@ -48,8 +49,6 @@ type objectSource interface {
 type resourceKind string
 
 const (
-	randomLeases  resourceKind = "random-leases"
-	randomPods    resourceKind = "random-pods"
 	encodedLeases resourceKind = "leases"
 	encodedPods   resourceKind = "pods"
 	encodedEvents resourceKind = "events"
@@ -58,12 +57,6 @@ const (
 // objects returns the key prefix and the source of a number of objects, or nil for an unknown kind.
 func (k resourceKind) objects(count int) (string, objectSource) {
 	switch k {
-	case randomLeases:
-		source := randomObjects{"/registry/leases/kube-node-lease/", nodeLeaseBytes}
-		return source.prefix, source
-	case randomPods:
-		source := randomObjects{"/registry/pods/default/", podBytes}
-		return source.prefix, source
 	case encodedLeases:
 		source := k8sobjects.Leases()
 		return source.Prefix, source
@@ -75,20 +68,6 @@ func (k resourceKind) objects(count int) (string, objectSource) {
 		return source.Prefix, source
 	}
 	return "", nil
-}
-
-// randomObjects have incompressible values of one size.
-type randomObjects struct {
-	prefix     string
-	valueBytes int
-}
-
-func (o randomObjects) Key(object int) string { return fmt.Sprintf("%sobject-%09d", o.prefix, object) }
-
-func (o randomObjects) Value(int, int64) []byte {
-	value := make([]byte, o.valueBytes)
-	rand.Read(value)
-	return value
 }
 
 // change identifies an update, or the watch event that reports it.
@@ -159,7 +138,7 @@ func (r *resource) loadRevisions(ctx context.Context, server *Server) error {
 func (r *resource) list(ctx context.Context, client *clientv3.Client, visit func(int, *mvccpb.KeyValue),
 	options ...clientv3.OpOption) (revision int64, err error) {
 	listed := 0
-	revision, err = visitPages(ctx, client, r.prefix, func(kv *mvccpb.KeyValue) error {
+	revision, err = keyrange.VisitPages(ctx, client, r.prefix, func(kv *mvccpb.KeyValue) error {
 		if listed == len(r.objects) || string(kv.Key) != r.Key(listed) {
 			return fmt.Errorf("unexpected key %s at position %d of the list", kv.Key, listed)
 		}
@@ -180,7 +159,7 @@ func (r *resource) list(ctx context.Context, client *clientv3.Client, visit func
 func (r *resource) listInChildProcess(ctx context.Context, server *Server) (int64, error) {
 	args := []string{server.Addr(), string(r.kind), strconv.Itoa(len(r.objects))}
 	if s := server.secure; s != nil {
-		args = append(args, s.ca, s.clientCert, s.clientKey)
+		args = append(args, s.CA, s.ClientCert, s.ClientKey)
 	}
 	output, err := runChild(ctx, listCommand, args...)
 	if err != nil {
@@ -204,7 +183,7 @@ func listResource(args []string) error {
 	}
 	config := clientv3.Config{Endpoints: args[:1], Logger: zap.NewNop()}
 	if len(args) == 6 {
-		if config.TLS, err = loadClientConfig(args[3], args[4], args[5]); err != nil {
+		if config.TLS, err = certs.LoadClientConfig(args[3], args[4], args[5]); err != nil {
 			return err
 		}
 	}

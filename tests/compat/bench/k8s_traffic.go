@@ -14,6 +14,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -22,6 +23,11 @@ const (
 	// inflightWrites is the default of an API server's --max-mutating-requests-inflight. Without a
 	// limit, the backlog of an overloaded cluster would grow until the run fails.
 	inflightWrites = 200
+
+	nodeLeaseSeconds  = 10 // between two updates of a node's Lease
+	podsPerNode       = 30
+	podUpdateSeconds  = 1000 // between two updates of a pod: 0.1 % of the pods change each second
+	watchDrainTimeout = 2 * time.Minute
 )
 
 // k8sObjects are the resources that the phases of a session share.
@@ -106,7 +112,7 @@ func (o *k8sObjects) duringTraffic(ctx context.Context, members Cluster, operati
 	for i, r := range resources {
 		r.acknowledged = nil
 		for _, member := range members {
-			watch, err := startWatch(ctx, member, r, false)
+			watch, err := startWatch(ctx, member, r)
 			if err != nil {
 				return nil, err
 			}
@@ -158,7 +164,7 @@ func (o *k8sObjects) duringTraffic(ctx context.Context, members Cluster, operati
 	defer stopDraining()
 	var delays []time.Duration
 	for _, watch := range slices.Concat(watches...) {
-		if err := watch.verify(draining, false); err != nil {
+		if err := watch.verify(draining); err != nil {
 			return nil, fmt.Errorf("watch of %s: %w", watch.resource.prefix, err)
 		}
 		delays = append(delays, watch.delays...)
@@ -186,5 +192,27 @@ func (c Cluster) awaitBackgroundWork(ctx context.Context, timeout time.Duration)
 			return err
 		}
 	}
+	return nil
+}
+
+// awaitIdle waits, for at most Sizes.Rest, until the server has finished the background work that
+// creating the objects has caused.
+func awaitIdle(ctx context.Context, b *Bed) error {
+	const checks, idlePercent = 15, 3
+	interval := b.Sizes.Rest / checks
+	for range checks {
+		before, err := b.Cluster.CPU()
+		if err = errors.Join(err, sleep(ctx, interval)); err != nil {
+			return err
+		}
+		after, err := b.Cluster.CPU()
+		if err != nil {
+			return err
+		}
+		if after-before < interval*idlePercent/100 {
+			break
+		}
+	}
+	unix.Sync()
 	return nil
 }

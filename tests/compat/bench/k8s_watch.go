@@ -19,7 +19,6 @@ type resourceWatch struct {
 	client   *clientv3.Client
 	start    int64        // The watch begins after this revision.
 	revision atomic.Int64 // of the last event, or start
-	created  time.Time
 	cancel   context.CancelFunc
 	done     chan struct{}
 
@@ -30,26 +29,20 @@ type resourceWatch struct {
 	delays []time.Duration // from each write's intended send time to its event; set by verify
 }
 
-// startWatch connects and watches the resource from the current revision. With relist, it first lists
-// all objects and then watches from the revision of that list.
-func startWatch(ctx context.Context, server *Server, r *resource, relist bool) (*resourceWatch, error) {
+// startWatch connects and watches the resource from the current revision.
+func startWatch(ctx context.Context, server *Server, r *resource) (*resourceWatch, error) {
 	client, err := server.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	w := &resourceWatch{resource: r, client: client, done: make(chan struct{})}
-	if relist {
-		w.start, err = r.listInChildProcess(ctx, server)
-	} else {
-		w.start, err = currentRevision(ctx, client)
-	}
+	w.start, err = currentRevision(ctx, client)
 	if err != nil {
 		return nil, errors.Join(err, client.Close())
 	}
 	w.revision.Store(w.start)
 	ctx, w.cancel = context.WithCancel(ctx)
 	responses := client.Watch(ctx, r.prefix, clientv3.WithPrefix(), clientv3.WithRev(w.start+1), clientv3.WithPrevKV())
-	w.created = time.Now()
 	go func() {
 		defer close(w.done)
 		if err := w.receive(responses); ctx.Err() == nil {
@@ -96,8 +89,8 @@ func (w *resourceWatch) stop() {
 }
 
 // verify waits for the event of the last write, stops the watch, and compares its events with the
-// acknowledged writes. An interrupted watch was stopped earlier, and may lack events only at the end.
-func (w *resourceWatch) verify(ctx context.Context, interrupted bool) error {
+// acknowledged writes.
+func (w *resourceWatch) verify(ctx context.Context) error {
 	want := w.resource.changesAfter(w.start)
 	if len(want) > 0 {
 		w.awaitRevision(ctx, want[len(want)-1].revision)
@@ -106,17 +99,11 @@ func (w *resourceWatch) verify(ctx context.Context, interrupted bool) error {
 	if w.err != nil {
 		return w.err
 	}
-	if interrupted {
-		want = want[:min(len(want), len(w.events))]
-	}
 	if err := compareEvents(w.events, want); err != nil {
 		return err
 	}
 	for i, write := range want {
-		// The delay of a write that was due before the watch was created is the duration of the list.
-		if !write.at.Before(w.created) {
-			w.delays = append(w.delays, w.events[i].at.Sub(write.at))
-		}
+		w.delays = append(w.delays, w.events[i].at.Sub(write.at))
 	}
 	return nil
 }

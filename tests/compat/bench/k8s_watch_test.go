@@ -26,23 +26,21 @@ func TestAWatchMustReceiveEveryAcknowledgedWrite(t *testing.T) {
 	}
 	a, b, c := write(11, "a", 2, 7), write(13, "b", 3, 8), write(14, "a", 11, 9)
 	for _, test := range []struct {
-		name            string
-		events          []timedChange
-		interrupted, ok bool
+		name   string
+		events []timedChange
+		ok     bool
 	}{
-		{"complete", []timedChange{a, b, c}, false, true},
-		{"first missing", []timedChange{b, c}, false, false},
-		{"last missing", []timedChange{a, b}, false, false},
-		{"duplicate", []timedChange{a, b, c, c}, false, false},
-		{"reordered", []timedChange{b, a, c}, false, false},
-		{"wrong key", []timedChange{a, write(13, "a", 3, 8), c}, false, false},
-		{"wrong previous revision", []timedChange{a, b, write(14, "a", 2, 9)}, false, false},
-		{"wrong value", []timedChange{a, b, write(14, "a", 11, 7)}, false, false},
-		{"interrupted", []timedChange{a, b}, true, true},
-		{"interrupted with a gap", []timedChange{a, c}, true, false},
+		{"complete", []timedChange{a, b, c}, true},
+		{"first missing", []timedChange{b, c}, false},
+		{"last missing", []timedChange{a, b}, false},
+		{"duplicate", []timedChange{a, b, c, c}, false},
+		{"reordered", []timedChange{b, a, c}, false},
+		{"wrong key", []timedChange{a, write(13, "a", 3, 8), c}, false},
+		{"wrong previous revision", []timedChange{a, b, write(14, "a", 2, 9)}, false},
+		{"wrong value", []timedChange{a, b, write(14, "a", 11, 7)}, false},
 	} {
 		watch := endedWatch([]timedChange{c, write(10, "before the watch", 1, 0), a, b}, test.events)
-		if err := watch.verify(context.Background(), test.interrupted); (err == nil) != test.ok {
+		if err := watch.verify(context.Background()); (err == nil) != test.ok {
 			t.Errorf("%s: got %v", test.name, err)
 		}
 	}
@@ -62,14 +60,13 @@ func TestWatchDelayCountsFromTheIntendedSendTime(t *testing.T) {
 	responses <- clientv3.WatchResponse{Events: events}
 	close(responses)
 	watch := endedWatch(writes, nil)
-	watch.created = now.Add(-2 * time.Hour)
 	if watch.receive(responses) == nil {
 		t.Error("a closed watch was not reported")
 	}
-	if err := watch.verify(context.Background(), false); err != nil {
+	if err := watch.verify(context.Background()); err != nil {
 		t.Error(err)
 	}
-	if len(watch.delays) != 1 || watch.delays[0].Truncate(time.Hour) != time.Hour {
-		t.Errorf("got delays %v, want one of an hour", watch.delays)
+	if len(watch.delays) != 2 || watch.delays[1].Truncate(time.Hour) != time.Hour {
+		t.Errorf("got delays %v, want an hour for the second write", watch.delays)
 	}
 }

@@ -60,14 +60,14 @@ func newKubeAPIServer(b *Bed, members Cluster) (*kubeAPIServer, error) {
 	}
 	var endpoints []string
 	for _, member := range members {
-		endpoints = append(endpoints, member.secure.scheme()+member.Addr())
+		endpoints = append(endpoints, member.secure.Scheme()+member.Addr())
 	}
 	flags, token, err := peers.ConfigureKubeAPIServer(dir, address, strings.Join(endpoints, ","))
 	if err != nil {
 		return nil, err
 	}
 	for flag, file := range map[string]string{
-		"--etcd-cafile": b.Server.secure.ca, "--etcd-certfile": b.Server.secure.clientCert, "--etcd-keyfile": b.Server.secure.clientKey,
+		"--etcd-cafile": b.Server.secure.CA, "--etcd-certfile": b.Server.secure.ClientCert, "--etcd-keyfile": b.Server.secure.ClientKey,
 	} {
 		path, err := filepath.Abs(file) // The API server has another working directory.
 		if err != nil {

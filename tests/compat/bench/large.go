@@ -12,6 +12,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"kvorum/tests/compat/bench/confine"
 	"kvorum/tests/compat/bench/k8sobjects"
 )
 
@@ -68,7 +69,7 @@ func prepareLarge(b *Bed) (err error) {
 		return err
 	}
 	for _, member := range b.Cluster {
-		if member.cgroup, err = newMemoryCgroup(member.name, b.Sizes.MemberBytes); err != nil {
+		if member.cgroup, err = confine.NewCgroup(member.name, b.Sizes.MemberBytes); err != nil {
 			return err
 		}
 	}
@@ -286,4 +287,18 @@ func largeReplace(ctx context.Context, b *Bed) (Sample, error) {
 		return nil, err
 	}
 	return sample, errors.Join(follower.awaitRead(ctx), b.objects.expectStored(ctx, follower))
+}
+
+// expectKeys returns an error unless the server has this number of keys under the prefix.
+func (s *Server) expectKeys(ctx context.Context, prefix string, keys int) error {
+	client, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	response, err := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
+	if err == nil && response.Count != int64(keys) {
+		err = fmt.Errorf("%s has %d keys under %s, expected %d", s.name, response.Count, prefix, keys)
+	}
+	return err
 }

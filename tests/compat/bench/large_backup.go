@@ -12,6 +12,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"kvorum/tests/compat/bench/confine"
 )
 
 const backupPollInterval = 250 * time.Millisecond
@@ -109,14 +111,14 @@ func largeRestore(ctx context.Context, b *Bed) (_ Sample, err error) {
 	}
 	restored := b.Cluster.spareMember()
 	restored.initialCluster, restored.joins = restored.name+"="+restored.peerURL(), false
-	if restored.cgroup, err = newMemoryCgroup(restored.name, b.Sizes.MemberBytes); err != nil {
+	if restored.cgroup, err = confine.NewCgroup(restored.name, b.Sizes.MemberBytes); err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, restored.Stop(), os.RemoveAll(restored.dir), restored.cgroup.remove()) }()
+	defer func() { err = errors.Join(err, restored.Stop(), os.RemoveAll(restored.dir), restored.cgroup.Remove()) }()
 	if err := errors.Join(os.RemoveAll(restored.dir), os.Mkdir(restored.dir, 0o755)); err != nil {
 		return nil, err
 	}
-	command := restored.cgroup.command(filepath.Join(filepath.Dir(restored.binary), "kvorumutl"),
+	command := restored.cgroup.Command(filepath.Join(filepath.Dir(restored.binary), "kvorumutl"),
 		"backup", "restore", "file://"+b.backupDir(), "--data-dir="+restored.dataDir(), "--name="+restored.name,
 		"--initial-cluster="+restored.initialCluster, "--initial-advertise-peer-urls="+restored.peerURL())
 	restore := exec.CommandContext(ctx, command[0], command[1:]...)

@@ -4,11 +4,16 @@ package main
 // one member with mTLS. README.md describes the method.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"path/filepath"
+	"slices"
 	"time"
+
+	"kvorum/tests/compat/bench/keyrange"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -32,15 +37,15 @@ func listSessions(sizes Sizes) []Session {
 	for _, keyword := range []string{listsKeyword, cachedListsKeyword} {
 		sessions = append(sessions,
 			listSession(keyword, encodedPods, sizes.ListedPods,
-				Workload{Name: "10000", Run: measureLists((*dataSet).whole, inPagesOf(watchCachePageKeys))},
-				Workload{Name: "500", Run: measureLists((*dataSet).whole, inPagesOf(clientPageKeys))},
+				Workload{Name: "10000", Run: measureLists((*dataSet).whole, keyrange.InPagesOf(watchCachePageKeys))},
+				Workload{Name: "500", Run: measureLists((*dataSet).whole, keyrange.InPagesOf(clientPageKeys))},
 				Workload{Name: "first", Run: measureFirstList((*dataSet).whole)},
 				Workload{Name: "catch-up", Run: watchCatchUp}), // It comes last, because it updates the pods.
 			listSession(keyword, encodedEvents, sizes.ListedEvents,
-				Workload{Name: "10000", Run: measureLists((*dataSet).whole, inPagesOf(watchCachePageKeys))},
-				Workload{Name: "stream", Run: measureLists((*dataSet).whole, byRangeStream)},
-				Workload{Name: "namespace-10000", Run: measureLists((*dataSet).namespaces, inPagesOf(watchCachePageKeys))},
-				Workload{Name: "namespace-500", Run: measureLists((*dataSet).namespaces, inPagesOf(clientPageKeys))},
+				Workload{Name: "10000", Run: measureLists((*dataSet).whole, keyrange.InPagesOf(watchCachePageKeys))},
+				Workload{Name: "stream", Run: measureLists((*dataSet).whole, keyrange.ByRangeStream)},
+				Workload{Name: "namespace-10000", Run: measureLists((*dataSet).namespaces, keyrange.InPagesOf(watchCachePageKeys))},
+				Workload{Name: "namespace-500", Run: measureLists((*dataSet).namespaces, keyrange.InPagesOf(clientPageKeys))},
 				Workload{Name: "namespace-first", Run: measureFirstList((*dataSet).namespaces)}))
 	}
 	return sessions
@@ -97,16 +102,16 @@ func loadDataSet(ctx context.Context, b *Bed) (Sample, error) {
 		return nil, err
 	}
 	defer client.Close()
-	return sample, b.listed.whole()[0].verify(ctx, client, inPagesOf(watchCachePageKeys))
+	return sample, b.listed.whole()[0].Verify(ctx, client, keyrange.InPagesOf(watchCachePageKeys))
 }
 
 // measureLists returns a phase that lists the ranges in turn. They must cover the data set.
-func measureLists(rangesOf func(*dataSet) []keyRange, read rangeReader) func(context.Context, *Bed) (Sample, error) {
+func measureLists(rangesOf func(*dataSet) []keyrange.Range, read keyrange.Reader) func(context.Context, *Bed) (Sample, error) {
 	return func(ctx context.Context, b *Bed) (Sample, error) {
 		ranges := rangesOf(b.listed)
 		sample, err := b.measurePasses(ctx, func(ctx context.Context, client *clientv3.Client) error {
 			for _, r := range ranges {
-				if err := r.verify(ctx, client, read); err != nil {
+				if err := r.Verify(ctx, client, read); err != nil {
 					return err
 				}
 			}
@@ -121,7 +126,7 @@ func measureLists(rangesOf func(*dataSet) []keyRange, read rangeReader) func(con
 }
 
 // measureFirstList returns a phase that restarts the server, waits until it is idle, and lists the first range once.
-func measureFirstList(rangesOf func(*dataSet) []keyRange) func(context.Context, *Bed) (Sample, error) {
+func measureFirstList(rangesOf func(*dataSet) []keyrange.Range) func(context.Context, *Bed) (Sample, error) {
 	return func(ctx context.Context, b *Bed) (Sample, error) {
 		if _, err := restart(ctx, b); err != nil {
 			return nil, err
@@ -132,10 +137,10 @@ func measureFirstList(rangesOf func(*dataSet) []keyRange) func(context.Context, 
 		once, first := *b, rangesOf(b.listed)[0]
 		once.Sizes.ListWindow = 0
 		sample, err := once.measurePasses(ctx, func(ctx context.Context, client *clientv3.Client) error {
-			return first.verify(ctx, client, inPagesOf(watchCachePageKeys))
+			return first.Verify(ctx, client, keyrange.InPagesOf(watchCachePageKeys))
 		})
 		if err == nil {
-			sample[CPUPerOp] *= float64(len(b.listed.keys)) / float64(len(first.keys))
+			sample[CPUPerOp] *= float64(len(b.listed.keys)) / float64(len(first.Keys))
 		}
 		return sample, err
 	}
@@ -178,4 +183,66 @@ func (s *Server) addFootprint(sample Sample) error {
 	wal, walErr := diskUse(filepath.Join(s.dataDir(), "member", "wal"))
 	sample[Anonymous], sample[Database] = anonymous, mebibytes(all)-mebibytes(wal)
 	return errors.Join(memoryErr, allErr, walErr)
+}
+
+// replacement is an update, with the checksum of the value that it replaced.
+type replacement struct {
+	change
+	previousChecksum uint32
+}
+
+// watchCatchUp updates every object once, in random order, and then measures watches of those updates.
+func watchCatchUp(ctx context.Context, b *Bed) (Sample, error) {
+	updates, err := b.listed.updateAll(ctx, b.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	if err := awaitIdle(ctx, b); err != nil {
+		return nil, err
+	}
+	return b.measurePasses(ctx, func(ctx context.Context, client *clientv3.Client) error {
+		return expectUpdates(ctx, client, b.listed.prefix, updates)
+	})
+}
+
+// updateAll updates every object once, and returns the updates in revision order.
+func (d *dataSet) updateAll(ctx context.Context, members Cluster) ([]replacement, error) {
+	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
+	defer cancel()
+	order, previous := d.shuffled(2), slices.Clone(d.checksums)
+	changes, err := d.writeEach(ctx, members, order)
+	if err != nil {
+		return nil, err
+	}
+	updates := make([]replacement, len(order))
+	for n, object := range order {
+		updates[n] = replacement{changes[n], previous[object]}
+	}
+	slices.SortFunc(updates, func(a, b replacement) int { return cmp.Compare(a.revision, b.revision) })
+	return updates, nil
+}
+
+// expectUpdates watches from the first update, and returns an error unless it receives exactly these updates.
+func expectUpdates(ctx context.Context, client *clientv3.Client, prefix string, want []replacement) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	received := 0
+	for response := range client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithRev(want[0].revision), clientv3.WithPrevKV()) {
+		if err := response.Err(); err != nil {
+			return err
+		}
+		for _, event := range response.Events {
+			kv, previous := event.Kv, event.PrevKv
+			got := replacement{change{kv.ModRevision, string(kv.Key), previous.GetModRevision(), crc32.ChecksumIEEE(kv.Value)},
+				crc32.ChecksumIEEE(previous.GetValue())}
+			if received == len(want) || got != want[received] {
+				return fmt.Errorf("unexpected event %+v at position %d of the watch", got, received)
+			}
+			received++
+		}
+		if received == len(want) {
+			return nil
+		}
+	}
+	return fmt.Errorf("the watch was closed after %d of %d events: %v", received, len(want), ctx.Err())
 }

@@ -57,22 +57,7 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	fmt.Printf("\nRaw results: %s\n", jsonPath)
-	if report.hasPlot() {
-		if err := writePlot(report, strings.TrimSuffix(jsonPath, ".json")+".svg"); err != nil {
-			return err
-		}
-	}
 	return report.FirstFailure()
-}
-
-func writePlot(report *Report, path string) error {
-	file, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	report.WritePlot(file)
-	fmt.Printf("Plot: %s\n", path)
-	return file.Close()
 }
 
 func parseFlags(args []string) (Plan, string, error) {
@@ -82,9 +67,9 @@ func parseFlags(args []string) (Plan, string, error) {
 		"would take the total time beyond "+quickBudget.String())
 	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
 	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
-		"\"big\" and \"cores\" (kvorum only), \"deployed\", \"large\", \"lists\", \"lists-cached\", \"apiserver-start\",\n"+
-		"\"slow-disk\", \"flood\", \"distance\", \"k8s\", \"deletion\", \"snap-db\" (kvorum only) and\n"+
-		"\"growth\" (a plot, and the sweep \"growth-shape\") run only if it contains that word")
+		"\"deployed\", \"large\", \"lists\", \"lists-cached\", \"apiserver-start\",\n"+
+		"\"slow-disk\", \"flood\", \"distance\", \"deletion\", \"snap-db\" (kvorum only) and\n"+
+		"\"growth\" (the sweep \"growth-shape\") run only if it contains that word")
 	phases := flags.String("phases", "", "comma-separated phases of \"deployed\", \"large\", \"lists\", \"apiserver-start\" or \"growth-shape\" to run,\n"+
 		"such as \"update\" (default all); the first phase, which stores the objects, always runs")
 	servers := flags.String("servers", "", "comma-separated servers to measure: \"kvorum\", \"etcd\" or both\n"+
@@ -106,18 +91,15 @@ func parseFlags(args []string) (Plan, string, error) {
 	volumeMiB := flags.Uint("volume-mib", uint(fullSizes.SweepVolumeBytes>>20), "size of each member's volume in \"growth-shape\", in MiB;\n"+
 		"it requires root and loop devices, and 0 uses --dir directly")
 	keep := flags.String("keep", "", "directory in which \"large\" keeps its data, so that a later run can resume with other --phases")
-	bigGiB := flags.Int64("big-gib", fullSizes.BigBytes>>30, "total size of the values in the \"big\" workloads, in GiB")
 	kvorum := flags.String("kvorum", filepath.Join(build, "release", "kvorum"), "path of the kvorum binary to measure")
 	kvorumFlags := flags.String("kvorum-flags", "", "further flags for the kvorum binary, separated by spaces; --against does not get them")
 	against := flags.String("against", peers.ToolPath("etcd"),
 		"path of the binary to compare with; its results are labeled \"etcd\" even if it is another kvorum")
 	dir := flags.String("dir", filepath.Join(build, "bench"), "parent of the data directories; it must be on a disk")
-	members := flags.Int("members", 1, "number of members in each cluster; multi-member clusters run different workloads")
-	secure := flags.Bool("tls", false, "measure puts and gets over mutual TLS")
-	auth := flags.Bool("auth", false, "measure puts and gets with authentication enabled")
-	port := flags.Int("port", 23790, "first port on 127.0.0.1; each member uses two consecutive ports, or three in \"reconnect\"")
+	members := flags.Int("members", 1, "number of members in each cluster; with more than one, the \"failover\" workloads run")
+	port := flags.Int("port", 23790, "first port on 127.0.0.1; each member uses two consecutive ports")
 	jsonPath := flags.String("json", "", "file for the raw results\n"+
-		"(default build/bench[-tls][-auth][-MEMBERS].json, depending on --tls, --auth and --members)")
+		"(default build/bench[-MEMBERS].json)")
 	if err := flags.Parse(args); err != nil {
 		return Plan{}, "", err
 	}
@@ -132,15 +114,15 @@ func parseFlags(args []string) (Plan, string, error) {
 	if *members < 1 || *members == 2 {
 		return Plan{}, "", fmt.Errorf("invalid --members %d: use 1, or at least 3 so that a quorum survives a failover", *members)
 	}
-	if *bigGiB < 1 {
-		return Plan{}, "", fmt.Errorf("invalid --big-gib %d: must be at least 1", *bigGiB)
-	}
 	if *jsonPath == "" {
-		*jsonPath = filepath.Join(build, resultName(*members, *secure, *auth))
+		*jsonPath = filepath.Join(build, "bench.json")
+		if *members > 1 {
+			*jsonPath = filepath.Join(build, fmt.Sprintf("bench-%d.json", *members))
+		}
 	}
 	plan := Plan{Sizes: fullSizes, Rounds: *rounds, Only: pattern, Dir: *dir, Members: *members, Port: *port,
-		TLS: *secure, Auth: *auth, Progress: os.Stderr, Generator: peers.ToolPath("benchmark"), Drain: peers.ToolPath("drain"),
-		BareStore: bareStorePath(), Reference: *against, Kvorum: *kvorum, KvorumFlags: strings.Fields(*kvorumFlags)}
+		Progress: os.Stderr, Generator: peers.ToolPath("benchmark"),
+		Reference: *against, Kvorum: *kvorum, KvorumFlags: strings.Fields(*kvorumFlags)}
 	if *quick {
 		plan.Sizes, plan.Budget = quickSizes, quickBudget
 	}
@@ -153,7 +135,6 @@ func parseFlags(args []string) (Plan, string, error) {
 		}
 	})
 	plan.Sizes.SweepVolumeBytes = int64(*volumeMiB) << 20
-	plan.Sizes.BigBytes = *bigGiB << 30
 	if *pods < 0 || *window < 0 || *rate < 4 || *rate > 100_000 {
 		return Plan{}, "", fmt.Errorf("expected no negative --pods or --window, and --rate from 4 to 100000, got %d, %v and %d",
 			*pods, *window, *rate)
@@ -183,22 +164,4 @@ func parseFlags(args []string) (Plan, string, error) {
 
 func commaSeparated(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
-}
-
-func bareStorePath() string {
-	return filepath.Join(peers.SourceRoot(), "build", "release", "tests", "bench", "bare_store")
-}
-
-func resultName(members int, secure, auth bool) string {
-	name := "bench"
-	if secure {
-		name += "-tls"
-	}
-	if auth {
-		name += "-auth"
-	}
-	if members > 1 {
-		name += fmt.Sprintf("-%d", members)
-	}
-	return name + ".json"
 }

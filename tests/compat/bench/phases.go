@@ -58,8 +58,7 @@ func (p Plan) checkPhases() error {
 	return nil
 }
 
-// measurePhase announces the start and the end of `measure`, and adds the leader's thread shares to
-// its sample. The leader must not be restarted meanwhile.
+// measurePhase announces the start and the end of `measure`.
 func (b *Bed) measurePhase(ctx context.Context, measure func() (Sample, error)) (Sample, error) {
 	leader, err := b.Cluster.Leader(ctx)
 	if err != nil {
@@ -73,7 +72,7 @@ func (b *Bed) measurePhase(ctx context.Context, measure func() (Sample, error)) 
 	}
 	b.announce(fmt.Sprintf("begin pids=%s leader=%d", strings.Join(pids, ","), leader.pid()))
 	defer b.announce("end")
-	return leader.withThreadShares(measure)()
+	return measure()
 }
 
 // measureTraffic is a phase in which the cluster only serves the API servers' traffic.

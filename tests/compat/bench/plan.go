@@ -13,8 +13,12 @@ import (
 	"strings"
 	"time"
 
+	"kvorum/tests/compat/bench/certs"
+
 	"golang.org/x/sys/unix"
 )
+
+const usualQuota = 8 << 30
 
 // Plan is a whole comparison.
 type Plan struct {
@@ -29,14 +33,12 @@ type Plan struct {
 	Members  int      // of each cluster
 	Port     int      // of the first member, which also takes the next; the others take those behind
 	Progress io.Writer
-	TLS      bool // of clients and between members
-	Auth     bool // calls are those of a user
 
-	Generator, Drain, BareStore, Reference, Kvorum string // paths of programs
+	Generator, Reference, Kvorum string // paths of programs
 
 	KvorumFlags []string // Only the members of the side "kvorum" get these.
 
-	secure *secure // of this execution
+	secure *certs.Set // of this execution
 }
 
 // side is one of the two that are compared.
@@ -65,7 +67,7 @@ func (p Plan) Execute(ctx context.Context) (*Report, error) {
 	if p.secure, err = p.makeCertificates(); err != nil {
 		return nil, err
 	}
-	defer p.secure.remove()
+	defer p.secure.Remove()
 	begin := time.Now()
 	for round := 0; round < p.Rounds && p.fits(time.Since(begin), round); round++ {
 		for _, session := range p.selected() {
@@ -98,7 +100,7 @@ func (p Plan) fits(spent time.Duration, rounds int) bool {
 func (p Plan) selected() []Session {
 	only := cmp.Or(p.Only, regexp.MustCompile(""))
 	sessions := slices.DeleteFunc(p.sessions(), func(s Session) bool {
-		named := strings.Contains(only.String(), s.keyword())
+		named := strings.Contains(only.String(), s[0].keyword)
 		return !named || !slices.ContainsFunc(s, func(w Workload) bool { return only.MatchString(w.Name) })
 	})
 	for i, session := range sessions {
@@ -116,7 +118,7 @@ func (p Plan) runSession(ctx context.Context, session Session, side side, report
 			report.add(workload.Name, side.name, nil, err)
 		}
 	}
-	bed := &Bed{Generator: p.Generator, Drain: p.Drain, BareStore: p.BareStore, Sizes: p.Sizes}
+	bed := &Bed{Generator: p.Generator, Sizes: p.Sizes}
 	defer func() {
 		if err := p.cleanUp(session, bed); err != nil {
 			report.add(session[len(session)-1].Name, side.name, nil, err)
@@ -156,7 +158,7 @@ func (p Plan) cleanUp(session Session, bed *Bed) error {
 	bed.sweep.close()
 	err := bed.Cluster.Stop()
 	for _, member := range bed.Cluster {
-		err = errors.Join(err, member.volume.remove(), member.cgroup.remove())
+		err = errors.Join(err, member.volume.Remove(), member.cgroup.Remove())
 		if member.peerProxy != nil {
 			member.peerProxy.Close()
 		}
@@ -188,13 +190,13 @@ func (p Plan) startCluster(ctx context.Context, side side, session Session, bed 
 	if bed.dir, err = p.makeDir(side, session); err != nil {
 		return err
 	}
-	var certificates *secure
-	if p.usesTLS(session) {
+	var certificates *certs.Set
+	if session.usesTLS() {
 		certificates = p.secure
 	}
 	cluster := newCluster(side.binary, bed.dir, cmp.Or(session[0].members, p.Members), p.Port, certificates)
 	for _, member := range cluster {
-		member.quotaBytes, member.auth = session.quotaBytes(), p.Auth
+		member.quotaBytes = usualQuota
 		if configure := session[0].configure; configure != nil {
 			configure(member)
 		}
@@ -208,11 +210,7 @@ func (p Plan) startCluster(ctx context.Context, side side, session Session, bed 
 			return err
 		}
 	}
-	err = cluster.Start(ctx)
-	if err == nil && p.Auth {
-		err = cluster.enableAuth(ctx)
-	}
-	if err != nil {
+	if err := cluster.Start(ctx); err != nil {
 		return errors.Join(err, cluster.Stop(), cluster.logTails())
 	}
 	return nil
@@ -222,21 +220,41 @@ func (p Plan) progress(format string, args ...any) {
 	fmt.Fprintf(p.Progress, format+"\n", args...)
 }
 
-// keyword is what a pattern has to spell out for a session that takes long: "pages" is not to fill 20 GiB.
-func (s Session) keyword() string {
-	switch {
-	case s.big():
-		return "big"
-	case s[0].point != nil:
-		return "growth"
-	}
-	return s[0].keyword
-}
-
 func (s Session) names() string {
 	var names []string
 	for _, workload := range s {
 		names = append(names, workload.Name)
 	}
 	return strings.Join(names, ", ")
+}
+
+// sides are those of the two that the session runs on. `named` is true if --servers has selected them.
+func (s Session) sides(both []side, named bool) []side {
+	if !s[0].own && (named || !s[0].kvorumByDefault) {
+		return both
+	}
+	var kvorum []side
+	for _, side := range both {
+		if side.name == "kvorum" {
+			kvorum = append(kvorum, side)
+		}
+	}
+	return kvorum
+}
+
+func (s Session) usesTLS() bool { return s[0].tls }
+
+// makeCertificates makes what the plan needs, which is nothing in plain text.
+func (p Plan) makeCertificates() (*certs.Set, error) {
+	if !slices.ContainsFunc(p.selected(), Session.usesTLS) {
+		return nil, nil
+	}
+	if err := os.MkdirAll(p.Dir, 0o755); err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(p.Dir, "tls-")
+	if err != nil {
+		return nil, err
+	}
+	return certs.New(dir)
 }

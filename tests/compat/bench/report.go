@@ -22,7 +22,6 @@ type Report struct {
 	Versions  []string  `json:"versions"`
 	Members   int       `json:"members"` // of each cluster
 	TLS       bool      `json:"tls"`
-	Auth      bool      `json:"auth"`
 	CPUs      int       `json:"cpus"`
 	CPUModel  string    `json:"cpu_model"`
 	Kernel    string    `json:"kernel"`
@@ -40,7 +39,6 @@ type Line struct {
 	Etcd   Runs   `json:"etcd"`
 	Kvorum Runs   `json:"kvorum"`
 	Ratio  Sample `json:"ratio"` // of the medians, kvorum's to etcd's
-	Point  *Point `json:"point,omitempty"`
 }
 
 // Runs is one workload on one server.
@@ -52,7 +50,7 @@ type Runs struct {
 
 func newReport(p Plan) *Report {
 	kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease")
-	report := &Report{Started: time.Now(), Members: p.Members, TLS: p.TLS, Auth: p.Auth, CPUs: runtime.NumCPU(), Sizes: p.Sizes,
+	report := &Report{Started: time.Now(), Members: p.Members, CPUs: runtime.NumCPU(), Sizes: p.Sizes,
 		Kernel: strings.TrimSpace(string(kernel))}
 	cpus, _ := os.ReadFile("/proc/cpuinfo")
 	if model := regexp.MustCompile(`(?m)^model name\s*: (.*)`).FindSubmatch(cpus); model != nil {
@@ -60,15 +58,15 @@ func newReport(p Plan) *Report {
 	}
 	selected := p.selected()
 	if len(selected) > 0 && !slices.ContainsFunc(selected, func(s Session) bool { return s[0].phase == "" }) {
-		report.Members, report.TLS = cmp.Or(selected[0][0].members, deployedMembers), p.usesTLS(selected[0])
+		report.Members, report.TLS = cmp.Or(selected[0][0].members, deployedMembers), selected[0].usesTLS()
 	}
 	last := []string{slowDiskKeyword, floodKeyword, distanceKeyword} // These sessions come last.
-	if len(selected) > 0 && slices.Contains(last, selected[0].keyword()) {
-		report.Members, report.TLS = selected[0][0].members, p.usesTLS(selected[0])
+	if len(selected) > 0 && slices.Contains(last, selected[0][0].keyword) {
+		report.Members, report.TLS = selected[0][0].members, selected[0].usesTLS()
 	}
 	for _, session := range selected {
 		for _, workload := range session {
-			report.Workloads = append(report.Workloads, &Line{Name: workload.Name, Point: workload.point})
+			report.Workloads = append(report.Workloads, &Line{Name: workload.Name})
 		}
 	}
 	return report
@@ -135,9 +133,6 @@ func (r *Report) WriteTable(w io.Writer) {
 	if r.TLS {
 		with = " with TLS"
 	}
-	if r.Auth {
-		with += " with authentication"
-	}
 	fmt.Fprintf(w, "%s\nmembers: %d each%s; medians of %d rounds, %d CPUs, Linux %s, %.1f minutes\n\n",
 		strings.Join(r.Versions, "; "), r.Members, with, r.Rounds, r.CPUs, r.Kernel, r.Minutes)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
@@ -160,7 +155,6 @@ func (r *Report) WriteTable(w io.Writer) {
 		writeRow(table, columns, "", "ratio", line.Ratio, "x")
 	}
 	table.Flush()
-	r.writeBusiestThreads(w)
 	if len(r.Findings) > 0 {
 		fmt.Fprintf(w, "\nFindings of the sweep:\n  %s\n", strings.Join(r.Findings, "\n  "))
 	}

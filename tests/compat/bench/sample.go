@@ -15,32 +15,23 @@ const (
 	P99          Metric = "p99_ms"
 	P999         Metric = "p99.9_ms"
 	Slowest      Metric = "max_ms"
-	CPUPerOp     Metric = "cpu_us_per_op"    // of all members, user and kernel
-	PeakMemory   Metric = "peak_mib"         // highest resident memory during the workload, summed over the members
-	Resident     Metric = "resident_mib"     // memory at rest
-	PeakGrowth   Metric = "growth_mib"       // the same, less the resident memory before the workload
-	BesideIndex  Metric = "beside_index_mib" // the highest resident memory, less what the server says its index takes
-	Took         Metric = "took_ms"          // of what is done once: compaction, defragmentation, restart
-	Pause        Metric = "pause_ms"         // slowest put meanwhile, less the slowest without
-	Retained     Metric = "retained_pct"     // by how much the memory at rest exceeds that before the workload
-	Refused      Metric = "refused_pct"      // of the calls
+	CPUPerOp     Metric = "cpu_us_per_op" // of all members, user and kernel
+	PeakMemory   Metric = "peak_mib"      // highest resident memory during the workload, summed over the members
+	PeakGrowth   Metric = "growth_mib"    // the peak, less the resident memory before the workload
+	Took         Metric = "took_ms"       // of what is done once: compaction, defragmentation, restart
+	Pause        Metric = "pause_ms"      // slowest put meanwhile, less the slowest without
+	Refused      Metric = "refused_pct"   // of the calls
 
-	BusiestThread Metric = "busiest_thread_pct" // of the process's CPU time
-	SteadyCPU     Metric = "steady_cpu_pct"     // of one CPU, without a compaction or a list
-	PeakAnonymous Metric = "peak_anon_mib"      // highest resident memory that no file backs
-	WatchP99      Metric = "watch_p99_ms"       // from a write's intended send time to the arrival of its event
-	LivezP99      Metric = "livez_p99_ms"       // on the metrics port
-	LivezTLSP99   Metric = "livez_tls_p99_ms"   // on the client port, including the TLS handshake
-	KeepaliveP99  Metric = "keepalive_p99_ms"   // on an established connection
+	PeakAnonymous Metric = "peak_anon_mib"    // highest resident memory that no file backs
+	WatchP99      Metric = "watch_p99_ms"     // from a write's intended send time to the arrival of its event
+	KeepaliveP99  Metric = "keepalive_p99_ms" // on an established connection
 
 	Anonymous Metric = "anon_mib" // anonymous memory after the workload, averaged over the members; in the sweep, the highest
 	Sent      Metric = "sent_mib" // from its peers to a member that catches up
 
 	Ready Metric = "ready_ms" // from the start of an API server until /readyz succeeds
 
-	WakeupsPerOp  Metric = "wakeups_per_op" // voluntary context switches of all members
-	SyscallsPerOp Metric = "syscalls_per_op"
-	StreamSpread  Metric = "stream_spread"
+	StreamSpread Metric = "stream_spread"
 
 	Logical        Metric = "logical_mib" // keys and values of all revisions
 	Disk           Metric = "disk_mib"    // the largest data directory after the workload
@@ -77,15 +68,12 @@ const (
 	P99RoundTrips Metric = "p99_rtt"
 )
 
-// toFloor names, in a floor's sample, the goal's value by the floor's. It is no column of the report.
-func (m Metric) toFloor() Metric { return m + "_to_floor" }
-
 // The order of the report's columns.
 var metrics = []Metric{
-	OpsPerSecond, P50RoundTrips, P99RoundTrips, P50, P99, P999, Slowest, CPUPerOp, WakeupsPerOp, SyscallsPerOp, StreamSpread,
-	Resident, PeakMemory, PeakGrowth, BesideIndex, Ready, Took, Pause,
-	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, Fastest, OthersP50, Failed,
-	ReadP50, ReadP99, ReadsFailed, WatchP50, WatchP99, WatchSlowest, LivezP99, LivezTLSP99, KeepaliveP99,
+	OpsPerSecond, P50RoundTrips, P99RoundTrips, P50, P99, P999, Slowest, CPUPerOp, StreamSpread,
+	PeakMemory, PeakGrowth, Ready, Took, Pause,
+	Refused, PeakAnonymous, Fastest, OthersP50, Failed,
+	ReadP50, ReadP99, ReadsFailed, WatchP50, WatchP99, WatchSlowest, KeepaliveP99,
 	Anonymous, Sent, Logical, Disk, Database, DiskShare, Backup, ThroughputLoss, ExtraCPU, LeaderChanges,
 	PeakDisk, CPUTime, OOMKills, FailedRequests, CanceledWatches, Written, WriteAmplification, GreatestAge, Rewrites,
 }
@@ -117,12 +105,12 @@ func middle(values []float64) float64 {
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
-// ratio divides metric by metric, where both are there and the divisor is positive. A pause, retained
-// memory and a loss are differences that noise makes negative: they have no ratio.
+// ratio divides metric by metric, where both are there and the divisor is positive. A pause and
+// a loss are differences that noise makes negative: they have no ratio.
 func ratio(kvorum, reference Sample) Sample {
 	result := Sample{}
 	for metric, value := range kvorum {
-		if divisor := reference[metric]; divisor > 0 && metric != Pause && metric != Retained && metric != ThroughputLoss {
+		if divisor := reference[metric]; divisor > 0 && metric != Pause && metric != ThroughputLoss {
 			result[metric] = value / divisor
 		}
 	}

@@ -195,3 +195,42 @@ func watchScheduled(
 		}
 	}
 }
+
+// steadily calls do at each due time, for the next of so many kinds, whether or not the calls before have
+// returned. It returns the latencies of each kind.
+func steadily(ctx context.Context, rate int, window time.Duration, kinds int,
+	do func(kind int, due time.Time) error) ([][]time.Duration, error) {
+	var running sync.WaitGroup
+	var mu sync.Mutex
+	took := make([][]time.Duration, kinds)
+	var failure error
+	interval := time.Second / time.Duration(rate)
+	clock := time.NewTicker(interval)
+	defer clock.Stop()
+	begin := time.Now()
+	for due := begin; time.Since(begin) < window && ctx.Err() == nil; <-clock.C {
+		for ; !due.After(time.Now()); due = due.Add(interval) {
+			thisDue, kind := due, int(due.Sub(begin)/interval)%kinds
+			running.Go(func() {
+				err := do(kind, thisDue)
+				latency := time.Since(thisDue)
+				mu.Lock()
+				defer mu.Unlock()
+				took[kind] = append(took[kind], latency)
+				failure = errors.Join(failure, err)
+			})
+		}
+	}
+	running.Wait()
+	return took, failure
+}
+
+// sleep waits for the duration, and returns an error if ctx is done first.
+func sleep(ctx context.Context, duration time.Duration) error {
+	select {
+	case <-time.After(duration):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
+	"kvorum/tests/compat/bench/certs"
+	"kvorum/tests/compat/bench/confine"
 	"kvorum/tests/compat/cluster/delay"
 	"kvorum/tests/compat/slowdisk"
 )
@@ -36,17 +38,14 @@ type Server struct {
 	joins          bool          // The member was added to a running cluster.
 	slowStart      time.Duration // It replaces startTimeout if it is not 0.
 	launched       func()        // It is called after the process has started, if it is not nil.
-	cgroup         memoryCgroup
-	volume         volume // It holds the data directory, but not the log.
+	cgroup         confine.Cgroup
+	volume         confine.Volume // It holds the data directory, but not the log.
 	quotaBytes     int64
 	ownFlags       []string // further flags; those that etcd lacks only where kvorum runs alone
-	env            []string // the environment, besides GOMAXPROCS
-	maxProcs       int      // GOMAXPROCS; if it is not 0, samples include the shares of the threads
-	metricsURL     string   // of a separate listener for metrics and probes, if it is not empty
-	secure         *secure
-	peerSecure     *secure // the same, unless only the peers use TLS
-	auth           bool    // calls need a user
-	authEnabled    bool    // by now
+	env            []string // the whole environment
+	secure         *certs.Set
+	auth           bool // calls need a user
+	authEnabled    bool // by now
 	cmd            *exec.Cmd
 	exited         chan error
 
@@ -58,35 +57,28 @@ type Server struct {
 func (s *Server) Addr() string { return fmt.Sprintf("127.0.0.1:%d", s.port) }
 
 func (s *Server) peerURL() string {
-	return fmt.Sprintf("%s127.0.0.1:%d", s.peerSecure.scheme(), s.port+1)
+	return fmt.Sprintf("%s127.0.0.1:%d", s.secure.Scheme(), s.port+1)
 }
 
 func (s *Server) advertisedPeerURL() string {
 	if s.peerProxy == nil {
 		return s.peerURL()
 	}
-	return s.peerSecure.scheme() + s.peerProxy.Addr
+	return s.secure.Scheme() + s.peerProxy.Addr
 }
 
 func (s *Server) flags() []string {
-	client, peer := s.secure.scheme()+s.Addr(), s.peerURL()
+	client, peer := s.secure.Scheme()+s.Addr(), s.peerURL()
 	state := "new"
 	if s.joins {
 		state = "existing"
 	}
-	return append(slices.Concat(s.peerSecure.serverFlags(), s.authFlags(), s.metricsFlags(), s.ownFlags),
+	return append(slices.Concat(s.secure.ServerFlags(), s.authFlags(), s.ownFlags),
 		"--name="+s.name, "--data-dir="+s.dataDir(),
 		"--listen-client-urls="+client, "--advertise-client-urls="+client,
 		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+s.advertisedPeerURL(),
 		"--initial-cluster="+s.initialCluster, "--initial-cluster-state="+state,
 		fmt.Sprintf("--quota-backend-bytes=%d", s.quotaBytes))
-}
-
-func (s *Server) metricsFlags() []string {
-	if s.metricsURL == "" {
-		return nil
-	}
-	return []string{"--listen-metrics-urls=" + s.metricsURL}
 }
 
 // Start starts the server on its directory and returns once it answered a linearizable read, with
@@ -106,12 +98,9 @@ func (s *Server) launch() error {
 		return err
 	}
 	defer log.Close()
-	command := s.cgroup.command(s.binary, s.flags()...)
+	command := s.cgroup.Command(s.binary, s.flags()...)
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Env = append([]string{}, s.env...) // no ETCD_* of the user's
-	if s.maxProcs > 0 {
-		cmd.Env = append(cmd.Env, fmt.Sprintf("GOMAXPROCS=%d", s.maxProcs))
-	}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	start, release := (*exec.Cmd).Start, func() {}
@@ -173,7 +162,7 @@ func (s *Server) Connect(ctx context.Context) (*clientv3.Client, error) {
 	}
 	config := clientv3.Config{
 		Context: ctx, Endpoints: []string{s.Addr()}, Logger: zap.NewNop(),
-		DialOptions: []grpc.DialOption{grpc.WithConnectParams(eager)}, TLS: s.secure.clientConfig(),
+		DialOptions: []grpc.DialOption{grpc.WithConnectParams(eager)}, TLS: s.secure.ClientConfig(),
 	}
 	s.logIn(&config)
 	return clientv3.New(config)

@@ -9,16 +9,14 @@ import (
 type Workload struct {
 	Name string
 	Run  func(context.Context, *Bed) (Sample, error)
-	big  bool // of bigSession
 	own  bool // of kvorum alone: it needs a flag or a store that etcd does not have
 
-	point *Point // of growthSessions
 	phase string // the name for --phases, in a session that has phases
 
 	// These fields apply to the whole session, and are read from its first workload.
 	keyword           string           // The session runs only if the --run pattern contains this word.
 	members           int              // If it is not 0, it replaces --members.
-	tls               bool             // The session uses mTLS even without --tls.
+	tls               bool             // The session uses mTLS for clients and peers.
 	configure         func(*Server)    // It is called for each member before the member starts.
 	kvorumByDefault   bool             // The session runs on etcd only if --servers names it.
 	prepare           func(*Bed) error // It is called before the members start.
@@ -35,8 +33,6 @@ type Bed struct {
 	Cluster   Cluster
 	Server    *Server // the first of them
 	Generator string  // path of etcd's load generator
-	Drain     string  // path of the program that takes a snapshot
-	BareStore string  // path of tests/bench/bare_store.cc, built
 	Sizes     Sizes
 
 	announce  func(event string) // It prints an event of the current phase.
@@ -49,96 +45,39 @@ type Bed struct {
 	distance  distanceRows
 }
 
-// sessions are those for clusters of so many members.
-func sessions(members int) []Session {
-	if members == 1 {
-		return oneMemberSessions()
+// sessions returns the sessions from which --run chooses.
+func (p Plan) sessions() []Session {
+	first := failoverSessions()
+	if p.Members == 1 {
+		first = oneMemberSessions()
 	}
-	return clusterSessions()
+	return slices.Concat(first, []Session{deployedSession(p.Sizes), largeSession(p.Sizes)}, listSessions(p.Sizes),
+		[]Session{apiServerSession()}, slowDiskSessions(), floodSessions(), distanceSessions())
 }
 
 func oneMemberSessions() []Session {
 	return slices.Concat([]Session{
-		{
-			{Name: "put-1", Run: oneClient("put", puts...)},
-			{Name: "empty-and-sync", Run: emptyCallAndSync},
-		},
+		{{Name: "put-1", Run: oneClient("put", puts...)}},
 		{{Name: "put-1000", Run: manyClients("put", puts...)}},
-		{{Name: "txn-put-1000", Run: manyClients("txn-put", txnPuts...)}},
-		{{Name: "put-1k", Run: sizedPuts(1 << 10)}},
-		{{Name: "put-10k", Run: sizedPuts(10 << 10)}},
-		{{Name: "put-100k", Run: sizedPuts(100 << 10)}},
-		{{Name: "bare-100k", Run: emptyCallsAndBareStore, own: true}},
-		{
-			{Name: "get-500-beside-200", Run: getsBesidePuts(500, 200)},
-			{Name: "get-2000-beside-200", Run: getsBesidePuts(2000, 200)},
-			{Name: "get-500-beside-1000", Run: getsBesidePuts(500, 1000)},
-			{Name: "get-2000-beside-1000", Run: getsBesidePuts(2000, 1000)},
-			{Name: "empty-500-beside-200", Run: emptyCallsBesidePuts(500, 200)},
-			{Name: "empty-2000-beside-200", Run: emptyCallsBesidePuts(2000, 200)},
-			{Name: "empty-500-beside-1000", Run: emptyCallsBesidePuts(500, 1000)},
-			{Name: "empty-2000-beside-1000", Run: emptyCallsBesidePuts(2000, 1000)},
-		},
-		{
-			{Name: "guarded-update", Run: guardedUpdates},
-			{Name: "pages", Run: pages},
-			{Name: "pages-as-bytes", Run: pageBytes},
-		},
-		{{Name: "watch-prefixes", Run: watchers(20, 10, 50, false)}},
-		{{Name: "watch-one-key", Run: watchers(10, 1000, 1, false)}},
 		{{Name: "watch-delay", Run: watchDelay(200)}},
 		{
-			{Name: "watch-streams", Run: watchers(1000, 10, 100, false)},
-			{Name: "watch-beside-stalled", Run: watchers(1000, 10, 100, true)},
+			{Name: "get-1", Run: withTarget(oneClient("range", gets...))},
+			{Name: "get-1000", Run: withTarget(manyClients("range", gets...))},
 		},
-		{
-			{Name: "get-1", Run: oneClientGet("l")},
-			{Name: "get-1000", Run: manyClientsGet("l")},
-			{Name: "get-serializable-1", Run: oneClientGet("s")},
-			{Name: "get-serializable-1000", Run: manyClientsGet("s")},
-		},
-		{
-			{Name: "keepalive-1", Run: oneClient("lease-keepalive")},
-			{Name: "keepalive-1000", Run: manyClients("lease-keepalive")},
-			{Name: "grant-and-revoke", Run: grantAndRevoke},
-		},
-		{{Name: "expiry", Run: expiry}},
-		{
-			{Name: "memory-empty", Run: residentOf(nothing)},
-			{Name: "memory-100k", Run: residentOf(fillFew)},
-			{Name: "memory-100k-listed", Run: residentAfterLists},
-			{Name: "memory-1m", Run: residentOf(fillMany)},
-		},
-		{{Name: "limit-256m", Run: withinLimit(256), own: true}},
-		{{Name: "limit-1g", Run: withinLimit(1024), own: true}},
 		{
 			{Name: "list", Run: list},
 			{Name: "compaction", Run: compaction},
 			{Name: "defragmentation", Run: defragmentation},
 			{Name: "restart", Run: restart},
 		},
-		{{Name: "snapshot-1g", Run: snapshot}},
-		reconnectSession(),
-		bigSession(),
 		snapDBSession(),
-	}, deletionSessions(), growthSessions(), sweepSessions(), coresSessions(), k8sSessions())
+	}, deletionSessions(), sweepSessions())
 }
 
-// The load generator's connections go to all members in turn, so most calls are made at followers.
-func clusterSessions() []Session {
-	return append([]Session{
-		{{Name: "put-1", Run: oneClient("put", puts...)}},
-		{{Name: "put-1000", Run: manyClients("put", puts...)}},
-		{{Name: "get-1000", Run: manyClientsGet("l")}},
-		{{Name: "keepalive-forwarded", Run: forwardedKeepalives}},
-		{{Name: "move-leader", Run: moveLeaderOfLeases}},
-	}, failoverSessions()...)
-}
-
-// Sequential keys, so that both servers get the same.
+// The keys are sequential, so that both servers get the same. The gets are linearizable.
 var (
-	puts    = []string{"--key-size=8", "--val-size=256", "--key-space-size=100000", "--sequential-keys"}
-	txnPuts = []string{"--key-size=8", "--val-size=256", "--key-space-size=100000", "--txn-ops=1"}
+	puts = []string{"--key-size=8", "--val-size=256", "--key-space-size=100000", "--sequential-keys"}
+	gets = []string{readTarget, "--consistency=l"}
 )
 
 func oneClient(verb string, args ...string) func(context.Context, *Bed) (Sample, error) {
@@ -152,14 +91,6 @@ func manyClients(verb string, args ...string) func(context.Context, *Bed) (Sampl
 		s := b.Sizes
 		return calls(ctx, b, s.ManyClients, s.Clients, s.Conns, append([]string{verb}, args...))
 	}
-}
-
-func oneClientGet(consistency string) func(context.Context, *Bed) (Sample, error) {
-	return withTarget(oneClient("range", readTarget, "--consistency="+consistency))
-}
-
-func manyClientsGet(consistency string) func(context.Context, *Bed) (Sample, error) {
-	return withTarget(manyClients("range", readTarget, "--consistency="+consistency))
 }
 
 const readTarget = "target"
@@ -187,9 +118,6 @@ func calls(ctx context.Context, b *Bed, total, clients, conns int, args []string
 // withUsage adds to run's sample the members' CPU time for each of its operations, and their memory, both
 // summed over the members.
 func withUsage(c Cluster, operations int, run func() (Sample, error)) (Sample, error) {
-	if c[0].maxProcs > 0 {
-		run = c[0].withThreadShares(run)
-	}
 	residentMiB, err := c.ResetPeak()
 	if err != nil {
 		return nil, err

@@ -8,32 +8,17 @@ type Sizes struct {
 	ManyClients int // operations of a workload with many
 	Clients     int // how many "many" is
 	Conns       int // connections these share
-	PutBytes    int // of values in all, at most, in a workload of puts of one size
 
 	Keys       int // rows of the store that is listed, compacted, defragmented and restarted
 	ValueBytes int
 	Lists      int
 	Superseded int           // revisions that the compaction drops
-	PutRate    int           // puts a second beside compaction, defragmentation and snapshot
-	Window     time.Duration // how long these puts, or pages, run at least
+	PutRate    int           // puts a second beside compaction and defragmentation
+	Window     time.Duration // how long these puts run at least
 
-	SnapshotKeys int // rows in the store of which a snapshot is taken
-	LargeValues  int // bytes of each
-
-	BigBytes      int64 // of values in the big store, each of LargeValues
-	BigSuperseded int   // revisions that its compaction drops, if it is as big as that
-
-	Leases       int // that end together
-	LeaseSeconds int // their time
-	ManyLeases   int // that a new leader takes over
-
-	FewKeys  int           // of 512 bytes, in a store whose memory is looked at
-	ManyKeys int           // likewise
-	Rest     time.Duration // for the server to give back memory
+	Rest time.Duration // the longest wait until a server is idle
 
 	Faults int // in each "failover" workload
-
-	K8sWindow time.Duration // how long the "k8s" workloads send writes
 
 	DeployedPods   int
 	DeployedRate   int           // updates per second, of which a quarter are of pods
@@ -63,14 +48,11 @@ type Sizes struct {
 func (s Sizes) part(number int) int { return max(1, number/max(1, s.Fraction)) }
 
 var fullSizes = Sizes{
-	OneClient: 20_000, ManyClients: 200_000, Clients: 1000, Conns: 100, PutBytes: 1 << 30,
+	OneClient: 20_000, ManyClients: 200_000, Clients: 1000, Conns: 100,
 	Keys: 400_000, ValueBytes: 512, Lists: 5, Superseded: 400_000,
 	PutRate: 500, Window: 10 * time.Second,
-	SnapshotKeys: 1 << 18, LargeValues: 4096,
-	BigBytes: 20 << 30, BigSuperseded: 400_000,
-	Leases: 50_000, LeaseSeconds: 15, ManyLeases: 1_000_000,
-	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
-	Faults: 10, K8sWindow: 2 * time.Minute,
+	Rest:         30 * time.Second,
+	Faults:       10,
 	DeployedPods: 30_000, DeployedRate: 600, DeployedWindow: time.Minute,
 	ListedPods: 20_000, ListedEvents: 300_000, ListWindow: 3 * time.Second,
 	SlowDiskWindow: 10 * time.Second, DiskHang: 30 * time.Second, FloodWindow: 15 * time.Second,
@@ -80,14 +62,11 @@ var fullSizes = Sizes{
 }
 
 var quickSizes = Sizes{
-	OneClient: 4_000, ManyClients: 60_000, Clients: 1000, Conns: 100, PutBytes: 1 << 30,
+	OneClient: 4_000, ManyClients: 60_000, Clients: 1000, Conns: 100,
 	Keys: 400_000, ValueBytes: 512, Lists: 3, Superseded: 100_000,
 	PutRate: 500, Window: 3 * time.Second,
-	SnapshotKeys: 1 << 18, LargeValues: 4096,
-	BigBytes: 20 << 30, BigSuperseded: 400_000,
-	Leases: 10_000, LeaseSeconds: 10, ManyLeases: 100_000,
-	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
-	Faults: 5, K8sWindow: 30 * time.Second,
+	Rest:         30 * time.Second,
+	Faults:       5,
 	DeployedPods: writesForSnapshot, DeployedRate: 600, DeployedWindow: 5 * time.Second,
 	ListedPods: 10_000, ListedEvents: 120_000, ListWindow: time.Second,
 	SlowDiskWindow: 4 * time.Second, DiskHang: 30 * time.Second, FloodWindow: 5 * time.Second,

@@ -16,14 +16,11 @@ import (
 )
 
 var tinySizes = Sizes{
-	OneClient: 50, ManyClients: 400, Clients: 20, Conns: 4, PutBytes: 4 << 20,
+	OneClient: 50, ManyClients: 400, Clients: 20, Conns: 4,
 	Keys: 1000, ValueBytes: 512, Lists: 3, Superseded: 500,
 	PutRate: 200, Window: 300 * time.Millisecond,
-	SnapshotKeys: 500, LargeValues: 4096,
-	BigBytes: 4 << 20, BigSuperseded: 400,
-	Leases: 100, LeaseSeconds: 2, ManyLeases: 100,
-	FewKeys: 1000, ManyKeys: 2000, Rest: time.Millisecond,
-	Faults: 1, Fraction: 100, K8sWindow: 400 * time.Millisecond,
+	Rest:   time.Millisecond,
+	Faults: 1, Fraction: 100,
 	DeployedPods: 120, DeployedRate: 40, DeployedWindow: 400 * time.Millisecond,
 	ListedPods: 600, ListedEvents: 1200, ListWindow: time.Millisecond,
 	LargeBytes: 5e6, LargeNodes: 300, LargeWindow: 400 * time.Millisecond,
@@ -34,24 +31,19 @@ var expected = map[string][]Metric{
 	"list":            {P50, Slowest, CPUPerOp, PeakMemory, PeakGrowth},
 	"compaction":      {OpsPerSecond, P50, Slowest, CPUPerOp, PeakMemory, PeakGrowth, Took, Pause},
 	"defragmentation": {OpsPerSecond, P50, Slowest, CPUPerOp, PeakMemory, PeakGrowth, Took, Pause},
-	"snapshot-1g":     {OpsPerSecond, P50, Slowest, CPUPerOp, PeakMemory, PeakGrowth, Took, Pause},
 	"restart":         {CPUPerOp, PeakMemory, Took},
 	"failover-kill":   {P50, Slowest, FailedRequests},
 	"failover-freeze": {P50, Slowest, FailedRequests},
 	"failover-links":  {P50, Slowest, FailedRequests},
-	"reconnect":       {CPUPerOp, Took, LivezP99, LivezTLSP99, KeepaliveP99},
-	"k8s-5000":        {OpsPerSecond, P50, Slowest, CPUPerOp, SteadyCPU, PeakMemory, PeakAnonymous, Took, WatchP99},
 
 	"deletion-40k":   {Took, CPUTime, CanceledWatches, WatchSlowest, Pause},
 	"deletion-400k":  {Took, CPUTime, CanceledWatches, WatchSlowest, Pause},
 	"snap-db-update": {Logical, Written, WriteAmplification, Rewrites},
 	"snap-db-idle":   {Written, Rewrites},
 
-	"deployed-create":    {OpsPerSecond, P99, CPUPerOp},
-	"deployed-update":    {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous},
-	"deployed-plaintext": {CPUPerOp},
-	"deployed-unbatched": {WakeupsPerOp},
-	"deployed-catch-up":  {P99, WatchP99, Took, Sent},
+	"deployed-create":   {OpsPerSecond, P99, CPUPerOp},
+	"deployed-update":   {OpsPerSecond, P99, CPUPerOp, WatchP99, Anonymous},
+	"deployed-catch-up": {P99, WatchP99, Took, Sent},
 
 	"apiserver-start-load":      {Took, Logical},
 	"apiserver-start-running":   {Ready, Took, CPUTime, Anonymous},
@@ -68,52 +60,12 @@ var expected = map[string][]Metric{
 	"large-recompaction": {Took, P99, WatchP99, ExtraCPU, LeaderChanges},
 	"large-compaction":   {OpsPerSecond, Took, LeaderChanges},
 
-	"get-500-beside-200":   {P50, Slowest},
-	"get-2000-beside-200":  {P50, Slowest},
-	"get-500-beside-1000":  {P50, Slowest},
-	"get-2000-beside-1000": {P50, Slowest},
-
-	"empty-500-beside-200":   {P50, Slowest},
-	"empty-2000-beside-200":  {P50, Slowest},
-	"empty-500-beside-1000":  {P50, Slowest},
-	"empty-2000-beside-1000": {P50, Slowest},
-
-	"guarded-update":       expectedOfWork,
-	"pages":                {P50, Slowest, CPUPerOp},
-	"pages-as-bytes":       {P50, Slowest, CPUPerOp},
-	"empty-and-sync":       {P50, Slowest},
-	"bare-100k":            {CPUPerOp},
-	"watch-prefixes":       expectedOfWork,
-	"watch-one-key":        expectedOfWork,
-	"watch-delay":          {WatchP50, WatchP99, StreamSpread},
-	"watch-streams":        expectedOfWork,
-	"watch-beside-stalled": expectedOfWork,
-	"grant-and-revoke":     expectedOfWork,
-	"expiry":               {P50, Slowest, Took, Pause},
-	"memory-empty":         {Resident},
-	"memory-100k":          {Resident},
-	"memory-100k-listed":   {Resident, Retained},
-	"limit-256m":           {PeakMemory, Refused},
-	"limit-1g":             {PeakMemory, Refused},
-	"move-leader":          {P50, Slowest, Took, Pause},
-	"memory-1m":            {Resident},
-
-	"big-fill":           {OpsPerSecond, CPUPerOp, PeakMemory, BesideIndex, Took},
-	"big-disk":           {P50, Slowest},
-	"big-pages":          expectedOfPages,
-	"big-compaction":     expectedOfPages,
-	"big-snapshot":       expectedOfPages,
-	"big-restart":        {PeakMemory, BesideIndex, Took},
-	"big-restart-killed": {PeakMemory, BesideIndex, Took},
+	"watch-delay": {WatchP50, WatchP99, StreamSpread},
 }
-
-var expectedOfPages = []Metric{OpsPerSecond, P50, Slowest, CPUPerOp, PeakMemory, BesideIndex, Took}
 
 var expectedOfLists = []Metric{CPUPerOp, Took, Anonymous, Database}
 
 var expectedDuringTraffic = []Metric{P99, WatchP99, Took, LeaderChanges}
-
-var expectedOfWork = []Metric{OpsPerSecond, CPUPerOp}
 
 var expectedOfCalls = []Metric{OpsPerSecond, P50, Slowest, CPUPerOp, PeakMemory, PeakGrowth}
 
@@ -130,46 +82,6 @@ func TestEveryWorkloadRunsOnBothServers(t *testing.T) { runEveryWorkload(t, smok
 func TestEveryWorkloadRunsOnClustersOfBoth(t *testing.T) {
 	peers.FullOnly(t)
 	runEveryWorkload(t, smokePlan(t, 3))
-}
-
-func TestTheBigOnesRunOnKvorumIfAskedFor(t *testing.T) {
-	plan := smokePlan(t, 1)
-	plan.Only = regexp.MustCompile("^big")
-	report, err := plan.Execute(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(report.Workloads) != len(bigSession()) {
-		t.Errorf("%d workloads ran", len(report.Workloads))
-	}
-	for _, line := range report.Workloads {
-		checkRuns(t, line.Name, line.Kvorum, expected[line.Name])
-		if len(line.Kvorum.Samples) != 1 || len(line.Etcd.Samples)+len(line.Etcd.Errors) > 0 {
-			t.Errorf("%s ran %d times on kvorum, on etcd %v", line.Name, len(line.Kvorum.Samples), line.Etcd)
-		}
-	}
-}
-
-func TestGrowthRunsOnBothIfAskedFor(t *testing.T) {
-	plan := smokePlan(t, 1)
-	plan.Only = regexp.MustCompile("^growth-put-(keys|bytes)")
-	report, err := plan.Execute(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, line := range report.Workloads {
-		checkRuns(t, line.Name+" on etcd", line.Etcd, expectedOfWork)
-		checkRuns(t, line.Name+" on kvorum", line.Kvorum, expectedOfWork)
-	}
-	if panels := report.panels(); len(panels) != 2 {
-		t.Errorf("the plot has %v", panels)
-	}
-}
-
-func TestKubernetesScaleRunsOnBothServers(t *testing.T) {
-	plan := smokePlan(t, 1)
-	plan.Only = regexp.MustCompile("^k8s-5000$")
-	runEveryWorkload(t, plan)
 }
 
 func TestDeployedRunsOnBothServers(t *testing.T) {
@@ -252,31 +164,10 @@ func TestLargeRunsOnBothServers(t *testing.T) {
 	runEveryWorkload(t, plan)
 }
 
-// The baselines run the same code with the default settings, so the test runs only one of them.
-func TestCoresWorkloadsMeasureTheBusiestThread(t *testing.T) {
-	plan := smokePlan(t, 1)
-	plan.Only = regexp.MustCompile("^cores-(.*(get|pages|keepalive|handshake|watch|put)|get-default)$")
-	report, err := plan.Execute(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := report.FirstFailure(); err != nil {
-		t.Fatal(err)
-	}
-	for _, goal := range coresGoals() {
-		measured := slices.ContainsFunc(report.Goals, func(o Outcome) bool {
-			return o.Workload == goal.Workload && o.Metric == goal.Metric && o.Measured > 0
-		})
-		if !measured && (goal.Metric == BusiestThread || goal.Workload == "cores-get") {
-			t.Errorf("%s: no %s in %v", goal.Workload, goal.Metric, report.Goals)
-		}
-	}
-}
-
 func smokePlan(t *testing.T, members int) Plan {
 	return Plan{Sizes: tinySizes, Rounds: 1, Dir: t.TempDir(), Members: members, Port: smokePort(),
-		Progress: t.Output(), Generator: peers.Tool(t, "benchmark"), Drain: peers.Tool(t, "drain"),
-		BareStore: bareStorePath(), Reference: peers.Tool(t, "etcd"), Kvorum: peers.Kvorum(t)}
+		Progress: t.Output(), Generator: peers.Tool(t, "benchmark"),
+		Reference: peers.Tool(t, "etcd"), Kvorum: peers.Kvorum(t)}
 }
 
 func runEveryWorkload(t *testing.T, plan Plan) *Report {
@@ -313,7 +204,7 @@ func checkRuns(t *testing.T, what string, runs Runs, metrics []Metric) {
 		}
 	}
 	for _, metric := range []Metric{
-		P50, Slowest, PeakMemory, PeakAnonymous, Took, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99, Anonymous, Sent,
+		P50, Slowest, PeakMemory, PeakAnonymous, Took, WatchP99, KeepaliveP99, Anonymous, Sent,
 		Logical, Disk, Database, DiskShare, Backup,
 	} {
 		if value, ok := runs.Median[metric]; ok && value <= 0 {
@@ -328,7 +219,7 @@ func TestAServerThatDoesNotStartIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	plan := Plan{Sizes: tinySizes, Rounds: 1, Dir: t.TempDir(), Members: 1, Port: smokePort(),
-		Progress: t.Output(), Generator: peers.Tool(t, "benchmark"), Drain: peers.Tool(t, "drain"),
+		Progress: t.Output(), Generator: peers.Tool(t, "benchmark"),
 		Reference: peers.Tool(t, "etcd"),
 		Kvorum:    impostor, Only: regexp.MustCompile("^put-1$")}
 	report, err := plan.Execute(context.Background())
@@ -341,5 +232,62 @@ func TestAServerThatDoesNotStartIsReported(t *testing.T) {
 	plan.Kvorum = "/bin/echo"
 	if _, err := plan.Execute(context.Background()); err == nil {
 		t.Error("a program that is not kvorum was measured")
+	}
+}
+
+func TestFloodMeasuresLightClientsAndDelaysPeers(t *testing.T) {
+	peers.FullOnly(t)
+	plan := smokePlan(t, 1)
+	plan.Only, plan.Servers = regexp.MustCompile("flood-(12k-follower|lone-40ms)"), []string{"kvorum"}
+	plan.Sizes.FloodWindow, plan.Sizes.Fraction = time.Second, 2000 // One put is in flight.
+	report, err := plan.Execute(context.Background())
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkRuns(t, "the flood", report.line("flood-12k-follower").Kvorum, []Metric{OpsPerSecond, P50, KeepaliveP99})
+	rate := report.line("flood-lone-40ms").Kvorum.Median[OpsPerSecond]
+	if rate == 0 || rate > 1/floodRoundTrip.Seconds() {
+		t.Errorf("got %g puts/s, want at most one per round trip", rate)
+	}
+}
+
+func TestSlowDiskDelaysAMajorityOfBothServers(t *testing.T) {
+	peers.FullOnly(t)
+	peers.SlowDisk(t) // Skips the test if the kernel cannot delay syncs.
+	plan := smokePlan(t, 1)
+	plan.Only = regexp.MustCompile("slow-disk-(majority|hang|follower-stalls)")
+	plan.Sizes.SlowDiskWindow, plan.Sizes.DiskHang = 400*time.Millisecond, 400*time.Millisecond
+	report, err := plan.Execute(context.Background())
+	if err == nil {
+		err = report.FirstFailure()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	line := report.line("slow-disk-majority")
+	for _, sample := range []Sample{line.Etcd.Median, line.Kvorum.Median} {
+		if min(sample[P50], sample[WatchP50]) < milliseconds(syncDelay) {
+			t.Errorf("writes did not wait for a slow majority: %v", sample)
+		}
+	}
+}
+
+func TestSlowDiskIsJudgedAgainstTheHealthyCluster(t *testing.T) {
+	report := newReport(Plan{Members: 1, Only: regexp.MustCompile("slow-disk")})
+	report.add("slow-disk-healthy-leader", "kvorum", Sample{P50: 2, P99: 10, ReadP99: 10}, nil)
+	report.add("slow-disk-leader", "kvorum", Sample{P50: 4, P99: 34, ReadP99: 36}, nil)
+	report.summarise()
+	want := []string{
+		"missed  slow-disk-leader p50_ms: 2.00x, goal <= 1.5x of slow-disk-healthy-leader",
+		"met     slow-disk-leader p99_ms: 24.00, goal <= 25 above slow-disk-healthy-leader",
+		"missed  slow-disk-leader read_p99_ms: 26.00, goal <= 25 above slow-disk-healthy-leader",
+	}
+	if len(report.Goals) != len(want) {
+		t.Fatalf("got %v", report.Goals)
+	}
+	for i, outcome := range report.Goals {
+		if outcome.String() != want[i] {
+			t.Errorf("got %q, want %q", outcome, want[i])
+		}
 	}
 }

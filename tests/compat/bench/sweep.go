@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"kvorum/tests/compat/bench/confine"
+
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -91,10 +93,10 @@ func prepareSweep(b *Bed, shape shape, size int) (err error) {
 		// etcd ignores this variable, whereas it would reject the flag.
 		member.env = []string{fmt.Sprintf("ETCD_MEMORY_LIMIT_BYTES=%d", b.Sizes.SweepMemoryBytes*memoryLimitPercent/100)}
 		snapshotsWithin(b.Sizes.part(writesForSnapshot))(member)
-		if member.cgroup, err = newMemoryCgroup(member.name, b.Sizes.SweepMemoryBytes); err != nil {
+		if member.cgroup, err = confine.NewCgroup(member.name, b.Sizes.SweepMemoryBytes); err != nil {
 			return err
 		}
-		if member.volume, err = newVolume(filepath.Join(member.dir, "volume"), b.Sizes.SweepVolumeBytes); err != nil {
+		if member.volume, err = confine.NewVolume(filepath.Join(member.dir, "volume"), b.Sizes.SweepVolumeBytes); err != nil {
 			return err
 		}
 	}
@@ -312,7 +314,7 @@ func (s *sweep) restore(ctx context.Context) error {
 	s.meter.discard()
 	member := s.Server
 	member.initialCluster = member.name + "=" + member.peerURL()
-	command := member.cgroup.command(member.binary+"utl", "snapshot", "restore", s.snapshotPath(),
+	command := member.cgroup.Command(member.binary+"utl", "snapshot", "restore", s.snapshotPath(),
 		"--data-dir="+member.dataDir(), "--name="+member.name, "--initial-cluster="+member.initialCluster,
 		"--initial-advertise-peer-urls="+member.peerURL())
 	tool := exec.CommandContext(ctx, command[0], command[1:]...)

@@ -12,6 +12,9 @@ import (
 	"kvorum/tests/compat/process"
 )
 
+// The kernel keeps no high-water mark of anonymous memory, so it is sampled.
+const anonymousSampleInterval = 20 * time.Millisecond
+
 // meter samples the processes and the disks of a cluster.
 type meter struct {
 	mutex     sync.Mutex
@@ -109,7 +112,7 @@ func (m *meter) measure(ctx context.Context, cluster Cluster, run func(context.C
 		return sample, nil
 	}
 	for _, member := range cluster {
-		kills, err := member.cgroup.oomKills()
+		kills, err := member.cgroup.OOMKills()
 		sample[OOMKills], failure = sample[OOMKills]+kills, errors.Join(failure, err)
 	}
 	return nil, errors.Join(fmt.Errorf("failed at %s: %w", sample.summary(), failure), cluster.logTails())

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"kvorum/tests/compat/bench/confine"
 	"kvorum/tests/compat/peers"
 )
 
@@ -35,7 +36,7 @@ func TestSweepTakesEveryShapeThroughEveryPhase(t *testing.T) {
 
 func TestSweepReportsAKilledMemberAndGoesOn(t *testing.T) {
 	peers.FullOnly(t)
-	if _, err := ownMemoryCgroup(); err != nil || os.Geteuid() != 0 {
+	if _, err := confine.OwnCgroup(); err != nil || os.Geteuid() != 0 {
 		t.Skip("the test requires root and cgroup v1")
 	}
 	plan := smokePlan(t, 1)

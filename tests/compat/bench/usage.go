@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"kvorum/tests/compat/process"
 )
@@ -33,12 +36,6 @@ func (s *Server) PeakMiB() (float64, error) {
 	return mebibytes(memory.Peak), err
 }
 
-// ResidentMiB returns the resident memory of now.
-func (s *Server) ResidentMiB() (float64, error) {
-	memory, err := process.ReadMemory(s.pid())
-	return mebibytes(memory.Resident), err
-}
-
 func (s *Server) anonymousMiB() (float64, error) {
 	memory, err := process.ReadMemory(s.pid())
 	return mebibytes(memory.Anonymous), err
@@ -48,11 +45,11 @@ func mebibytes(bytes uint64) float64 { return float64(bytes) / (1 << 20) }
 
 // gauge returns the value of one of the server's metrics, which must have no labels.
 func (s *Server) gauge(ctx context.Context, name string) (float64, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.secure.scheme()+s.Addr()+"/metrics", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.secure.Scheme()+s.Addr()+"/metrics", nil)
 	if err != nil {
 		return 0, err
 	}
-	transport := &http.Transport{TLSClientConfig: s.secure.clientConfig(), DisableKeepAlives: true}
+	transport := &http.Transport{TLSClientConfig: s.secure.ClientConfig(), DisableKeepAlives: true}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return 0, err
@@ -73,4 +70,18 @@ func parseGauge(page io.Reader, name string) (float64, error) {
 		return 0, err
 	}
 	return 0, fmt.Errorf("no %s among the metrics", name)
+}
+
+// diskBytes returns the member's disk use. On a volume, that includes deleted files that are still open.
+func (s *Server) diskBytes() (uint64, error) {
+	if s.volume == "" {
+		bytes, err := diskUse(s.dataDir())
+		if errors.Is(err, os.ErrNotExist) {
+			return 0, nil
+		}
+		return bytes, err
+	}
+	var stat unix.Statfs_t
+	err := unix.Statfs(string(s.volume), &stat)
+	return (stat.Blocks - stat.Bfree) * uint64(stat.Bsize), err
 }

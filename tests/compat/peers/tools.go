@@ -22,7 +22,6 @@ var tools = map[string]tool{
 	"etcdctl":        {"", "go.etcd.io/etcd/etcdctl/v3"},
 	"etcdutl":        {"", "go.etcd.io/etcd/etcdutl/v3"},
 	"benchmark":      {"", "go.etcd.io/etcd/v3/tools/benchmark"},
-	"drain":          {"", "kvorum/tests/compat/bench/drain"},
 	"etcd-dump-logs": {"", "go.etcd.io/etcd/v3/tools/etcd-dump-logs"},
 	"etcd-3.5":       {"peers/etcd35", "go.etcd.io/etcd/server/v3"},
 	"etcd-3.6":       {"peers/etcd36", "go.etcd.io/etcd/server/v3"},

@@ -1,8 +1,7 @@
-package main
-
-// This file counts the bytes that a member receives from its peers. It reads the kernel's counters of
+// Package peerbytes counts the bytes that a member receives from its peers. It reads the kernel's counters of
 // the member's TCP sockets, so the result includes TLS, and depends neither on the format of a
 // transfer nor on the side that opened the connection.
+package peerbytes
 
 import (
 	"encoding/binary"
@@ -20,17 +19,17 @@ import (
 // connection of a snapshot stays open until the receiver has synced the data and responded.
 const socketPollInterval = 25 * time.Millisecond
 
-// peerBytes polls the sockets of a process until it is stopped.
-type peerBytes struct {
+// Counter polls the sockets of a process until it is stopped.
+type Counter struct {
 	pid, clientPort int
 	bySocket        map[uint64]uint64 // by the socket's cookie, which the kernel never reuses
 	stopping        chan struct{}
 	stopped         chan error
 }
 
-// countPeerBytes starts to count on all IPv4 connections of a process except those of its client port.
-func countPeerBytes(pid, clientPort int) *peerBytes {
-	p := &peerBytes{pid, clientPort, map[uint64]uint64{}, make(chan struct{}), make(chan error)}
+// Start starts to count on all IPv4 connections of a process except those of its client port.
+func Start(pid, clientPort int) *Counter {
+	p := &Counter{pid, clientPort, map[uint64]uint64{}, make(chan struct{}), make(chan error)}
 	go func() {
 		for last := false; ; {
 			if err := p.poll(); err != nil || last {
@@ -47,20 +46,20 @@ func countPeerBytes(pid, clientPort int) *peerBytes {
 	return p
 }
 
-func (p *peerBytes) stop() error {
+func (p *Counter) Stop() error {
 	close(p.stopping)
 	return <-p.stopped
 }
 
-// total returns the count. It must be called after stop.
-func (p *peerBytes) total() (sum uint64) {
+// Total returns the count. It must be called after Stop.
+func (p *Counter) Total() (sum uint64) {
 	for _, bytes := range p.bySocket {
 		sum += bytes
 	}
 	return sum
 }
 
-func (p *peerBytes) poll() error {
+func (p *Counter) poll() error {
 	sockets, err := tcpSockets()
 	if err != nil {
 		return fmt.Errorf("listing TCP sockets: %w", err)

@@ -1,4 +1,4 @@
-package main
+package confine
 
 import (
 	"os"
@@ -11,20 +11,23 @@ import (
 )
 
 func TestAProgramStartsInsideItsCgroup(t *testing.T) {
-	if parent, err := ownMemoryCgroup(); err != nil || unix.Access(parent, unix.W_OK) != nil {
+	if parent, err := OwnCgroup(); err != nil || unix.Access(parent, unix.W_OK) != nil {
 		t.Skip("the test requires a writable memory cgroup of version 1")
 	}
-	group, err := newMemoryCgroup("test", 64<<20)
+	group, err := NewCgroup("test", 64<<20)
 	if err != nil {
 		t.Fatal(err)
 	}
-	command := group.command("cat", "/proc/self/cgroup", filepath.Join(string(group), "memory.limit_in_bytes"))
+	command := group.Command("cat", "/proc/self/cgroup", filepath.Join(string(group), "memory.limit_in_bytes"))
 	output, err := exec.Command(command[0], command[1:]...).Output()
 	if err != nil || !strings.Contains(string(output), filepath.Base(string(group))+"\n") ||
 		!strings.HasSuffix(string(output), "\n67108864\n") {
 		t.Errorf("got %s, %v", output, err)
 	}
-	if err := group.remove(); err != nil {
+	if kills, err := group.OOMKills(); kills != 0 || err != nil {
+		t.Errorf("got %v kills, %v", kills, err)
+	}
+	if err := group.Remove(); err != nil {
 		t.Error(err)
 	}
 	if _, err := os.Stat(string(group)); err == nil {

@@ -1,12 +1,13 @@
-package main
-
-// This file reads all keys under a prefix, in pages or by RangeStream, and verifies them.
+// Package keyrange reads all keys under a prefix, in pages or by RangeStream, and verifies them.
+package keyrange
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"math"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -15,44 +16,44 @@ import (
 	"google.golang.org/grpc"
 )
 
-// keyRange is the expected content of a prefix: its keys in order, and the checksums of their values.
-type keyRange struct {
-	prefix    string
-	keys      []string
-	checksums []uint32
+// Range is the expected content of a prefix: its keys in order, and the checksums of their values.
+type Range struct {
+	Prefix    string
+	Keys      []string
+	Checksums []uint32
 }
 
-// rangeReader passes each record under the prefix to visit, and stops at the first error.
-type rangeReader func(ctx context.Context, client *clientv3.Client, prefix string, visit func(*mvccpb.KeyValue) error) error
+// Reader passes each record under the prefix to visit, and stops at the first error.
+type Reader func(ctx context.Context, client *clientv3.Client, prefix string, visit func(*mvccpb.KeyValue) error) error
 
-// verify reads the range, and returns an error unless it has exactly the expected keys and values, in order.
-func (r keyRange) verify(ctx context.Context, client *clientv3.Client, read rangeReader) error {
+// Verify reads the range, and returns an error unless it has exactly the expected keys and values, in order.
+func (r Range) Verify(ctx context.Context, client *clientv3.Client, read Reader) error {
 	listed := 0
-	err := read(ctx, client, r.prefix, func(kv *mvccpb.KeyValue) error {
-		if listed == len(r.keys) || string(kv.Key) != r.keys[listed] {
+	err := read(ctx, client, r.Prefix, func(kv *mvccpb.KeyValue) error {
+		if listed == len(r.Keys) || string(kv.Key) != r.Keys[listed] {
 			return fmt.Errorf("unexpected key %s at position %d of the list", kv.Key, listed)
 		}
-		if crc32.ChecksumIEEE(kv.Value) != r.checksums[listed] {
+		if crc32.ChecksumIEEE(kv.Value) != r.Checksums[listed] {
 			return fmt.Errorf("the list has a wrong value for %s", kv.Key)
 		}
 		listed++
 		return nil
 	})
-	if err == nil && listed != len(r.keys) {
-		return fmt.Errorf("the list of %s has %d keys, expected %d", r.prefix, listed, len(r.keys))
+	if err == nil && listed != len(r.Keys) {
+		return fmt.Errorf("the list of %s has %d keys, expected %d", r.Prefix, listed, len(r.Keys))
 	}
 	return err
 }
 
-func inPagesOf(keys int64) rangeReader {
+func InPagesOf(keys int64) Reader {
 	return func(ctx context.Context, client *clientv3.Client, prefix string, visit func(*mvccpb.KeyValue) error) error {
-		_, err := visitPages(ctx, client, prefix, visit, clientv3.WithLimit(keys))
+		_, err := VisitPages(ctx, client, prefix, visit, clientv3.WithLimit(keys))
 		return err
 	}
 }
 
-// visitPages reads a prefix in pages at one revision, which it returns. The options must include the limit.
-func visitPages(ctx context.Context, client *clientv3.Client, prefix string, visit func(*mvccpb.KeyValue) error,
+// VisitPages reads a prefix in pages at one revision, which it returns. The options must include the limit.
+func VisitPages(ctx context.Context, client *clientv3.Client, prefix string, visit func(*mvccpb.KeyValue) error,
 	options ...clientv3.OpOption) (revision int64, err error) {
 	options = append(options, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)))
 	for next := prefix; ; {
@@ -73,8 +74,8 @@ func visitPages(ctx context.Context, client *clientv3.Client, prefix string, vis
 	}
 }
 
-// byRangeStream is a rangeReader.
-func byRangeStream(ctx context.Context, client *clientv3.Client, prefix string, visit func(*mvccpb.KeyValue) error) error {
+// ByRangeStream is a Reader.
+func ByRangeStream(ctx context.Context, client *clientv3.Client, prefix string, visit func(*mvccpb.KeyValue) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	request := &pb.RangeRequest{Key: []byte(prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix))}
@@ -84,8 +85,11 @@ func byRangeStream(ctx context.Context, client *clientv3.Client, prefix string, 
 	}
 	for {
 		response, err := stream.Recv()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
 		if err != nil {
-			return ignoreEOF(err)
+			return err
 		}
 		for _, kv := range response.RangeResponse.GetKvs() {
 			if err := visit(kv); err != nil {

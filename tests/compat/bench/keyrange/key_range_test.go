@@ -1,4 +1,4 @@
-package main
+package keyrange
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 )
 
 func TestAListMustHaveExactlyTheStoredRecords(t *testing.T) {
-	want := keyRange{"", []string{"a", "b"}, []uint32{crc32.ChecksumIEEE([]byte("1")), crc32.ChecksumIEEE([]byte("2"))}}
+	want := Range{"", []string{"a", "b"}, []uint32{crc32.ChecksumIEEE([]byte("1")), crc32.ChecksumIEEE([]byte("2"))}}
 	for records, valid := range map[string]bool{
 		"a=1 b=2": true, "a=1": false, "b=2 a=1": false, "a=1 b=3": false, "a=1 b=2 c=3": false, "a=1 a=1": false,
 	} {
@@ -24,7 +24,7 @@ func TestAListMustHaveExactlyTheStoredRecords(t *testing.T) {
 			}
 			return nil
 		}
-		if err := want.verify(t.Context(), nil, read); (err == nil) != valid {
+		if err := want.Verify(t.Context(), nil, read); (err == nil) != valid {
 			t.Errorf("%s: got the error %v", records, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package main
+package peerbytes
 
 import (
 	"io"
@@ -34,9 +34,9 @@ func TestPeerBytesCountBothDirectionsButNotTheClientPort(t *testing.T) {
 	client, clientPort := connect()
 	dialed, accepted := connect()
 	count := func(pid int) uint64 {
-		counter := countPeerBytes(pid, clientPort.LocalAddr().(*net.TCPAddr).Port)
-		check(counter.stop())
-		return counter.total()
+		counter := Start(pid, clientPort.LocalAddr().(*net.TCPAddr).Port)
+		check(counter.Stop())
+		return counter.Total()
 	}
 	before := count(os.Getpid())
 	send(client, clientPort, 4000)
