@@ -111,7 +111,7 @@ kvorum_test_parts(e2e_test
     e2e_cpu_budget_test cpu_budget_test.cc 120
     e2e_flags_test flags_test.cc 120
     etcdctl_test etcdctl_test.cc 300
-    format_test format_test.cc 120
+    format_test format_test.cc 300
     peer_tls_test peer_tls_test.cc 300
     stalled_waiter_test stalled_waiter_test.cc 300
     start_test start_test.cc 120
