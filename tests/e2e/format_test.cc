@@ -95,12 +95,15 @@ TEST_P(FormatTest, OpensAllDataOfAnEarlierRelease) {
   EXPECT_EQ(AsRoot(again, {"get", "key/3", "--print-value-only"}, login).out, "written now\n");
 }
 
-// "1" and "1-users" are of the two commits of 0.1.0. Only the WAL of 0.2.0 has oversized names and
-// entries that etcd applies differently, because later releases do not propose them.
-INSTANTIATE_TEST_SUITE_P(Formats, FormatTest,
-                         ::testing::Values(Format{.name = "1", .has_users = false},
-                                           Format{"1-users"}, Format{"0.5.0"}),
-                         [](const auto& info) { return "Number" + std::to_string(info.index); });
+// "1" and "1-users" are of the two commits of 0.1.0. Later releases do not propose the entries of
+// server/apply/etcd_differences.h, so "0.2.0-differences" has them appended to the WAL of "0.2.0": a
+// reversed range, reordered permissions and oversized names. Its responses are also those of 0.2.0.
+INSTANTIATE_TEST_SUITE_P(
+    Formats, FormatTest,
+    ::testing::Values(Format{.name = "1", .has_users = false}, Format{"1-users"},
+                      Format{.name = "0.2.0-differences", .has_oversized_names = true},
+                      Format{"0.2.0"}, Format{"0.5.0"}),
+    [](const auto& info) { return "Number" + std::to_string(info.index); });
 
 class BackupLayoutTest : public ::testing::TestWithParam<const char*> {};
 
@@ -142,7 +145,8 @@ TEST_P(BackupLayoutTest, RestoresAndContinuesTheBackupOfAnEarlierRelease) {
 }
 
 // 0.1.0 has no continuous backup. "backup-1" predates 0.2.0, and lacks the data directory.
-INSTANTIATE_TEST_SUITE_P(Layouts, BackupLayoutTest, ::testing::Values("backup-1", "backup-0.5.0"),
+INSTANTIATE_TEST_SUITE_P(Layouts, BackupLayoutTest,
+                         ::testing::Values("backup-1", "backup-0.2.0", "backup-0.5.0"),
                          [](const auto& info) { return "Number" + std::to_string(info.index); });
 
 }  // namespace
