@@ -96,13 +96,13 @@ TEST_P(FormatTest, OpensAllDataOfAnEarlierRelease) {
 }
 
 // "1" and "1-users" are of the two commits of 0.1.0. Later releases do not propose the entries of
-// server/apply/etcd_differences.h, so "0.2.0-differences" has them appended to the WAL of "0.2.0": a
-// reversed range, reordered permissions and oversized names. Its responses are also those of 0.2.0.
+// server/apply/etcd_differences.h, so "0.2.0-differences" is "0.2.0" with such entries appended to its
+// WAL: a reversed range, reordered permissions and oversized names. 0.2.0 gave its responses.
 INSTANTIATE_TEST_SUITE_P(
     Formats, FormatTest,
     ::testing::Values(Format{.name = "1", .has_users = false}, Format{"1-users"},
                       Format{.name = "0.2.0-differences", .has_oversized_names = true},
-                      Format{"0.2.0"}, Format{"0.5.0"}),
+                      Format{"0.2.0"}, Format{"0.3.0"}, Format{"0.5.0"}),
     [](const auto& info) { return "Number" + std::to_string(info.index); });
 
 class BackupLayoutTest : public ::testing::TestWithParam<const char*> {};
@@ -146,7 +146,8 @@ TEST_P(BackupLayoutTest, RestoresAndContinuesTheBackupOfAnEarlierRelease) {
 
 // 0.1.0 has no continuous backup. "backup-1" predates 0.2.0, and lacks the data directory.
 INSTANTIATE_TEST_SUITE_P(Layouts, BackupLayoutTest,
-                         ::testing::Values("backup-1", "backup-0.2.0", "backup-0.5.0"),
+                         ::testing::Values("backup-1", "backup-0.2.0", "backup-0.3.0",
+                                           "backup-0.5.0"),
                          [](const auto& info) { return "Number" + std::to_string(info.index); });
 
 }  // namespace
