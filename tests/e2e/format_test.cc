@@ -95,14 +95,14 @@ TEST_P(FormatTest, OpensAllDataOfAnEarlierRelease) {
   EXPECT_EQ(AsRoot(again, {"get", "key/3", "--print-value-only"}, login).out, "written now\n");
 }
 
-// "1" and "1-users" are of the two commits of 0.1.0. Later releases do not propose the entries of
-// server/apply/etcd_differences.h, so "0.2.0-differences" is "0.2.0" with such entries appended to its
-// WAL: a reversed range, reordered permissions and oversized names. 0.2.0 gave its responses.
+// "1" and "1-users" are of the two commits of 0.1.0. Later releases propose no entry that etcd
+// applies differently, so "0.2.0-differences" is "0.2.0" with such entries appended to its WAL: a
+// reversed range, reordered permissions and oversized names. 0.2.0 gave its responses.
 INSTANTIATE_TEST_SUITE_P(
     Formats, FormatTest,
     ::testing::Values(Format{.name = "1", .has_users = false}, Format{"1-users"},
                       Format{.name = "0.2.0-differences", .has_oversized_names = true},
-                      Format{"0.2.0"}, Format{"0.3.0"}, Format{"0.5.0"}),
+                      Format{"0.2.0"}, Format{"0.3.0"}, Format{"0.4.0"}, Format{"0.5.0"}),
     [](const auto& info) { return "Number" + std::to_string(info.index); });
 
 class BackupLayoutTest : public ::testing::TestWithParam<const char*> {};
@@ -147,7 +147,7 @@ TEST_P(BackupLayoutTest, RestoresAndContinuesTheBackupOfAnEarlierRelease) {
 // 0.1.0 has no continuous backup. "backup-1" predates 0.2.0, and lacks the data directory.
 INSTANTIATE_TEST_SUITE_P(Layouts, BackupLayoutTest,
                          ::testing::Values("backup-1", "backup-0.2.0", "backup-0.3.0",
-                                           "backup-0.5.0"),
+                                           "backup-0.4.0", "backup-0.5.0"),
                          [](const auto& info) { return "Number" + std::to_string(info.index); });
 
 }  // namespace
