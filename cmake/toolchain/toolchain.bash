@@ -54,19 +54,20 @@ apt_requirements() { # <rows>
 simulate_apt() { LC_ALL=C apt-get satisfy --simulate --no-install-recommends "$@" 2>&1; }
 
 # Succeeds if the installed packages meet the requirements. Without its package lists, apt can add
-# nothing, and responds at once. "Conf" marks a package that another apt is still installing.
+# nothing, and responds at once. "Conf" marks a package that is not configured yet, which matters
+# only if it is required.
 are_installed() { # <requirement>...
   local plan
   plan=$(simulate_apt --fix-broken -o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts=/dev/null \
-    -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@") && [[ $plan != *$'\nConf '* ]]
+    -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@") &&
+    ! grep -qwFf <(sed -n 's/^Conf \([^ ]*\).*/\1/p' <<<"$plan") <<<"$*"
 }
 
 install_with_apt() { # <requirement>...
   echo "dev: installing the missing packages with apt"
   # Another ./dev, or the system's own upgrade, may be using apt.
   local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600)
-  # If an installed package lacks a dependency, "satisfy" would remove that package.
-  as_root "${apt[@]}" check && as_root "${apt[@]}" satisfy -y --no-install-recommends "$@" </dev/null
+  as_root "${apt[@]}" satisfy -y --no-remove --no-install-recommends "$@" </dev/null
 }
 
 # Installs the missing packages of the rows. If apt cannot provide them, installs nothing, sets

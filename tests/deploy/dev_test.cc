@@ -107,6 +107,15 @@ TEST_F(DevTest, NeedsNoRootIfNothingIsMissing) {
                                   Not(HasSubstr("conda"))));
 }
 
+TEST_F(DevTest, RemovesNoPackageAndIgnoresAnUnrelatedBrokenOne) {
+  const auto with_unconfigured = [this](const std::string& package) {
+    Fake("bin/apt-get", "[[ $* == *--simulate* ]] && echo Conf " + package + " '(1)' || echo $*");
+    return Dev("build");
+  };
+  EXPECT_THAT(with_unconfigured("zfs-dkms"), Not(HasSubstr("satisfy")));
+  EXPECT_THAT(with_unconfigured("mold"), HasSubstr("satisfy -y --no-remove"));
+}
+
 TEST_F(DevTest, UsesCondaForgeIfSudoIsRefused) {
   Fake("bin/sudo", "exit 1");
   FakeConda("micromamba");
