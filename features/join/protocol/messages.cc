@@ -62,10 +62,8 @@ class FieldReader {
     return value != nullptr && value->get<bool>();
   }
   bool OptionalBool(const char* key) const { return object_.contains(key) && Bool(key); }
-  uint64_t OptionalNumber(const char* key) const { return object_.contains(key) ? Number(key) : 0; }
-  std::vector<MemberId> OptionalIds(const char* key) const {
+  std::vector<MemberId> Ids(const char* key) const {
     std::vector<MemberId> ids;
-    if (!object_.contains(key)) return ids;
     for (const Json* const item : Items(key)) {
       item->is_number_unsigned() ? ids.push_back(MemberId(item->get<uint64_t>())) : Fail(key);
     }
@@ -172,11 +170,11 @@ State ReadState(const FieldReader& in) {
               .has_data = in.Bool("has_data"),
               .leader = MemberId(in.Number("leader")),
               .confirmed_list = in.Text("confirmed_list"),
-              .recovering = in.OptionalBool("recovering"),
-              .replaying = in.OptionalBool("replaying"),
-              .cluster_exists = in.OptionalBool("cluster_exists"),
-              .size = in.OptionalNumber("size"),
-              .replaced = in.OptionalIds("replaced"),
+              .recovering = in.Bool("recovering"),
+              .replaying = in.Bool("replaying"),
+              .cluster_exists = in.Bool("cluster_exists"),
+              .size = in.Number("size"),
+              .replaced = in.Ids("replaced"),
               .stopping = in.OptionalBool("stopping")};
   // Raft reserves 0 and the two highest IDs.
   if (state.id == MemberId(0) || state.id.value() >= std::numeric_limits<uint64_t>::max() - 1) {
@@ -234,14 +232,12 @@ std::string Encode(const Request& request) {
 
 std::string Encode(const Response& response) {
   const Verdict& verdict = response.verdict;
-  const bool full = verdict.reason == Reason::kClusterFull;
   Json json({{"sender", JsonOfState(response.sender)},
              {"same_token", response.same_token},
              {"known_urls", response.known_urls},
              {"verdict", kVerdictNames.at(static_cast<size_t>(verdict.kind))},
              {"member", JsonOfMember(verdict.member)},
-             {"reason", NameOf(full ? Reason::kRefused : verdict.reason)},
-             {"cluster_full", full},
+             {"reason", NameOf(verdict.reason)},
              {"detail", verdict.detail}});
   if (const std::optional<DrainState>& drain = response.drain) {
     json["drain"] = {{"id", drain->id.value()},
@@ -263,8 +259,8 @@ StatusOr<Request> ParseRequest(std::string_view json) {
                   .former = MemberId(in.Number("former")),
                   .max_learners = static_cast<int64_t>(in.Number("max_learners")),
                   .server_version = in.Text("server_version"),
+                  .obstacle = in.Text("obstacle"),
                   .waits_to_stop = in.OptionalBool("waits_to_stop")};
-  if (parsed.contains("obstacle")) request.obstacle = in.Text("obstacle");
   if (parsed.contains("drain")) {
     const FieldReader drain = in.Object("drain");
     request.drain = {.member = drain.Text("member"),
@@ -282,11 +278,12 @@ StatusOr<Response> ParseResponse(std::string_view json) {
   const FieldReader in(parsed, &error);
   Response response{.sender = ReadState(in.Object("sender")),
                     .same_token = in.Bool("same_token"),
+                    .known_urls = in.Texts("known_urls"),
                     .verdict = {.kind = in.Choice<Verdict::Kind>("verdict", kVerdictNames),
                                 .member = ReadMember(in.Object("member")),
                                 .reason = in.Choice<Reason>("reason", kReasonNames),
                                 .detail = in.Text("detail")}};
-  if (parsed.contains("known_urls")) response.known_urls = in.Texts("known_urls");
+  // 0.5.0 sends this reason as kRefused, with a further field.
   if (in.OptionalBool("cluster_full")) response.verdict.reason = Reason::kClusterFull;
   if (parsed.contains("drain")) {
     const FieldReader drain = in.Object("drain");

@@ -39,7 +39,6 @@ struct State {
   std::vector<server::MemberInfo> members;
   // In kEmpty: ConfirmationText (decision.h), if the member is willing to found a cluster.
   std::string confirmed_list;
-  // Earlier releases send none of these.
   bool recovering = false;  // In kEmpty: see recovery.h.
   bool replaying = false;   // In kRunning: `members` may lack changes that the WAL has committed.
   bool cluster_exists = false;     // In kEmpty and kPrepared: it has --cluster-exists.
@@ -77,8 +76,8 @@ struct Request {
   MemberId former;
   int64_t max_learners = 0;
   std::string server_version;
-  // Earlier releases neither send nor read these.
   std::string obstacle;  // Why the sender could not take a free place, if it knows a reason.
+  // 0.5.0 neither sends nor reads these.
   std::optional<DrainRequest> drain;
   bool waits_to_stop = false;  // The sender delays its stop until a stopped voter is replaced.
 };
@@ -101,8 +100,8 @@ enum class Reason {
   kLearnerLimit,
   kUrlUnverified,
   kRefused,
-  kClusterFull,  // It is sent as kRefused with a further field, which earlier releases ignore.
-  // A leader never sends these, because earlier releases would reject them.
+  kClusterFull,
+  // A leader never sends these. 0.5.0 would reject a reason that it does not know.
   kBackupExists,
   kBackupFailed,
   kRestoring,

@@ -45,25 +45,21 @@ TEST(JoinMessagesTest, KeepEveryField) {
   EXPECT_EQ(Encode(parsed), Encode(request));
 }
 
-TEST(JoinMessagesTest, AcceptTheStateOfAnEarlierRelease) {
+TEST(JoinMessagesTest, AcceptTheStateOfThePreviousRelease) {
   const Request request = JoinRequestOf(1, MemberId(5));
   std::string json = Encode(request);
-  ASSERT_EQ(absl::StrReplaceAll({{"\"cluster_exists\":false,", ""},
-                                 {",\"replaying\":false", ""},
-                                 {",\"replaced\":[]", ""},
-                                 {",\"size\":0", ""},
-                                 {",\"stopping\":false", ""},
-                                 {",\"waits_to_stop\":false", ""}},
-                                &json),
-            6);
+  ASSERT_EQ(
+      absl::StrReplaceAll({{",\"stopping\":false", ""}, {",\"waits_to_stop\":false", ""}}, &json),
+      2);
   ASSERT_OK_AND_ASSIGN(const Request parsed, ParseRequest(json));
   EXPECT_EQ(parsed.sender, request.sender);
 }
 
-TEST(JoinMessagesTest, AnEarlierReleaseReadsAFullClusterAsARefusal) {
-  const std::string json = Encode(Response{.sender = JoinRequestOf(1, MemberId(5)).sender,
-                                           .verdict = {.reason = Reason::kClusterFull}});
-  EXPECT_NE(json.find(R"("reason":"refused")"), std::string::npos);
+TEST(JoinMessagesTest, ReadAFullClusterAsThePreviousReleaseSendsIt) {
+  std::string json = Encode(Response{.sender = JoinRequestOf(1, MemberId(5)).sender,
+                                     .verdict = {.reason = Reason::kClusterFull}});
+  ASSERT_EQ(absl::StrReplaceAll({{R"("cluster_full")", R"("refused","cluster_full":true)"}}, &json),
+            1);
   EXPECT_EQ(ParseResponse(json).value().verdict.reason, Reason::kClusterFull);
 }
 
