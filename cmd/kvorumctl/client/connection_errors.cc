@@ -29,7 +29,8 @@ std::string ExplainConnectionError(std::string_view message, bool tls) {
     return "the server's certificate is not valid for this host name";
   }
   if (has("certificate verify failed")) {
-    return "the server's certificate has expired, or is not signed by --cacert";
+    return "the server's certificate has expired, is not signed by --cacert, or breaks a rule in "
+           "docs/certificates.md";
   }
   if (has("missing selected alpn")) {
     return "the server does not serve gRPC; this may be a peer port, or a member with --auto-join "

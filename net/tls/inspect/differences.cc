@@ -68,7 +68,10 @@ class DifferenceFinder {
     if (path.empty()) return {};
     std::vector<X509Ptr> all = LoadCertificates(path).value_or(std::vector<X509Ptr>());
     for (const X509Ptr& certificate : all) {
-      const std::string why = WhyGoRejects(certificate.get(), in_ca_bundle);
+      // A root at the end of the member's own chain is the CA that its clients trust.
+      const bool is_root =
+          certificate != all.front() && X509_self_signed(certificate.get(), 0) == 1;
+      const std::string why = WhyGoRejects(certificate.get(), in_ca_bundle || is_root);
       if (why.empty()) continue;
       Add(flag, StrCat("kvorum, etcd and Go clients reject the certificate ",
                        GoQuote(CommonName(certificate.get())), ": ", why));

@@ -173,6 +173,14 @@ func TestCheckConfigNamesAChainThatGoRejects(t *testing.T) {
 			}
 		}
 	}
+	// The root is only in the member's own chain, because its clients have another CA.
+	oldRoot := newDraft(root, root).add(extKeyUsage, true, usageCertSign)
+	p := writePKI(t, member.key, [][]byte{ca.sign()}, [][]byte{leaf.sign(), oldRoot.sign()})
+	output, err := run(t, peers.Kvorum(t), "--check-config", "--data-dir="+t.TempDir(), "--cert-file="+p.cert,
+		"--key-file="+p.key, "--listen-client-urls=https://127.0.0.1:1", "--advertise-client-urls=https://127.0.0.1:1")
+	if err != nil || !strings.Contains(output, "has no basic constraints") {
+		t.Errorf("a root in --cert-file: %v\n%s", err, output)
+	}
 }
 
 func TestKvorumctlReadsPipesAndTheSystemsCAs(t *testing.T) {
