@@ -135,19 +135,11 @@ bool NeedsReplay(const mvcc::Store* store, const wal::Replay& wal) {
          (HasSingleVoter(applied) && applied.index < LastRequestIndex(wal));
 }
 
-// Fails unless the replay of an intact WAL has applied every entry that a start would apply.
-Status CheckReplayIsComplete(const ReplayedState& state, Index committed) {
-  RETURN_IF_ERROR(state.wal.rejected);
-  if (state.replica->index() >= committed) return absl::OkStatus();
-  return absl::DataLossError(StrCat("the replay ends at index ", state.replica->index().value(),
-                                    ", but the WAL is committed up to index ", committed.value()));
-}
-
 struct SavedState {
   Index index;
   Revision revision;
-  bool replayed = false;           // True if it has entries that the backend lacks.
-  std::vector<Status> wal_damage;  // The replay has met this damage.
+  bool replayed = false;              // True if it has entries that the backend lacks.
+  std::vector<std::string> warnings;  // The replay has met this damage, or a truncation.
 };
 
 // Closes the backend of `source`, applies the WAL to a copy of it, and passes that to `write`.
@@ -173,13 +165,21 @@ StatusOr<SavedState> SaveReplayed(const server::DataPaths& paths, ExportSource& 
   if (!backend.damage.empty()) return backend.damage.front();
   ASSIGN_OR_RETURN(const ReplayedState state, ReplayWal(disk, paths, backend, store, request));
   RETURN_IF_ERROR(state.wal.other_history, "the WAL does not continue the backend");
-  if (committed) RETURN_IF_ERROR(CheckReplayIsComplete(state, *committed));
+  if (committed) RETURN_IF_ERROR(state.wal.rejected);
+  if (committed && state.replica->index() < *committed) {
+    return absl::DataLossError(StrCat("the replay ends at index ", state.replica->index().value(),
+                                      ", but the WAL is committed up to index ",
+                                      committed->value()));
+  }
   progress.Hide();
   RETURN_IF_ERROR(write(state.replica->store()));
+  std::vector<std::string> warnings;
+  for (const Status& damage : state.wal.damage) warnings.push_back(StrCat(damage.message()));
+  if (warnings.empty() && state.wal.unpadded) warnings.push_back(DescribeDoubtfulEnd(state));
   return SavedState{.index = state.replica->index(),
                     .revision = state.replica->store().current_revision(),
                     .replayed = state.replica->index() > backend.index,
-                    .wal_damage = state.wal.damage};
+                    .warnings = std::move(warnings)};
 }
 
 StatusOr<SavedState> SaveBackend(const mvcc::Store& store, const StateWriter& write) {
@@ -199,13 +199,12 @@ std::string DescribeLoss(const SavedState& saved, const Status& damage) {
 // Returns the warnings for a member whose WAL is intact.
 std::vector<std::string> DescribeSaved(const SavedState& saved, const server::StartPlan& plan,
                                        Index last_request) {
-  std::vector<std::string> warnings;
+  std::vector<std::string> warnings = saved.warnings;
   if (const server::BackendRollback* const rollback = RollbackOf(plan)) {
     warnings.push_back(StrCat(DescribeIncomplete(*rollback),
                               saved.replayed ? "; the WAL has supplied the missing entries"
                                              : "; saved its newest complete version"));
   }
-  for (const Status& damage : saved.wal_damage) warnings.push_back(StrCat(damage.message()));
   if (last_request > saved.index) {
     warnings.push_back(StrCat("the snapshot ends at index ", saved.index.value(),
                               ". It lacks the WAL entries up to index ", last_request.value(),

@@ -248,12 +248,7 @@ class Salvager {
     } else if (state.wal.end_lost) {
       cause = "the end of the WAL is lost";
     } else if (state.wal.torn || state.wal.unpadded) {
-      const bool torn = state.wal.torn;
-      Warn("the WAL ends ", torn ? "with an incomplete record" : "without preallocated space",
-           " after entry ", index.value(), ". That is normal after a ",
-           torn ? "crash. If the disk damaged it" : "full disk. If it was truncated",
-           " instead, the writes after revision ", revision,
-           " are missing, including any change to authentication");
+      Warn(DescribeDoubtfulEnd(state));
     }
     if (cause.empty()) return;
     Warn("the snapshot ends at revision ", revision,

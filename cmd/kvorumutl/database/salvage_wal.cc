@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/strings.h"
 #include "cmd/kvorumutl/database/bad_sector_env.h"
 #include "server/lenient_protobuf.h"
@@ -92,8 +93,7 @@ class WalSalvage {
       }
       if (damage.ok()) {
         crc_ = decoder.crc();
-        result_.unpadded = offset == segment.size;
-        lacks_successor_ = result_.unpadded && offset >= wal::kSegmentBytes;
+        lacks_successor_ = offset == segment.size && offset >= wal::kSegmentBytes;
         break;
       }
       if (result_.damage.size() == damaged_before) {
@@ -115,6 +115,7 @@ class WalSalvage {
   Status CheckTail(const wal::DecoderInput& segment, uint64_t offset) {
     ASSIGN_OR_RETURN(const wal::SegmentTail tail, wal::ReadSegmentTail(segment, offset));
     result_.torn = false;
+    result_.unpadded = offset == segment.size;
     if (!tail.has_remains()) return absl::OkStatus();
     // A crash leaves a frame's length either valid or zero.
     std::string length(wal::kFrameWordBytes, '\0');
@@ -122,6 +123,8 @@ class WalSalvage {
     if (length == std::string(wal::kFrameWordBytes, BadSectorEnv::kFiller)) {
       return absl::DataLossError("wal: unreadable block");
     }
+    const wal::FrameSize frame = wal::DecodeFrameWord(ReadLittleEndian64(length));
+    result_.unpadded = offset + length.size() + frame.body_bytes() > segment.size;
     // Without marks, nothing shows that the records after the gap were not synced.
     ASSIGN_OR_RETURN(const bool unmarked, wal::EndsWithoutSyncMarks(segment, tail, vote_));
     ASSIGN_OR_RETURN(const bool continues, wal::HasLaterHardState(segment, tail));
@@ -206,7 +209,7 @@ class WalSalvage {
   void FinishPending() {
     while (!pending_.empty()) {
       const raftpb::ConfState members = replica_.state().membership().conf_state();
-      TakeNext(/*committed=*/members.voters_size() == 1 &&
+      TakeNext(/*committed=*/members.voters_size() == 1 && !may_lack_voter_ &&
                (result_.owner ? members.voters(0) == result_.owner->node.value()
                               : members.learners().empty()));
     }
@@ -229,6 +232,18 @@ class WalSalvage {
     } else if (replica_.NeedsSettling()) {
       failure_.Update(replica_.Settle());
     }
+    may_lack_voter_ |= MayHaveMissedVoter(entry);
+  }
+
+  // The replica accepts a learner that the member refused as one too many. It then refuses a voter
+  // with the same URL, which the member accepted.
+  bool MayHaveMissedVoter(const LogEntry& entry) {
+    raftpb::ConfChange change;
+    if (entry.type != EntryType::kConfChange || !server::ParseLeniently(entry.data.view(), &change))
+      return false;
+    const raftpb::ConfState members = replica_.state().membership().conf_state();
+    return change.type() == raftpb::ConfChangeAddNode && members.voters_size() == 1 &&
+           !members.learners().empty();
   }
 
   // A request carries the auth revision of its time, and a login shows that auth was enabled. No
@@ -260,6 +275,7 @@ class WalSalvage {
   Term start_term_ = replica_.term();  // The term at `start_` according to the WAL, if it has one.
   bool apply_;
   bool lacks_successor_ = false;  // The last segment is full, so another one should follow.
+  bool may_lack_voter_ = false;
   uint32_t crc_ = 0;
   MemberId vote_;
   Index last_read_;            // The last entry, or 0 if damage follows it.
@@ -295,6 +311,16 @@ StatusOr<ReplayedState> ReplayWal(Env& source, const server::DataPaths& paths,
     RETURN_IF_ERROR(state.replica->Settle());
   }
   return state;
+}
+
+std::string DescribeDoubtfulEnd(const ReplayedState& state) {
+  const bool unpadded = state.wal.unpadded;
+  return StrCat(
+      "the WAL ends ", unpadded ? "without preallocated space" : "with an incomplete record",
+      " after entry ", state.replica->index().value(), ". That is normal after a ",
+      unpadded ? "full disk. If it was truncated" : "crash. If the disk damaged it",
+      " instead, the writes after revision ", state.replica->store().current_revision().value(),
+      " are missing, including any change to authentication");
 }
 
 }  // namespace kvorum::utl

@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/files/env.h"
@@ -49,5 +50,8 @@ StatusOr<ReplayedState> ReplayWal(Env& source, const server::DataPaths& paths,
                                   const SalvagedBackend& backend,
                                   const mvcc::StoreDirOptions& store,
                                   const backup::RestoreRequest& request);
+
+// Returns the warning for a WAL that is `torn` or `unpadded`.
+std::string DescribeDoubtfulEnd(const ReplayedState& state);
 
 }  // namespace kvorum::utl

@@ -294,6 +294,15 @@ TEST_F(SalvageTest, WarnsOfATruncationBetweenRecords) {
   EXPECT_THAT(err(), HasSubstr("the WAL ends without preallocated space"));
 }
 
+TEST_F(SalvageTest, APlainSaveWarnsOfATruncationWithinARecord) {
+  const std::string segment = LogEight();
+  ASSERT_OK(
+      PosixEnv().Open(segment, OpenMode::kReadWrite).value()->Truncate(Find(segment, "key6")));
+  ASSERT_EQ(RunSave(), 0) << err();
+  EXPECT_THAT(SavedKeys(), SizeIs(4));
+  EXPECT_THAT(err(), HasSubstr("the WAL ends without preallocated space after entry 5"));
+}
+
 TEST_F(SalvageTest, RefusesIfTheLastSegmentIsMissing) {
   {
     const server::Recovered member = Start();
@@ -414,6 +423,26 @@ TEST_F(SalvageTest, ReportsAnEntryOnWhichAMemberWouldExit) {
   EXPECT_THAT(*PosixEnv().List(dir_.path()), ElementsAre("data", "saved"));
   ASSERT_EQ(RunSalvage(), 0) << err();
   EXPECT_THAT(err(), HasSubstr("cannot apply entry 2"));
+}
+
+TEST_F(SalvageTest, CountsAVoterWithTheUrlOfALearnerThatMayHaveBeenRefused) {
+  const auto add = [](uint64_t index, raftpb::ConfChangeType type) {
+    raftpb::ConfChange change;
+    change.set_type(type);
+    change.set_node_id(index);
+    change.set_context(StrCat(R"({"id":)", index, R"(,"peerURLs":["http://x:2380"],"isLearner":)",
+                              type == raftpb::ConfChangeAddNode ? "false}" : "true}"));
+    LogEntry entry{.term = Term(2), .index = Index(index)};
+    entry.type = EntryType::kConfChange;
+    entry.data = SharedBytes(change.SerializeAsString());
+    return entry;
+  };
+  Log(*Start().wal, add(2, raftpb::ConfChangeAddLearnerNode), 2);
+  Log(*Start().wal, add(3, raftpb::ConfChangeAddNode), 3);
+  Log(*Start().wal, PutEntry(4, 2, "pending"), 3);
+  ASSERT_EQ(RunSave(), 0) << err();
+  EXPECT_THAT(SavedKeys(), IsEmpty());
+  EXPECT_THAT(err(), HasSubstr("It lacks the WAL entries up to index 4"));
 }
 
 TEST_F(SalvageTest, AppliesNoEntryThatAnotherVoterMustCommit) {
