@@ -91,7 +91,8 @@ TEST(MonitoringTest, ClusterExportsTheMetricsOfAlertsAndPanels) {
   do {
     missing = Missing(queries,
                       RunCommand({"curl", "-s", "http://" + cluster.endpoint(0) + "/metrics"}).out);
-    missing.erase("etcd_debugging_server_alarms");  // As in etcd, the first alarm creates it.
+    missing.erase("etcd_debugging_server_alarms");       // As in etcd, the first alarm creates it.
+    missing.erase("kvorum_remote_certificate_problem");  // It has one series for each problem.
   } while (!missing.empty() && std::chrono::steady_clock::now() < end);
   EXPECT_THAT(missing, IsEmpty());
 }
