@@ -128,9 +128,10 @@ def long_suites(root: Path) -> list[Step]:
 
     harness = "tests/compat/peers tests/compat/go.mod"
     consensus = "raft server/etcdserver server/membership server/peer server/snapshot server/stages"
-    storage = "wal mvcc server/bootstrap server/datadir server/state server/takeover"
     requests = "api/services proto mvcc/store mvcc/watch server/apply server/calls server/lease"
-    on_node = "deploy/image deploy/lib server/bootstrap server/takeover tests/compat/node tests/compat/helm"
+    startup = "server/bootstrap server/datadir server/state server/takeover"
+    storage = f"wal mvcc {startup}"
+    on_node = f"deploy/image deploy/lib {startup} tests/compat/node tests/compat/helm"
 
     cluster_packages = ["cluster", "healing"]
     storage_packages = ["damage", "utl"]
@@ -151,8 +152,7 @@ def long_suites(root: Path) -> list[Step]:
         suite(
             "accidents",
             "./dev compat accidents",
-            "wal server/bootstrap server/datadir server/takeover server/health",
-            "features/health features/join features/recovery",
+            f"wal {startup} server/health features/health features/join features/recovery",
             harness, "tests/compat/accidents",
         ),
         suite(

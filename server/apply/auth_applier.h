@@ -22,7 +22,7 @@ Error CheckPermissions(const etcdserverpb::InternalRaftRequest& request, Request
 
 class AuthApplier : public Applier {
  public:
-  // All must outlive this. `on_etcd_difference` is called after an entry that etcd applies differently.
+  // All must outlive this. `on_etcd_difference` runs after an entry that etcd applies differently.
   AuthApplier(Applier& next, AuthStore& auth, const Lessor& lessor, StoreSlot& store,
               std::function<void()> on_etcd_difference = {})
       : next_(next),

@@ -3,9 +3,9 @@
 // configuration change goes to Membership, and any other entry is a request for the Applier.
 //
 // Every entry that an etcd member can write is applied, including v2 requests (legacy_request.h).
-// etcd_differences.h and older_requests.h list where the results differ. Like etcd, the process exits on
-// an entry that does not parse, a request without a header, or a request of an unknown kind. Other
-// members may have applied such an entry, so skipping it would make this member diverge.
+// etcd_differences.h and older_requests.h list where the results differ. Like etcd, the process
+// exits on an entry that does not parse, or on a request without a header or of an unknown kind.
+// Other members may have applied such an entry, so skipping it would make this member diverge.
 //
 // Runs on the apply stage. Follows etcd server/etcdserver/server.go apply, applyEntryNormal.
 

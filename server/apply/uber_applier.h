@@ -12,7 +12,7 @@ namespace kvorum::server {
 
 class UberApplier final : public Applier {
  public:
-  // `state` must outlive this. See Quota for `quota_bytes` and AuthApplier for `on_etcd_difference`.
+  // `state` must outlive this. See Quota for `quota_bytes` and AuthApplier for the callback.
   UberApplier(ReplicatedState& state, int64_t quota_bytes,
               std::function<void()> on_etcd_difference = {})
       : quota_(quota_bytes, state.store()),

@@ -1,9 +1,9 @@
 #pragma once
 // Recovers from a RocksDB backend that lacks files, as a live copy of a data directory can.
 //
-// The backend returns to its newest complete version (mvcc/backend/directory/store_version.h), or to an empty
-// state, and the start then treats it like any backend that is older than the WAL. The decision
-// only reads; start_plan.h completes it by checking that the WAL continues that state.
+// The backend returns to its newest complete version (mvcc/backend/directory/store_version.h), or
+// to an empty state, and the start then treats it like any backend that is older than the WAL. The
+// decision only reads; start_plan.h completes it by checking that the WAL continues that state.
 
 #include <optional>
 #include <string>

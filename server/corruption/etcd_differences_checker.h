@@ -1,6 +1,6 @@
 #pragma once
-// EtcdDifferencesChecker: compares this member's keys with its peers' after it has applied an entry that
-// etcd applies differently (server/apply/etcd_differences.h).
+// EtcdDifferencesChecker: compares this member's keys with its peers' after it has applied an
+// entry that etcd applies differently (server/apply/etcd_differences.h).
 //
 // Such an entry is harmless if all members run kvorum, but a peer may have run etcd when it applied
 // the entry. The checker therefore raises the CORRUPT alarm only on proof: a peer has another hash

@@ -34,7 +34,7 @@ namespace kvorum::server {
 
 class ReplicatedState {
  public:
-  // `membership` must have been loaded from `backend`. `clock` and `memory` must outlive the result.
+  // `membership` was loaded from `backend`. `clock` and `memory` must outlive the result.
   static StatusOr<std::unique_ptr<ReplicatedState>> Open(std::unique_ptr<mvcc::Backend> backend,
                                                          std::unique_ptr<Membership> membership,
                                                          const Config& config, const Clock& clock,

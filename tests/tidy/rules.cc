@@ -70,7 +70,7 @@ const std::map<std::string_view, std::vector<std::string_view>>& AllowedFolders(
       {"raft", {"base", "proto"}},
       {"wal", {"base", "proto"}},
       {"mvcc", {"base", "proto"}},
-      {"net", {"base"}},
+      {"net", {"base", "proto"}},
       {"server", {"base", "proto", "raft", "wal", "mvcc", "net"}},
       {"api", {"base", "proto", "raft", "wal", "mvcc", "net", "server"}},
       {"features", {"base", "proto", "raft", "wal", "mvcc", "net", "server", "api"}},

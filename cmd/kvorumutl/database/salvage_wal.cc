@@ -242,8 +242,8 @@ class WalSalvage {
     if (entry.type != EntryType::kConfChange || !server::ParseLeniently(entry.data.view(), &change))
       return false;
     const raftpb::ConfState members = replica_.state().membership().conf_state();
-    return change.type() == raftpb::ConfChangeAddNode && members.voters_size() == 1 &&
-           !members.learners().empty();
+    return change.type() == raftpb::ConfChangeAddNode && !members.learners().empty() &&
+           !std::ranges::contains(members.voters(), change.node_id());
   }
 
   // A request carries the auth revision of its time, and a login shows that auth was enabled. No

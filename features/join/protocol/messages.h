@@ -77,7 +77,6 @@ struct Request {
   int64_t max_learners = 0;
   std::string server_version;
   std::string obstacle;  // Why the sender could not take a free place, if it knows a reason.
-  // 0.5.0 neither sends nor reads these.
   std::optional<DrainRequest> drain;
   bool waits_to_stop = false;  // The sender delays its stop until a stopped voter is replaced.
 };
