@@ -38,7 +38,7 @@ auto WithinTimeout(backup::ObjectStore& store, Duration timeout, const BackupQue
                    const Work& work) {
   Notification done;
   const TimePoint deadline = SystemClock().Now() + timeout;
-  const std::future<void> watchdog = std::async(std::launch::async, [&] {
+  [[maybe_unused]] const std::future<void> watchdog = std::async(std::launch::async, [&] {
     while (!done.WaitFor(std::chrono::milliseconds(100))) {
       if (query.cancelled() || SystemClock().Now() >= deadline) return store.Cancel();
     }

@@ -259,7 +259,7 @@ TEST(JsonFuzzTest, ParsesOrRejectsCorruptBodies) {
       R"({"request_txn":{"failure":[{"request_put":{"key":"\u005aQ==","lease":-7}}]}}]})",
       R"({"success":[{"request_delete_range":{"key":"YQ"}},{}],"x":[1.5e-7,null,)"
       R"({"y":"\ud83d\ude00"}]})"};
-  std::mt19937 random(20261121);
+  std::mt19937 random(20261121);  // NOLINT(bugprone-random-generator-seed)
   int taken = 0;
   for (int i = 0; i < 30000; ++i) {
     std::string body = seeds[i % 3];

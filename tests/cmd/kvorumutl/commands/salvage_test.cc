@@ -162,7 +162,7 @@ TEST_F(SalvageTest, ReadErrorsLoseOnlyTheirBlocks) {
   {
     server::Recovered member = Start();
     const auto store = *mvcc::Store::Open(std::move(member.backend), {});
-    std::mt19937 random(1);
+    std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed)
     for (int i = 0; i < 8; ++i) {
       std::string& value = values.emplace_back(20'000, '\0');
       for (char& c : value) c = static_cast<char>(random());
@@ -373,7 +373,7 @@ TEST_F(SalvageTest, IgnoresAMemberIdThatADamagedFileMayReplace) {
 TEST_F(SalvageTest, LeavesNoGapInTheHistoryOfAKey) {
   std::vector<std::string> values;
   const std::string file = Flush([&values](mvcc::Store& store) {
-    std::mt19937 random(1);
+    std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed)
     const auto write = [&](std::string_view put, std::string_view deleted) {
       std::string& value = values.emplace_back(20'000, '\0');
       for (char& c : value) c = static_cast<char>(random());
