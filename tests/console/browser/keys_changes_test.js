@@ -131,7 +131,7 @@ describe("changes of keys", () => {
     assert.equal((await fixture.client.get("/bytes/crlf")).lease, lease);
     await keys.go({ key: "/bytes/mixed" });
     await appendToFirstLine();
-    assert.equal(await stored("/bytes/mixed"), "a\r1\n2\nb\nc\rd");
+    assert.equal(await stored("/bytes/mixed"), "a1\r\n2\r\nb\nc\rd");
   });
 
   test("give a deleted key its lease again, and never make it permanent", async (t) => {

@@ -8,6 +8,7 @@ import "codemirror/mode/yaml/yaml";
 import { printable } from "../lib/bytes";
 import type { Format } from "../values/value";
 import { h } from "./dom";
+import { useExactInput } from "./exact_input";
 
 const MODES = { text: "text/plain", hex: "text/plain", json: "application/json", yaml: "yaml" };
 /** Wrapping a longer line makes CodeMirror slow. */
@@ -34,6 +35,7 @@ export class CodeBox {
       // The Tab key moves the focus, as it does elsewhere.
       extraKeys: { Tab: false, "Shift-Tab": false },
     });
+    useExactInput(this.editor);
     // The arrow keys scroll a long text without moving the cursor through it.
     this.editor.getScrollerElement().tabIndex = 0;
     // CodeMirror cannot measure its text while it is hidden.

@@ -2,9 +2,11 @@
 // user types.
 
 import { type Bytes, fromText, parseHex, toHex, toText } from "../../lib/bytes";
+import { plural } from "../../lib/format";
+import { type LineEnding, countLineEndings, withLineEnding } from "../../lib/line_endings";
 import { CodeBox } from "../../ui/code";
-import { h, render } from "../../ui/dom";
-import { button, muted, segmented } from "../../ui/widgets";
+import { type Content, h, render } from "../../ui/dom";
+import { button, segmented } from "../../ui/widgets";
 import {
   SYNTAX_NAMES,
   type Syntax,
@@ -18,6 +20,10 @@ const TYPING_PAUSE_MS = 300;
 const ENCODINGS = [
   ["text", "Text"],
   ["hex", "Hex"],
+] as const;
+const LINE_ENDINGS = [
+  ["LF", "LF"],
+  ["CRLF", "CRLF"],
 ] as const;
 
 type Encoding = (typeof ENCODINGS)[number][0];
@@ -38,9 +44,7 @@ export class ValueEditor {
   readonly element = h("div.editor", {}, this.toolbar, this.code.element, this.verdict);
   private readonly storedSyntax: Syntax | undefined;
   private encoding: Encoding = "text";
-  /** If all lines of the text end in CRLF, the editor hides that, and new lines get it too. */
-  private lineEnd: "\n" | "\r\n" = "\n";
-  /** The editor hides a byte order mark too, because it would count as indentation. */
+  /** The editor hides a byte order mark, because it would count as indentation. */
   private byteOrderMark = "";
   private typingTimer: number | undefined;
 
@@ -53,11 +57,14 @@ export class ValueEditor {
 
   /** Reports an error and returns undefined if the input is invalid. */
   read(): Bytes | undefined {
-    const text = this.byteOrderMark + this.code.text.replaceAll("\n", this.lineEnd);
-    const value = this.encoding === "hex" ? parseHex(text) : fromText(text);
+    const value = this.value();
     const error = value === undefined ? "Enter the bytes as pairs of hexadecimal digits." : "";
     this.options.onError(error);
     return value;
+  }
+
+  get isModified(): boolean {
+    return this.value() !== this.options.value;
   }
 
   /** Returns why the text is not the JSON or YAML that it should be, or undefined. */
@@ -77,6 +84,11 @@ export class ValueEditor {
     this.code.focus();
   }
 
+  private value(): Bytes | undefined {
+    const { text } = this.code;
+    return this.encoding === "hex" ? parseHex(text) : fromText(this.byteOrderMark + text);
+  }
+
   private syntax(text: string): Syntax | undefined {
     if (this.encoding === "hex") return undefined;
     return syntaxOfDraft(this.options.key(), this.storedSyntax, text);
@@ -86,9 +98,8 @@ export class ValueEditor {
     const text = encoding === "hex" ? toHex(value) : toText(value);
     if (text === undefined) return false;
     this.encoding = encoding;
-    this.lineEnd = text.includes("\n") && !/(^|[^\r])\n/.test(text) ? "\r\n" : "\n";
     this.byteOrderMark = text.startsWith("\ufeff") ? "\ufeff" : "";
-    const plain = text.slice(this.byteOrderMark.length).replaceAll(this.lineEnd, "\n");
+    const plain = text.slice(this.byteOrderMark.length);
     this.code.show(plain, this.syntax(plain) ?? encoding);
     this.draw();
     return true;
@@ -102,10 +113,29 @@ export class ValueEditor {
   };
 
   private format(syntax: Syntax): void {
-    const formatted = formatText(syntax, this.code.text);
-    if (formatted !== undefined) this.code.replace(formatted);
+    const { text } = this.code;
+    const { LF, CRLF } = countLineEndings(text);
+    const formatted = formatText(syntax, withLineEnding(text, "LF"));
+    const ending = CRLF > LF ? "CRLF" : "LF";
+    if (formatted !== undefined) this.code.replace(withLineEnding(formatted, ending));
     const refusal = this.problem() ?? "Indenting this text would change its meaning.";
     this.options.onError(formatted === undefined ? refusal : "");
+  }
+
+  /** Shows the line endings of a text with several lines, and offers to convert them. */
+  private lineEndings(text: string): Content {
+    const { LF, CRLF } = countLineEndings(text);
+    if (this.encoding === "hex" || LF + CRLF === 0) return undefined;
+    const current = CRLF === 0 ? "LF" : LF === 0 ? "CRLF" : "mixed";
+    const convert = (ending: LineEnding | "mixed") => {
+      if (ending !== "mixed") this.code.replace(withLineEnding(this.code.text, ending));
+      this.draw();
+    };
+    const counts = `${plural(LF, "line")} with LF, ${plural(CRLF, "line")} with CRLF`;
+    return [
+      segmented("Line endings", LINE_ENDINGS, current, convert),
+      current === "mixed" && h("span.text-warning.small", {}, `Mixed endings: ${counts}.`),
+    ];
   }
 
   private draw(): void {
@@ -117,8 +147,12 @@ export class ValueEditor {
     render(
       this.toolbar,
       segmented("Encoding", ENCODINGS, this.encoding, this.convert),
-      this.lineEnd === "\r\n" && muted("Lines end in CRLF."),
-      h("div.actions", {}, syntax && button(`Format ${SYNTAX_NAMES[syntax]}`, format)),
+      this.lineEndings(text),
+      h(
+        "div.actions",
+        { "data-key": "actions" },
+        syntax && button(`Format ${SYNTAX_NAMES[syntax]}`, format),
+      ),
     );
     const problem = this.problem();
     const verdict = syntax && text !== "" && (problem ?? `Valid ${SYNTAX_NAMES[syntax]}`);
