@@ -231,8 +231,11 @@ describe("values", () => {
 
     await keys.go({ key: "/large/line", tab: "history" });
     await eventually(
-      async () => (await changedLines(keys.pane)).map((line) => line.replace(/x+/g, "x")),
-      ["-…xoldx…", "+…xnewx…"],
+      async () =>
+        (await changedLines(keys.pane)).map((line) => line.replace(/x{2,}|\d[\d,]*/g, "")),
+      ["old", "new"].map(
+        (word, i) => `${"-+"[i]}[ unchanged characters]${word}[ unchanged characters]`,
+      ),
     );
   });
 

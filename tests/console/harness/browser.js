@@ -33,6 +33,8 @@ async function recordProblems(context, origin, problems) {
   context.on("request", (request) => checkUrl(request.url()));
   context.on("weberror", (error) => problems.push(`page error: ${error.error().stack}`));
   context.on("dialog", (dialog) => {
+    // A test that expects a dialog answers it.
+    if (dialog.page()?.listenerCount("dialog") > 0) return;
     problems.push(`${dialog.type()} dialog: ${dialog.message()}`);
     dialog.dismiss().catch(() => {}); // The page may have closed.
   });

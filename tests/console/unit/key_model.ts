@@ -7,5 +7,6 @@ export { ChangeSearch } from "../../../features/console/web/model/changes";
 export { KeySearch, RUN_LIMITS } from "../../../features/console/web/model/key_search";
 export { KeyHistory } from "../../../features/console/web/model/key_history";
 export { KeyTree } from "../../../features/console/web/model/key_tree";
+export { KeyWriter } from "../../../features/console/web/model/key_writer";
 export { Lister } from "../../../features/console/web/model/listing";
 export { onStoreChange } from "../../../features/console/web/model/live";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { diffLines, firstChangedColumn } from "../../../features/console/web/lib/line_diff.ts";
+import { paginate } from "../../../features/console/web/lib/diff_pages.ts";
+import { diffLines, diffRows } from "../../../features/console/web/lib/line_diff.ts";
 import { seeds } from "./random.js";
 
 const numbered = (count, label = "") => Array.from({ length: count }, (_, i) => label + i);
@@ -49,8 +50,55 @@ test("the largest values are compared in bounded time", () => {
   assert.ok(process.cpuUsage(start).user < 30e6);
 });
 
-test("firstChangedColumn counts from the start of the line", () => {
-  assert.equal(firstChangedColumn("abc\ndef", "abc\ndeX"), 2);
-  assert.equal(firstChangedColumn("abc", "abcd"), 3);
-  assert.equal(firstChangedColumn("", "a"), 0);
+const textOf = (spans) => spans.map(({ text = "" }) => text).join("");
+
+test("a long line skips only text that both versions have", () => {
+  for (const random of seeds(200)) {
+    const words = numbered(400).map(() => random.pick(["alpha", "😀😀", "é", "0123456789"]));
+    const edited = words.map((word, i) => (i === 7 || random.below(100) === 0 ? "X" : word));
+    const texts = [words.join(" "), edited.join(" ")];
+    const skipped = diffRows(...texts).map(({ spans }, side) => {
+      let position = 0;
+      const parts = spans.flatMap(({ text, count = text.length }) => {
+        const part = texts[side].slice(position, (position += count));
+        assert.ok(part.isWellFormed());
+        assert.equal(text ?? part, part);
+        return text === undefined ? part : [];
+      });
+      assert.equal(position, texts[side].length);
+      return parts;
+    });
+    assert.ok(skipped[0].length > 0);
+    assert.deepEqual(skipped[0], skipped[1]);
+    assert.ok(!skipped[1].join().includes("X"));
+  }
+});
+
+test("every long line is compared with its own counterpart", () => {
+  const text = (a, b) => `${a} ${"x ".repeat(3000)}\nsame\n${"y ".repeat(3000)}${b}`;
+  const marked = diffRows(text("a", "b"), text("A", "B")).flatMap(({ spans }) =>
+    spans.filter(({ kind }) => kind === "changed"),
+  );
+  assert.equal(textOf(marked), "aAbB");
+});
+
+test("the pages of a large diff are bounded, and hold all of it", () => {
+  const start = process.cpuUsage();
+  const lines = (count, word) => numbered(count).map((i) => `${word} `.repeat(1e6 / count / 2) + i);
+  for (const [before, after] of [
+    ["", `a${"😀".repeat(300_000)}`],
+    ["", numbered(100_000).join("\n")],
+    [lines(1, "a").join("\n"), lines(1, "b").join("\n")],
+    [lines(1000, "a").join("\n"), lines(1000, "b").join("\n")],
+    [numbered(1000).join("\n"), lines(1000, "b").join("\n")],
+  ]) {
+    const pages = paginate(diffRows(before, after));
+    for (const page of pages) {
+      const text = textOf(page.flatMap(({ spans }) => spans));
+      assert.ok(page.length <= 2000 && text.length <= 100_000 && text.isWellFormed());
+    }
+    const added = pages.flat().filter(({ kind }) => kind === "added");
+    assert.ok(textOf(added.flatMap(({ spans }) => spans)) === after.replaceAll("\n", ""));
+  }
+  assert.ok(process.cpuUsage(start).user < 30e6);
 });

@@ -6,6 +6,7 @@ import { isEtcdError, needsLogin } from "../api/errors";
 import { poll } from "../lib/async";
 import { type Access, loadAccess } from "../model/access";
 import { Cluster } from "../model/cluster";
+import { mayCloseDialogs } from "../ui/dialog";
 import { failure, loading } from "../ui/states";
 import { loginPage, openLoginDialog } from "../views/login";
 import { showGate } from "./gate";
@@ -56,7 +57,7 @@ export class Application {
     const { client } = this;
     const signal = this.newScreen();
     const logOut = () => {
-      this.logOut();
+      if (mayCloseDialogs()) this.logOut();
     };
     const context = { client, access, signal, cluster: new Cluster(client, signal) };
     const shell = new Shell(context, client.credentials.user ? logOut : undefined);

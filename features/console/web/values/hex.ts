@@ -1,7 +1,7 @@
 // Hex dumps in the layout of `hexdump -C`.
 
 const ROW_BYTES = 16;
-const MAX_BYTES = 4 << 20;
+export const MAX_HEX_BYTES = 4 << 20;
 
 const DIGITS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0") + " ");
 
@@ -19,7 +19,7 @@ function formatRow(offset: number, row: Uint8Array): string {
 
 /** Dumps up to 4 MiB. If there are more bytes, the last line gives their number. */
 export function hexDump(bytes: Uint8Array): string {
-  const shown = Math.min(bytes.length, MAX_BYTES);
+  const shown = Math.min(bytes.length, MAX_HEX_BYTES);
   const rows: string[] = [];
   for (let offset = 0; offset < shown; offset += ROW_BYTES) {
     rows.push(formatRow(offset, bytes.subarray(offset, offset + ROW_BYTES)));

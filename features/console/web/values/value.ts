@@ -14,12 +14,14 @@ import { parseYaml } from "./yaml_parser";
 import { printYaml } from "./yaml_printer";
 
 export { foldManagedFields } from "../kubernetes/managed_fields";
+export { MAX_HEX_BYTES } from "./hex";
 
 export type Format = "text" | "json" | "yaml" | "hex";
 
 export interface Value {
   /** For example "JSON", "Binary" or "Kubernetes apps/v1 Deployment". */
   readonly label: string;
+  readonly byteLength: number;
   /** The formats that apply, the best first. "hex" always applies, and "text" to valid UTF-8. */
   readonly formats: readonly Format[];
   /** Whether the value holds a Kubernetes Secret, or may hold one that could not be decoded. */
@@ -170,6 +172,7 @@ export async function inspectValue(
   const renderMasked = provider === undefined ? maskedRenderer(content, key, bytes) : undefined;
   return {
     label: content.label,
+    byteLength: bytes.length,
     formats: content.formats,
     secret: renderMasked !== undefined,
     note: content.note ?? "",

@@ -1,21 +1,16 @@
 // The last step of every change. It shows what the change will do, and applies it when the user
 // confirms. If the key has changed meanwhile, nothing is written: the step shows the difference from
-// the new state, and asks again.
+// the new state, and asks again. A write cannot be recalled, so the step stays open during it.
 
-import type { Client } from "../../api/client";
-import { isEtcdError, isTemporary } from "../../api/errors";
+import { isEtcdError } from "../../api/errors";
 import { count, hexId } from "../../lib/format";
-import {
-  type Change,
-  type Entry,
-  applyChange,
-  leaseExists,
-  leaseToRestore,
-} from "../../model/keys";
+import type { KeyWriter, WriteResult } from "../../model/key_writer";
+import { type Change, type Entry, leaseExists, leaseToRestore } from "../../model/keys";
 import { type Content, h, render } from "../../ui/dom";
 import { explain } from "../../ui/states";
-import { keyText, notice } from "../../ui/widgets";
-import { inspect, valueDiff } from "./inspect";
+import { button, keyText, notice, toast } from "../../ui/widgets";
+import { inspect } from "./inspect";
+import { ValueDiff } from "./value_diff";
 import { revealButton } from "./value_panel";
 
 export interface ConfirmationOptions {
@@ -23,11 +18,23 @@ export interface ConfirmationOptions {
   readonly verb: string;
   /** A doubt about the new value. The user can confirm the change despite it. */
   readonly warning?: string;
-  readonly otherActions: () => Content;
+  /** The message after the change, such as "The key was saved." */
+  readonly done: string;
+  readonly close: () => void;
+  /** Returns to the previous step, if there is one. */
+  readonly back?: () => void;
   readonly onApplied: () => void;
 }
 
-function conflictText(base: Entry | undefined, current: Entry | undefined): string {
+type Conflict = Extract<WriteResult, { kind: "conflict" }>;
+
+function conflictText(base: Entry | undefined, { current, author }: Conflict): string {
+  if (author !== "other") {
+    const event = current ? `changed at revision ${count(current.modRevision)}` : "deleted";
+    return author === "self"
+      ? `Your earlier attempt was applied, and the key was ${event}.`
+      : `The key was ${event}. Your earlier attempt may have been applied before that.`;
+  }
   if (current === undefined) return "Another client has deleted the key.";
   const revision = `at revision ${count(current.modRevision)}`;
   return base
@@ -44,6 +51,11 @@ function endedLeaseNotice(lease: string): HTMLElement {
   );
 }
 
+function writingNotice(): HTMLElement {
+  const text = "The change is being written, and can no longer be cancelled.";
+  return h("div", { role: "status" }, notice("info", text));
+}
+
 function guardText(change: Change): string {
   const { base, value } = change;
   if (base === undefined) {
@@ -57,7 +69,7 @@ function guardText(change: Change): string {
 
 export class Confirmation {
   readonly element = h("div.stack");
-  private diff: () => Content = () => undefined;
+  private diff: ValueDiff | undefined;
   private message: () => Content = () => undefined;
   private hasConflict = false;
   private hasLeaseEnded = false;
@@ -66,7 +78,7 @@ export class Confirmation {
   private isRevealed = false;
 
   constructor(
-    private readonly client: Client,
+    private readonly writer: KeyWriter,
     private change: Change,
     private readonly options: ConfirmationOptions,
   ) {
@@ -77,12 +89,15 @@ export class Confirmation {
     const { key, base, value } = this.change;
     const before = base && (await inspect(key, base.value));
     const after = value === undefined ? undefined : await inspect(key, value);
-    this.diff = () => (before ?? after) && valueDiff(before, after, { reveal: this.isRevealed });
+    const redraw = () => {
+      this.draw();
+    };
+    this.diff = (before ?? after) && new ValueDiff(before, after, redraw);
     this.isSecret = before?.secret === true || after?.secret === true;
     const lease = leaseToRestore(this.change);
     // If this request fails, the write itself reveals whether the lease has ended.
     this.hasLeaseEnded =
-      lease !== undefined && !(await leaseExists(this.client, lease).catch(() => true));
+      lease !== undefined && !(await leaseExists(this.writer.client, lease).catch(() => true));
     this.isBusy = false;
     this.draw();
     // A key that is still pressed must not confirm the change.
@@ -91,7 +106,8 @@ export class Confirmation {
 
   private draw(): void {
     const { key, base, value } = this.change;
-    const { verb, warning } = this.options;
+    const { verb, warning, close, back } = this.options;
+    const { isWriting, isUncertain } = this.writer;
     const endedLease = this.hasLeaseEnded ? leaseToRestore(this.change) : undefined;
     const isPossible = (base !== undefined || value !== undefined) && endedLease === undefined;
     const isDoubtful = this.hasConflict || warning !== undefined;
@@ -110,6 +126,8 @@ export class Confirmation {
       },
       label,
     );
+    const leave = (text: string, action: () => void) =>
+      button(text, action, { disabled: isWriting, "data-key": text });
     const toggleSecret = () => {
       this.isRevealed = !this.isRevealed;
       this.draw();
@@ -117,16 +135,18 @@ export class Confirmation {
     render(
       this.element,
       h("p.dialog-key", {}, keyText(key)),
-      h("div", {}, this.message()),
+      h("div", {}, isWriting ? writingNotice() : this.message()),
       h("div", {}, endedLease !== undefined && endedLeaseNotice(endedLease)),
       h("div", {}, warning !== undefined && notice("warning", warning)),
-      this.diff(),
+      this.diff?.element({ reveal: this.isRevealed }),
       isPossible && h("p.muted.small", {}, guardText(this.change)),
       h(
         "div.actions",
         {},
         this.isSecret && revealButton(this.isRevealed, toggleSecret),
-        this.options.otherActions(),
+        // Closing the dialog does not cancel an attempt whose outcome is unknown.
+        leave(isUncertain ? "Close" : "Cancel", close),
+        back && leave("Back", back),
         isPossible && confirm,
       ),
     );
@@ -135,27 +155,42 @@ export class Confirmation {
   private async apply(): Promise<void> {
     if (this.isBusy) return;
     this.isBusy = true;
+    const { verb, done, close, onApplied } = this.options;
+    const write = this.writer.apply(this.change);
     this.draw();
     try {
-      const outcome = await applyChange(this.client, this.change);
-      if (outcome.applied) this.options.onApplied();
-      else await this.showConflict(outcome.current);
+      const result = await write;
+      if (result.kind === "conflict") {
+        await this.showConflict(result);
+        return;
+      }
+      close();
+      const isRepeated = result.kind === "present" && this.change.value !== undefined;
+      toast(isRepeated ? "The key already has this value." : done);
+      onApplied();
     } catch (error) {
       this.hasLeaseEnded = isEtcdError(error, "requested lease not found");
-      const result = isTemporary(error)
-        ? "The change may or may not have been applied."
-        : "Nothing was changed.";
-      this.message = () => notice("critical", h("strong", {}, `${result} `), explain(error));
+      const [result, advice] = this.writer.isUncertain
+        ? [
+            "The change may or may not have been applied.",
+            ` It can still take effect if you close this dialog. It is safe to ${verb.toLowerCase()} again.`,
+          ]
+        : ["Nothing was changed.", ""];
+      this.message = () =>
+        notice("critical", h("strong", {}, `${result} `), explain(error), advice);
       this.isBusy = false;
       this.draw();
     }
   }
 
-  private async showConflict(current: Entry | undefined): Promise<void> {
-    const text = conflictText(this.change.base, current);
+  private async showConflict(conflict: Conflict): Promise<void> {
+    const { current, author } = conflict;
+    const text = conflictText(this.change.base, conflict);
+    const result = author === "other" ? "Nothing was changed. " : "This attempt changed nothing. ";
     const advice = current ? " Below is the effect on its current value." : "";
-    this.message = () => notice("critical", h("strong", {}, "Nothing was changed. "), text, advice);
-    this.hasConflict = true;
+    this.hasConflict = author !== "self";
+    const tone = this.hasConflict ? "critical" : "info";
+    this.message = () => notice(tone, h("strong", {}, result), text, advice);
     const { base, formerLease } = this.change;
     this.change = { ...this.change, base: current, formerLease: base?.lease ?? formerLease };
     await this.compare();

@@ -3,10 +3,11 @@
 import type { Context } from "../../app/view";
 import { type Bytes, parseKey, showKey } from "../../lib/bytes";
 import { count } from "../../lib/format";
+import { KeyWriter } from "../../model/key_writer";
 import { type Change, type Entry, whyReadOnly } from "../../model/keys";
-import { openDialog } from "../../ui/dialog";
+import { openDialog, protectDialog } from "../../ui/dialog";
 import { h, render } from "../../ui/dom";
-import { button, keyText, notice, toast } from "../../ui/widgets";
+import { button, keyText, notice } from "../../ui/widgets";
 import { Confirmation } from "./confirmation";
 import { ValueEditor } from "./value_editor";
 
@@ -21,16 +22,17 @@ function confirmChange(
   const close = () => {
     dialog.close();
   };
-  const confirmation = new Confirmation(client, change, {
+  const writer = new KeyWriter(client);
+  const confirmation = new Confirmation(writer, change, {
     verb: texts.verb,
-    otherActions: () => button("Cancel", close),
+    done: texts.done,
+    close,
     onApplied: () => {
-      close();
-      toast(texts.done);
       onApplied(change.key);
     },
   });
   const dialog = openDialog(texts.title, confirmation.element);
+  protectDialog(dialog, () => writer.isWriting);
 }
 
 export function openDeleteDialog(context: Context, base: Entry, onApplied: OnApplied): void {
@@ -72,6 +74,7 @@ export function openEditDialog(
     onError: showError,
   });
   keyInput.oninput = editor.checkSoon;
+  const writer = new KeyWriter(context.client);
   const confirmationStep = h("div");
   const close = () => {
     dialog.close();
@@ -79,6 +82,7 @@ export function openEditDialog(
   const edit = () => {
     confirmationStep.replaceChildren();
     editingStep.hidden = false;
+    if (writer.isUncertain) cancel.textContent = "Close";
     editor.focus();
   };
   const review = () => {
@@ -88,15 +92,15 @@ export function openEditDialog(
     if (problem !== undefined) showError(problem);
     if (problem !== undefined || value === undefined) return;
     const confirmation = new Confirmation(
-      context.client,
+      writer,
       { key, base, value },
       {
         verb: base ? "Save" : "Create",
         warning: editor.problem(),
-        otherActions: () => [button("Cancel", close), button("Back", edit)],
+        done: base ? "The key was saved." : "The key was created.",
+        close,
+        back: edit,
         onApplied: () => {
-          close();
-          toast(base ? "The key was saved." : "The key was created.");
           onApplied(key);
         },
       },
@@ -104,19 +108,18 @@ export function openEditDialog(
     editingStep.hidden = true;
     confirmationStep.replaceChildren(confirmation.element);
   };
+  const cancel = button("Cancel", close);
   const editingStep = h(
     "div.stack",
     {},
     base ? h("p.dialog-key", {}, keyText(base.key)) : h("label.field", {}, "Key", keyInput),
     editor.element,
     message,
-    h("div.actions", {}, button("Cancel", close), button("Review", review, { class: "primary" })),
+    h("div.actions", {}, cancel, button("Review", review, { class: "primary" })),
   );
   const dialog = openDialog(base ? "Edit key" : "New key", editingStep, confirmationStep);
-  // Escape must not discard a draft.
-  dialog.addEventListener("keydown", (event) => {
-    if (event.key === "Escape" && editor.read() !== (base?.value ?? "")) event.preventDefault();
-  });
+  const hasDraft = () => editor.isModified || (!base && readKey() !== keyPrefix);
+  protectDialog(dialog, () => writer.isWriting || hasDraft());
   if (base) editor.focus();
   else keyInput.setSelectionRange(keyInput.value.length, keyInput.value.length);
 }

@@ -15,7 +15,8 @@ import { empty, failure, loading } from "../../ui/states";
 import { badge, button, muted } from "../../ui/widgets";
 import type { Value } from "../../values/value";
 import { authorText, missingAuthors } from "./authors";
-import { hasManagedFields, inspect, valueDiff } from "./inspect";
+import { hasManagedFields, inspect } from "./inspect";
+import { ValueDiff } from "./value_diff";
 import { foldButton, revealButton } from "./value_panel";
 
 /** A member writes an audit record shortly after it has responded. */
@@ -43,6 +44,8 @@ export class HistoryPanel {
   readonly element = h("div.history");
   private readonly history: KeyHistory;
   private readonly values = new Map<number, Value>();
+  /** The diff of the open revision. */
+  private diff: ValueDiff | undefined;
   private authors: Authors | undefined;
   private authorSearches = 0;
   /** Undefined opens the newest revision, and 0 none. */
@@ -237,7 +240,7 @@ export class HistoryPanel {
     };
     return [
       !before && !isCreation && h("p.muted.small", {}, this.whyNoPrevious()),
-      (old ?? value) && valueDiff(old, value, options),
+      (old ?? value) && this.diffOf(old, value).element(options),
       h(
         "div.actions",
         {},
@@ -246,6 +249,14 @@ export class HistoryPanel {
         revert && restored && !isCurrent && button(label, onclick, { glyph: "revert" }),
       ),
     ];
+  }
+
+  private diffOf(before: Value | undefined, after: Value | undefined): ValueDiff {
+    if (this.diff && this.diff.before === before && this.diff.after === after) return this.diff;
+    this.diff = new ValueDiff(before, after, () => {
+      this.draw();
+    });
+    return this.diff;
   }
 
   private whyNoPrevious(): string {
