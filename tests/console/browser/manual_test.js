@@ -109,10 +109,60 @@ describe("the manual", () => {
     await page.goBack();
     await hit.waitFor();
     assert.equal(await search.inputValue(), "AUTH_BASIC_user_file");
-    await search.fill("<img src> ünknown\\");
-    await seeText(page, "No section contains all of these words");
+    await search.fill("<ünknown>\\");
+    await seeText(page, "No section contains any of these words");
     await goTo(page, "manual?page=constructor");
     await seeText(page, "The manual has no such page");
+  });
+
+  test("finds the remedy of a pasted error", async (t) => {
+    const page = await openPage(t, browser, `${cluster.consoleUrl}#/manual`);
+    const error = "etcdserver: mvcc: database space exceeded";
+    await page.getByLabel("Search the manual").focus();
+    await page.keyboard.insertText(
+      `{"level":"warn","ts":"2027-01-04T03:12:45.118Z","caller":"clientv3/retry_interceptor.go:62","msg":"retrying of unary invoker failed","target":"endpoint://client-5c0e1a52/127.0.0.1:2379","attempt":0,"error":"rpc error: code = ResourceExhausted desc = ${error}"}\nError: ${error}`,
+    );
+    await page.locator(".hits a").first().click();
+    await seePage(page, "docs/space.md");
+    await seeSection(page, "the-quota-is-exceeded");
+  });
+
+  test("opens a hit at the match, and returns to the reader's place", async (t) => {
+    const page = await openConsole(t, browser, cluster, { user: "root" });
+    const rows = Array.from({ length: 200 }, (_, i) => `| row${i} | See [b](b.md) too. |`);
+    const sections = Array.from({ length: 40 }, (_, i) => `## Part ${i}\n\nhay`);
+    const json = {
+      "docs/README.md": `# A\n\n## Long\n\n| a | b |\n|---|---|\n${rows.join("\n")}`,
+      "docs/b.md": `# B\n\n${sections.join("\n\n")}`,
+    };
+    await page.route("**/manual.json", (route) => route.fulfill({ json }));
+    const scrollTop = () => page.locator("main").evaluate((main) => main.scrollTop);
+    // Follows a link that is far down, and expects Back to return there.
+    const leaveAndReturn = async (anchor, leave) => {
+      await anchor.scrollIntoViewIfNeeded();
+      const place = await scrollTop();
+      assert.ok(place > 500);
+      await leave();
+      await anchor.waitFor({ state: "detached" });
+      await page.goBack();
+      await anchor.waitFor();
+      await eventually(scrollTop, place);
+    };
+
+    await goTo(page, "manual?search=row100");
+    await page.locator(".hits a").click();
+    const match = page.locator(".match");
+    assert.match(await match.textContent(), /^row100/);
+    const { y, height } = await match.boundingBox();
+    assert.ok(y >= 0 && y + height <= page.viewportSize().height);
+    await assertUsable(page);
+
+    const inRow = (name) => page.locator("tr", { hasText: name }).getByRole("link");
+    await leaveAndReturn(inRow("row150"), () => inRow("row150").click());
+    await leaveAndReturn(inRow("row190"), () => link(page, "Leases").click());
+    await goTo(page, "manual?search=hay");
+    const lastHit = page.locator(".hits a", { hasText: "Part 39" });
+    await leaveAndReturn(lastHit, () => lastHit.click());
   });
 
   test("has every page, and the target of every link and finding", async (t) => {

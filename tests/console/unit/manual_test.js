@@ -46,18 +46,20 @@ const found = (query, limit = 10) =>
     ({ page, section }) => `${page.path}#${section.anchor}`,
   );
 
-test("a search needs all words, and prefers headings and the guide", () => {
-  const all = ["docs/a#full-disk", "CHANGELOG#full-disk", "docs/a#alpha"];
+test("a search prefers headings and the guide, and ignores unknown words", () => {
+  const all = ["docs/a#full-disk", "docs/a#alpha", "CHANGELOG#full-disk"];
   assert.deepEqual(found("FULL  disk"), all);
   assert.deepEqual(found("full disk", 1), all.slice(0, 1));
   assert.equal(searchManual(manual, "full disk", 1).total, 3);
   assert.deepEqual(found("--quota"), ["docs/b#beta"]);
-  assert.deepEqual(found("(a.*b"), ["docs/a#alpha"]);
-  for (const query of ["", " ", "disk needle", "d.sk"]) assert.deepEqual(found(query), []);
+  assert.equal(found("(a.*b")[0], "docs/a#alpha");
+  assert.deepEqual(found("needl"), ["docs/b#long"]);
+  assert.deepEqual(found("Error: 8e9e05c5 needle unheard"), ["docs/b#long"]);
+  for (const query of ["", " ", "unheard", "d.sk"]) assert.deepEqual(found(query), []);
 });
 
 test("a search finds the reference in a message", () => {
-  assert.deepEqual(found("docs/b#long"), ["docs/b#long"]);
+  assert.equal(found("The disk is full. See docs/b#long.")[0], "docs/b#long");
   assert.equal(found("docs/a")[0], "docs/a#alpha");
 });
 

@@ -24,6 +24,14 @@ export interface ManualPage {
   readonly sections: readonly Section[];
 }
 
+/** A paragraph, a code block, a list item or a table row. A search hit opens at a passage. */
+export interface Passage {
+  /** The lexer's object, by which the renderer identifies the passage's element. */
+  readonly source: object;
+  /** Only a row has more than one cell. */
+  readonly cells: readonly (readonly Token[])[];
+}
+
 const ENTITIES: Partial<Record<string, string>> = {
   "&amp;": "&",
   "&lt;": "<",
@@ -56,6 +64,18 @@ export function plainText(tokens: readonly Token[]): string {
     return token.type === "paragraph" || token.type === "code" ? text + " " : text;
   };
   return tokens.map(textOf).join("");
+}
+
+export function passagesOf({ body }: Section): Passage[] {
+  return body.flatMap((token): Passage[] => {
+    if (token.type === "space") return [];
+    if (token.type === "list") {
+      return token.items.map((item) => ({ source: item, cells: [item.tokens] }));
+    }
+    if (token.type !== "table") return [{ source: token, cells: [[token]] }];
+    const rows = [token.header, ...token.rows];
+    return rows.map((row) => ({ source: row, cells: row.map(({ tokens }) => tokens) }));
+  });
 }
 
 /** Equals AnchorOf in tests/tidy/links.cc, which checks the links of all pages and messages. */

@@ -1,36 +1,49 @@
 // The manual, with its search. It needs neither a login nor a member.
 //
-// URL parameters: `page` (a path such as docs/space.md) and `section` (an anchor), or `search`.
+// URL parameters: `page` (a path such as docs/space.md), `section` (an anchor) and `match` (the
+// index of a passage in that section), or `search`.
 
 import { type Params, href, manualHref } from "../../app/routes";
 import type { View } from "../../app/view";
 import { fromText, toText } from "../../lib/bytes";
 import { count } from "../../lib/format";
-import { INDEX_PAGE, type Manual, type ManualPage, loadManual } from "../../model/manual";
+import {
+  INDEX_PAGE,
+  type Manual,
+  type ManualPage,
+  loadManual,
+  passagesOf,
+} from "../../model/manual";
+import { MAX_QUERY_CHARACTERS } from "../../model/manual_query";
 import { type Hit, searchManual } from "../../model/manual_search";
 import { h } from "../../ui/dom";
 import { empty, explain, loading } from "../../ui/states";
 import { button, link, pageHeader, searchForm, searchInput } from "../../ui/widgets";
-import { renderPage } from "./markdown";
+import { type RenderedPage, renderPage } from "./markdown";
+import { ScrollMemory } from "./scroll_memory";
 
 const TYPING_PAUSE_MS = 200;
 const MAX_HITS = 40;
 
-function hitItem({ page, section, excerpt }: Hit): HTMLElement {
+function hitItem({ page, section, passage, excerpt }: Hit): HTMLElement {
   const isFirst = section === page.sections[0];
-  const target = isFirst ? page.path : `${page.path}#${section.anchor}`;
+  const target = href("manual", {
+    page: fromText(page.path),
+    section: isFirst && passage === undefined ? undefined : fromText(section.anchor),
+    match: passage?.toString(),
+  });
   const parts = excerpt.map((part, i) => (i % 2 === 1 ? h("mark", {}, part) : part));
   return h(
     "li",
     {},
-    link(manualHref(target), isFirst ? page.title : `${page.title} › ${section.title}`),
+    link(target, isFirst ? page.title : `${page.title} › ${section.title}`),
     h("p.muted", {}, parts),
   );
 }
 
 function searchResults(manual: Manual, query: string): HTMLElement {
   const { hits, total } = searchManual(manual, query, MAX_HITS);
-  if (total === 0) return empty("search", "No section contains all of these words");
+  if (total === 0) return empty("search", "No section contains any of these words");
   const shown = total > hits.length ? `The best ${count(hits.length)} of ` : "";
   const summary = `${shown}${count(total)} ${total === 1 ? "section" : "sections"}`;
   return h(
@@ -50,11 +63,16 @@ function outline({ path, sections }: ManualPage): HTMLElement {
 
 class ManualView implements View {
   readonly element: HTMLElement;
-  private readonly search = searchInput("Search the manual", { maxlength: 200 });
+  private readonly search = searchInput("Search the manual", {
+    placeholder: "Search the manual, or paste an error",
+    maxlength: MAX_QUERY_CHARACTERS,
+  });
   private readonly content = h("div");
   private params: Params = {};
   private manual: Manual | undefined;
   private shownPage: ManualPage | undefined;
+  private rendered: RenderedPage | undefined;
+  private readonly scroll = new ScrollMemory(() => this.element.closest("main"));
   private typingTimer: number | undefined;
 
   constructor(private readonly signal: AbortSignal) {
@@ -74,10 +92,14 @@ class ManualView implements View {
       ),
       this.content,
     );
+    signal.addEventListener("abort", () => {
+      this.scroll.save();
+    });
     void this.load();
   }
 
   update(params: Params): void {
+    this.scroll.save();
     this.params = params;
     // While the search box has the focus, the user may have typed on.
     if (!params.search || document.activeElement !== this.search) {
@@ -125,10 +147,26 @@ class ManualView implements View {
       const contents = link(href("manual"), "Go to the contents");
       this.content.replaceChildren(empty("search", "The manual has no such page", contents));
     } else if (page !== this.shownPage) {
-      this.content.replaceChildren(h("div.reader", {}, renderPage(manual, page), outline(page)));
+      this.rendered = renderPage(manual, page);
+      this.content.replaceChildren(h("div.reader", {}, this.rendered.article, outline(page)));
     }
     this.shownPage = page;
     this.scrollToSection();
+    this.showMatch();
+    this.scroll.restore();
+  }
+
+  /** Marks the passage that a search has found, and scrolls to it if it is not on the screen. */
+  private showMatch(): void {
+    this.content.querySelector(".found")?.classList.remove("found");
+    const section = this.shownPage?.sections.find(({ anchor }) => anchor === this.text("section"));
+    const passage = section && passagesOf(section)[parseInt(this.text("match"))];
+    const element = passage && this.rendered?.elements.get(passage.source);
+    if (!element) return;
+    element.classList.add("found");
+    const { bottom, height } = element.getBoundingClientRect();
+    if (bottom <= innerHeight) return;
+    element.scrollIntoView({ block: height < innerHeight / 2 ? "center" : "start" });
   }
 
   /** Scrolls to the top if the page has no such section. */

@@ -23,6 +23,8 @@ const HEADINGS = ["h2", "h3", "h4", "h5"] as const;
 const WRAPPERS = { paragraph: "p", blockquote: "blockquote", strong: "strong", em: "em" } as const;
 
 class PageRenderer {
+  readonly elements = new Map<object, HTMLElement>();
+
   constructor(
     private readonly manual: Manual,
     private readonly path: string,
@@ -37,7 +39,12 @@ class PageRenderer {
   }
 
   private all(tokens: readonly Token[]): Content {
-    return tokens.map((token) => this.token(token));
+    return tokens.map((token) => this.remember(token, this.token(token)));
+  }
+
+  private remember(source: object, content: Content): Content {
+    if (content instanceof HTMLElement) this.elements.set(source, content);
+    return content;
   }
 
   private token(token: Token): Content {
@@ -58,7 +65,7 @@ class PageRenderer {
         return h(
           token.ordered ? "ol" : "ul",
           { start: token.ordered && token.start },
-          token.items.map((item) => h("li", {}, this.all(item.tokens))),
+          token.items.map((item) => this.remember(item, h("li", {}, this.all(item.tokens)))),
         );
       case "table":
         return this.table(token);
@@ -82,18 +89,26 @@ class PageRenderer {
       h("th", { scope: "col", class: kind(i) }, this.all(tokens)),
     );
     const body = rows.map((row) =>
-      h(
-        "tr",
-        {},
-        row.map(({ tokens }, i) =>
-          h("td", { class: kind(i), "data-title": head[i]?.textContent }, this.all(tokens)),
+      this.remember(
+        row,
+        h(
+          "tr",
+          {},
+          row.map(({ tokens }, i) =>
+            h("td", { class: kind(i), "data-title": head[i]?.textContent }, this.all(tokens)),
+          ),
         ),
       ),
     );
     return h(
       "div.table-frame",
       { tabindex: 0 },
-      h("table", {}, h("thead", {}, h("tr", {}, head)), h("tbody", {}, body)),
+      h(
+        "table",
+        {},
+        h("thead", {}, this.remember(header, h("tr", {}, head))),
+        h("tbody", {}, body),
+      ),
     );
   }
 
@@ -114,9 +129,16 @@ class PageRenderer {
   }
 }
 
-/** Each heading has its anchor in the attribute data-anchor. */
-export function renderPage(manual: Manual, page: ManualPage): HTMLElement {
+export interface RenderedPage {
+  /** Each heading has its anchor in the attribute data-anchor. */
+  readonly article: HTMLElement;
+  /** Maps the source of each Passage to its element. */
+  readonly elements: ReadonlyMap<object, HTMLElement>;
+}
+
+export function renderPage(manual: Manual, page: ManualPage): RenderedPage {
   const renderer = new PageRenderer(manual, page.path);
   const sections = page.sections.map((section) => renderer.section(section));
-  return h("article.card.prose", { "aria-label": page.title }, sections);
+  const article = h("article.card.prose", { "aria-label": page.title }, sections);
+  return { article, elements: renderer.elements };
 }

@@ -1,0 +1,177 @@
+// Pastes errors into the search of the real manual, and expects each remedy among the first three
+// hits. The errors are read from the tables in the source, so a new one fails until it has a remedy.
+//
+// Messages without such a table are not covered: the server's startup errors and log lines, usage
+// errors, the errors of kvorumutl, the scripts and kvorumctl's commands, and the wording of a finding
+// where it differs from the catalog's.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+import { Manual, passagesOf, plainText } from "../../../features/console/web/model/manual.ts";
+import { searchManual } from "../../../features/console/web/model/manual_search.ts";
+import { ROOT } from "../harness/programs.js";
+
+const read = (file) => fs.readFileSync(path.join(ROOT, file), "utf8");
+const pages = [
+  ...fs.globSync("docs/**/*.md", { cwd: ROOT }).sort(),
+  ...read("cmake/documents.cmake").match(/[\w/]+\.md/g),
+];
+const manual = new Manual(Object.fromEntries(pages.map((file) => [file, read(file)])));
+
+// Returns a C++ file without its comment lines, and with adjacent string literals joined.
+const code = (file) =>
+  read(file)
+    .replace(/^\s*\/\/.*$/gm, "")
+    .replace(/"\s*\n\s*"/g, "");
+
+const REQUESTS = "docs/health.md#errors-of-requests";
+const CONNECTIONS = "docs/kvorumctl.md#connection-errors";
+const QUOTA = "docs/space.md#the-quota-is-exceeded";
+
+// The remedy of each server::Error.
+const REMEDIES = {
+  [QUOTA]: "NoSpace",
+  "docs/space.md#the-disk-is-full": "DiskFull DiskExhausted",
+  "docs/corruption.md#a-corrupt-alarm": "Corrupt",
+  "docs/health.md#stalled-disks": "DiskStalled",
+  "docs/lost-directory.md#a-volume-was-mounted-too-late": "EmptyBootstrap",
+  "docs/divergence.md#the-outvoted-member": "Outvoted",
+  "docs/client-failover.md#when-a-member-sheds-its-clients": "Removed",
+  "docs/audit.md#strict-mode": "NotRecorded",
+  "docs/limits.md#backpressure": "TooManyRequests",
+  "docs/move-member.md": "MemberOnLoopback MemberUrlOutdated",
+  "docs/authentication.md#enable-authentication":
+    "RootUserNotExist RootRoleNotExist AuthNotEnabled",
+  "docs/authentication.md#errors": `UserAlreadyExists UserEmpty UserNotFound RoleAlreadyExists
+    RoleNotFound RoleEmpty NoPasswordUser PermissionNotGiven PermissionDenied RoleNotGranted
+    PermissionNotGranted AuthFailed InvalidAuthToken AuthOldRevision InvalidAuthManagement
+    TokenVerifyOnly`,
+  "docs/cluster.md#errors-of-membership-changes": `MemberExists PeerUrlExists MemberNotEnoughStarted
+    MemberBadUrls MemberNotFound MemberNotLearner LearnerNotReady TooManyLearners ClusterIdMismatch
+    BadLeaderTransferee Unhealthy`,
+  [REQUESTS]: `EmptyKey KeyNotFound ValueProvided LeaseProvided TooManyOps DuplicateKey
+    InvalidClientApiVersion InvalidSortOption Compacted FutureRevision LeaseNotFound LeaseExists
+    LeaseTtlTooLarge NotPrimaryLessor WatchCanceled NotSupportedForLearner RequestTooLarge NoLeader
+    NotLeader LeaderChanged NotCapable Timeout TimeoutDueToLeaderFail
+    TimeoutDueToConnectionLost TimeoutWaitAppliedIndex TimeoutLeaderTransfer Canceled
+    ContextCanceled DeadlineExceeded ProposalDropped Unimplemented Rebuilding Internal`,
+};
+// kOk has no text, and the check that causes kRefused supplies its own.
+const NEVER_PRINTED = ["Ok", "Refused"];
+
+const etcdctlOutput = (status, text) =>
+  `{"level":"warn","ts":"2027-01-04T03:12:45.118+0100","logger":"etcd-client","caller":"v3@v3.6.4/retry_interceptor.go:65","msg":"retrying of unary invoker failed","target":"etcd-endpoints://0xc0003c2000/10.0.0.1:2379","method":"/etcdserverpb.KV/Put","attempt":0,"error":"rpc error: code = ${status} desc = ${text}"} Error: ${text}`;
+const journalLine = (text) =>
+  `Jan 04 03:12:45 db1 kvorum[812]: {"level":"warn","ts":"2027-01-04T03:12:45.118Z","member-id":"8e9e05c52164694d","error":"${text}"}`;
+
+// Each case has a pasted text and its remedy. Reports all misses at once.
+function assertFound(cases) {
+  const misses = cases.flatMap(([text, remedy]) => {
+    const found = searchManual(manual, text, 3).hits.map(({ page, section }) =>
+      section === page.sections[0] ? page.path : `${page.path}#${section.anchor}`,
+    );
+    return found.includes(remedy) ? [] : `${text.slice(-110)}: ${remedy} is not in ${found}`;
+  });
+  assert.equal(misses.length, 0, misses.join("\n"));
+}
+
+function errorsIn(file) {
+  const source = code(file);
+  const entry = /case Error::k(\w+):\s+return\s*(?:\{\s*StatusCode::(\w+),\s*)?"(.*)"/g;
+  const entries = [...source.matchAll(entry)];
+  // A label that is followed by another shares its text.
+  assert.equal(entries.length, source.match(/case Error::k\w+:(?!\s+case)/g).length);
+  return entries
+    .filter(([, name]) => !NEVER_PRINTED.includes(name))
+    .map(([, name, status = "", text]) => ({
+      text,
+      status: status.toLowerCase().replace(/(?:^|_)(.)/g, (_, first) => first.toUpperCase()),
+      remedy:
+        Object.keys(REMEDIES).find((key) => REMEDIES[key].split(/\s+/).includes(name)) ??
+        assert.fail(`k${name} has no remedy`),
+    }));
+}
+
+test("each error of a request leads to its remedy", () => {
+  assertFound(
+    errorsIn("api/wire/errors.cc").flatMap(({ text, status, remedy }) => [
+      [`Error: ${text}`, remedy],
+      [`rpc error: code = ${status} desc = ${text}`, remedy],
+      [etcdctlOutput(status, text), remedy],
+    ]),
+  );
+});
+
+test("each error in the server log leads to its remedy", () => {
+  const errors = errorsIn("server/error_text.cc");
+  assertFound(errors.map(({ text, remedy }) => [journalLine(text), remedy]));
+});
+
+test("each finding and alert leads to its remedy", () => {
+  const rows = code("features/health/catalog.cc").split("{.code = ").slice(1);
+  assert.ok(rows.length > 50);
+  assertFound(
+    rows.flatMap((row) => {
+      const field = (name) => new RegExp(`\\.${name} =\\s+\\{?"(.*?)"[,}]`).exec(row)?.[1];
+      const [meaning, page, alert] = [field("meaning"), field("page"), field("alert")];
+      const name = /^"(.*?)"/.exec(row)[1];
+      const message = `WARNING: ${meaning.replace("{}", "m2 (cf92fc647896968c)")}`;
+      const texts = [message, `${message} Remedy: ${field("remedy")} See ${page}`];
+      // A code of one word, such as "alarm", is an ordinary query.
+      if (name.includes("-")) texts.push(`"code": "${name}"`);
+      if (alert) texts.push(`[FIRING:1] ${alert} (10.0.0.2:2381)`);
+      return texts.map((text) => [text, page]);
+    }),
+  );
+});
+
+test("each connection error of kvorumctl leads to its remedy", () => {
+  // The other literals are the texts of gRPC that the file looks for.
+  const source = code("cmd/kvorumctl/client/connection_errors.cc").replace(
+    /#include.*|(has|starts_with)\(".*?"\)|kLastError = .*/g,
+    "",
+  );
+  const causes = [...source.matchAll(/"(.*?)"/g)].map(([, cause]) => cause);
+  assert.ok(causes.length >= 11);
+  causes.push(
+    "no response within the dial timeout of 2s",
+    "no response within the command timeout",
+  );
+  assertFound(
+    causes.map((cause) => [
+      `Error: cannot connect to https://10.0.0.1:2379: ${cause}`,
+      CONNECTIONS,
+    ]),
+  );
+});
+
+test("other common lines lead to their remedies", () => {
+  const refused = `transport: Error while dialing: dial tcp 10.0.0.1:2379: connect: connection refused`;
+  assertFound([
+    ["NOSPACE", QUOTA],
+    ["alarm:NOSPACE", QUOTA],
+    ["memberID:10276657743932975437 alarm:NOSPACE", QUOTA],
+    ["10.0.0.1:2379 is unhealthy: failed to commit proposal: Active Alarm(s): NOSPACE", QUOTA],
+    ["error: failed to create configmap: etcdserver: mvcc: database space exceeded", QUOTA],
+    ["memberID:10276657743932975437 alarm:CORRUPT", "docs/corruption.md#a-corrupt-alarm"],
+    ["Error: etcdserver: prefix quota exceeded", "docs/space.md#quotas-by-prefix"],
+    ["10.0.0.1:2379 is unhealthy: failed to commit proposal: context deadline exceeded", REQUESTS],
+    [`connection error: desc = "${refused}"`, CONNECTIONS],
+    [
+      "tls: failed to verify certificate: x509: certificate signed by unknown authority",
+      CONNECTIONS,
+    ],
+    ["the WAL is damaged: /var/lib/kvorum/data/member/wal/0-0.wal", "docs/corruption.md#symptoms"],
+  ]);
+});
+
+test("an error in a table opens at its own row", () => {
+  const [{ section, passage }] = searchManual(
+    manual,
+    "Error: etcdserver: no leader",
+    3,
+  ).hits.filter((hit) => hit.section.anchor === "errors-of-requests");
+  assert.match(plainText(passagesOf(section)[passage].cells[0]), /etcdserver: no leader/);
+});
