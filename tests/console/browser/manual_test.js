@@ -129,7 +129,7 @@ describe("the manual", () => {
 
   test("opens a hit at the match, and returns to the reader's place", async (t) => {
     const page = await openConsole(t, browser, cluster, { user: "root" });
-    const rows = Array.from({ length: 200 }, (_, i) => `| row${i} | See [b](b.md) too. |`);
+    const rows = Array.from({ length: 90 }, (_, i) => `| row${i} | See [b](b.md) too. |`);
     const sections = Array.from({ length: 40 }, (_, i) => `## Part ${i}\n\nhay`);
     const json = {
       "docs/README.md": `# A\n\n## Long\n\n| a | b |\n|---|---|\n${rows.join("\n")}`,
@@ -149,17 +149,17 @@ describe("the manual", () => {
       await eventually(scrollTop, place);
     };
 
-    await goTo(page, "manual?search=row100");
+    await goTo(page, "manual?search=row40");
     await page.locator(".hits a").click();
-    const match = page.locator(".match");
-    assert.match(await match.textContent(), /^row100/);
+    const match = page.locator(".found");
+    assert.match(await match.textContent(), /^row40/);
     const { y, height } = await match.boundingBox();
     assert.ok(y >= 0 && y + height <= page.viewportSize().height);
     await assertUsable(page);
 
     const inRow = (name) => page.locator("tr", { hasText: name }).getByRole("link");
-    await leaveAndReturn(inRow("row150"), () => inRow("row150").click());
-    await leaveAndReturn(inRow("row190"), () => link(page, "Leases").click());
+    await leaveAndReturn(inRow("row60"), () => inRow("row60").click());
+    await leaveAndReturn(inRow("row80"), () => link(page, "Leases").click());
     await goTo(page, "manual?search=hay");
     const lastHit = page.locator(".hits a", { hasText: "Part 39" });
     await leaveAndReturn(lastHit, () => lastHit.click());

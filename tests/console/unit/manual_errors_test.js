@@ -151,6 +151,7 @@ test("other common lines lead to their remedies", () => {
   const refused = `transport: Error while dialing: dial tcp 10.0.0.1:2379: connect: connection refused`;
   assertFound([
     ["NOSPACE", QUOTA],
+    ["grpc: received message larger than max (5000017 vs. 2097152)", REQUESTS],
     ["alarm:NOSPACE", QUOTA],
     ["memberID:10276657743932975437 alarm:NOSPACE", QUOTA],
     ["10.0.0.1:2379 is unhealthy: failed to commit proposal: Active Alarm(s): NOSPACE", QUOTA],

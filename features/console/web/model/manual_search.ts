@@ -81,7 +81,7 @@ function referralOf([first = [], ...others]: Passage["cells"]): string | undefin
 }
 
 function indexPassage(cells: Passage["cells"]): IndexedPassage {
-  const text = cells.map(plainText).join(" ").replace(/\s+/g, " ").trim();
+  const text = cells.map(plainText).join(" · ").replace(/\s+/g, " ").trim();
   const spans = flatten(cells.flat()).filter(({ type }) => type === "codespan");
   const quotes = spans.map((span) => wordsOf(leafText(span)));
   return { text, words: wordsOf(text), quotes, referral: referralOf(cells) };
