@@ -17,7 +17,7 @@ using enum Unready;
 constexpr Fault kFaults[] = {
   // The quorum and the members.
   {.code = "no-quorum", .severity = kCritical,
-   .page = "docs/quorum-loss.md",
+   .page = "docs/quorum-loss.md#start-the-stopped-members",
    .meaning = "No member that responds can complete a linearizable read, or too few members can "
               "write to their disks.",
    .remedy = "Start the stopped members, and check the network between their peer URLs. Only if "
@@ -26,12 +26,12 @@ constexpr Fault kFaults[] = {
    .unready = kYes, .metric = "etcd_server_has_leader",
    .other_alerts = "etcdNoLeader etcdInsufficientMembers"},
   {.code = "quorum-at-risk", .severity = kWarning,
-   .page = "docs/replace-member.md#the-cluster-still-has-a-quorum",
+   .page = "docs/health.md#a-member-is-down",
    .meaning = "Some voting members do not work, and the rest are exactly a majority.",
    .remedy = "Do not restart or upgrade a working member until the others are back.",
    .unready = kYes, .metric = "up", .other_alerts = "etcdMembersDown"},
   {.code = "member-unreachable", .severity = kWarning,
-   .page = "docs/kvorumctl.md#how-members-are-found",
+   .page = "docs/health.md#a-member-is-down",
    .meaning = "A member does not respond, or has just started and is still catching up.",
    .remedy = "Start the member if it is stopped. If it runs, check its server log, or add an "
              "address that works from here to --endpoints.",
@@ -47,7 +47,7 @@ constexpr Fault kFaults[] = {
              "with an empty data directory.",
    .unready = kYes, .metric = "up", .other_alerts = "etcdMembersDown kvorumAutoJoinWaiting"},
   {.code = "member-isolated", .severity = kWarning,
-   .page = "docs/slow-writes.md#search-the-server-log",
+   .page = "docs/health.md#network-links",
    .meaning = "The cluster has a quorum, but a member has no leader.",
    .remedy = "If it has just started, run the command again. Otherwise check the network and TLS "
              "between its peer URLs and the others', and its server log.",
@@ -209,7 +209,7 @@ constexpr Fault kFaults[] = {
    .condition = "snap_db_stale",
    .alert = {"kvorumSnapDbStale", kPerMember, "== 1", "5m",
              "The file member/snap/db of {{ $labels.instance }} is missing or outdated"}},
-  {.code = "alarm-corrupt", .severity = kCritical, .page = "docs/corruption.md#recover",
+  {.code = "alarm-corrupt", .severity = kCritical, .page = "docs/corruption.md#a-corrupt-alarm",
    .meaning = "A CORRUPT alarm is active.",
    .remedy = "Compare the members with `etcdctl endpoint hashkv --cluster`. Only once their hashes "
              "are equal, run `etcdctl alarm disarm`.",
@@ -224,21 +224,21 @@ constexpr Fault kFaults[] = {
   // Space.
   {.code = "alarm-nospace", .severity = kCritical, .page = "docs/space.md#the-quota-is-exceeded",
    .meaning = "A NOSPACE alarm is active.",
-   .remedy = "Delete unneeded keys and discard history with `etcdctl compact REVISION`, or raise "
-             "--quota-backend-bytes.",
+   .remedy = "Raise --quota-backend-bytes, or delete unneeded keys and discard history with "
+             "`etcdctl compact REVISION`.",
    .needs = kNeedsKeys | kNeedsRestart,
    .metric = "etcd_debugging_server_alarms", .other_alerts = "kvorumAlarmActive"},
   {.code = "quota-low", .severity = kWarning, .page = "docs/space.md#the-quota-is-exceeded",
    .meaning = "A database exceeds 90 % of its quota.",
-   .remedy = "Delete unneeded keys, discard history with `etcdctl compact REVISION`, and "
-             "then run `etcdctl defrag --cluster`. Alternatively, raise --quota-backend-bytes.",
+   .remedy = "Raise --quota-backend-bytes. Alternatively, delete unneeded keys, discard history "
+             "with `etcdctl compact REVISION`, and then run `etcdctl defrag --cluster`.",
    .needs = kNeedsKeys | kNeedsRestart,
    .metric = "etcd_mvcc_db_total_size_in_bytes", .other_alerts = "etcdDatabaseQuotaLowSpace"},
   {.code = "prefix-quota-low", .severity = kWarning, .page = "docs/space.md#quotas-by-prefix",
    .meaning = "A prefix exceeds 90 % of its quota, or a child of --prefix-quota-each has "
               "reached 80 %.",
-   .remedy = "Find the largest keys with `kvorumctl usage` and delete some, or raise "
-             "--prefix-quota or --prefix-quota-each.",
+   .remedy = "Raise --prefix-quota or --prefix-quota-each, or find the largest keys with "
+             "`kvorumctl usage` and delete some.",
    .needs = kNeedsKeys | kNeedsRestart,
    .metric = "kvorum_prefix_quota_used_bytes", .other_alerts = "kvorumPrefixQuotaLowSpace"},
   {.code = "key-history-large", .severity = kNotice,
@@ -512,7 +512,7 @@ constexpr Fault kFaults[] = {
    .meaning = "The members differ in --auto-join-size or --auto-join-replace-after.",
    .remedy = "Run kvorum with the same values on all members, and restart them one at a time.",
    .needs = kNeedsRestart},
-  {.code = "quota-differs", .severity = kNotice, .page = "docs/space.md#the-quota-is-exceeded",
+  {.code = "quota-differs", .severity = kNotice, .page = "docs/space.md#quota-and-compaction",
    .meaning = "The members have different quotas.",
    .remedy = "Set the same --quota-backend-bytes on every member.",
    .needs = kNeedsRestart},
@@ -527,15 +527,15 @@ constexpr Fault kFaults[] = {
 
   // The given endpoints.
   {.code = "different-cluster", .severity = kCritical,
-   .page = "docs/replace-member.md#the-cluster-still-has-a-quorum",
+   .page = "docs/health.md#wrong-endpoints",
    .meaning = "The given endpoints belong to more than one cluster.",
    .remedy = "Correct the list of endpoints. If that server should be a member, stop it, keep a "
              "copy of its data, and add it again as a new member."},
-  {.code = "removed-member", .severity = kWarning, .page = "docs/cluster.md#remove-a-member",
+  {.code = "removed-member", .severity = kWarning, .page = "docs/health.md#wrong-endpoints",
    .meaning = "A given endpoint is served by a former member.",
    .remedy = "If it has been removed, stop it and delete it from the clients' endpoints."},
   {.code = "endpoint-failed", .severity = kNotice,
-   .page = "docs/kvorumctl.md#how-members-are-found",
+   .page = "docs/health.md#a-member-is-down",
    .meaning = "A given endpoint failed, and no missing member advertises it.",
    .remedy = "Start its server, or read its server log. Delete it from --endpoints only if its "
              "member was removed."},

@@ -90,12 +90,10 @@ Finding NoQuorum(const ClusterView& view, const Voters& voters) {
   Finding finding =
       NewFinding("no-quorum", {},
                  "No member that responds has a quorum, so writes and linearizable reads fail.");
-  if (UsesAutoJoin(view)) finding.page = "docs/auto-join.md#quorum-loss";
   if (HasEtcdMember(view)) {
     finding.remedy =
         "Start the stopped members, and check the network between their peer URLs. Only if too "
         "many are permanently lost, recover by hand, because a survivor runs etcd.";
-    finding.page = "docs/quorum-loss.md#recover-by-hand";
   }
   if (view.members.empty()) {
     finding.summary +=
@@ -178,15 +176,11 @@ Finding Unreachable(const ClusterView& view, const Voters& voters, const Member&
   if (ReplacesDeadMembers(view)) {
     finding.remedy +=
         " If its host is gone, a newcomer replaces it after --auto-join-replace-after.";
-    finding.page = "docs/disposable-hosts.md#a-replacement";
     return finding;
   }
-  const bool auto_join = UsesAutoJoin(view);
-  finding.remedy += auto_join ? " If its data is lost, start it with an empty data directory, and "
-                                "--auto-join replaces it."
-                              : " If its data is lost, replace it.";
-  finding.page = auto_join ? "docs/auto-join.md#replace-a-member-that-lost-its-data"
-                           : "docs/replace-member.md#the-cluster-still-has-a-quorum";
+  finding.remedy += UsesAutoJoin(view) ? " If its data is lost, start it with an empty data "
+                                         "directory, and --auto-join replaces it."
+                                       : " If its data is lost, replace it.";
   return finding;
 }
 

@@ -210,7 +210,7 @@ func (s *spaceTrial) deleteAndCompact() {
 func (s *spaceTrial) cureByDeleting(code string, keys int) {
 	s.t.Helper()
 	s.cause(code, keys)
-	s.follow("Delete unneeded keys", s.deleteKeys)
+	s.follow("delete unneeded keys", s.deleteKeys)
 	s.runCommands("")
 	s.expectCure()
 }
@@ -229,11 +229,11 @@ func TestSpaceRemediesForTheQuota(t *testing.T) {
 		s.expectCure()
 
 		s.cause("quota-low", 37)
-		s.restartWith("raise", "=5000000", s.members...)
+		s.restartWith("Raise", "=5000000", s.members...)
 		s.expectCure()
 
 		s.cause("alarm-nospace", 50)
-		s.restartWith("raise", "=6000000", s.members...)
+		s.restartWith("Raise", "=6000000", s.members...)
 		s.runCommands("Then")
 		s.expectCure()
 
@@ -261,7 +261,7 @@ func TestSpaceRemediesWithAutomaticMaintenance(t *testing.T) {
 		s.expectCure()
 
 		s.cause("alarm-nospace", 50)
-		s.restartWith("raise", "=6000000", s.members...)
+		s.restartWith("Raise", "=6000000", s.members...)
 		s.expectCure()
 	})
 }
@@ -277,12 +277,12 @@ func TestSpaceRemediesForAPrefixAndForFragmentation(t *testing.T) {
 	onEachSpaceCluster(t, func(t *testing.T, start func(func(*peers.Server)) *spaceTrial) {
 		s := start(func(m *peers.Server) { m.AddFlags("--prefix-quota=/app/=520kB") })
 		s.cause("prefix-quota-low", 5)
-		largest := regexp.MustCompile(`/app/\d+`).FindString(s.runCommands("Find the largest keys"))
+		largest := regexp.MustCompile(`/app/\d+`).FindString(s.runCommands("find the largest keys"))
 		s.follow("delete some", func() { peers.MustValue(s.members[0].Client(t).Delete(peers.WithTimeout(t), largest))(t) })
 		s.expectCure()
 
 		s.cause("prefix-quota-low", 5)
-		s.restartWith("raise", "=/app/=1GB", s.members...)
+		s.restartWith("Raise", "=/app/=1GB", s.members...)
 		s.expectCure()
 
 		s.write(1060)

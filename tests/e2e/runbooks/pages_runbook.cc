@@ -79,7 +79,13 @@ TEST_F(PagesRunbook, QuotaAndSpace) {
   const CommandResult full = Run(
       "for n in {1..60}; do head -c 1048576 /dev/urandom > value; etcdctl put key < value; done");
   ASSERT_THAT(full.err, HasSubstr("database space exceeded"));
-  Ok(Here(Blocks("space.md", "The quota is exceeded").at(0)));
+  const std::vector<std::string> steps = Blocks("space.md", "The quota is exceeded");
+  ASSERT_EQ(steps.size(), 2u) << "compact, then defragment and disarm";
+  Ok(Here(steps[0]));
+  // A repeated compaction fails with the error that the page explains, and step 3 still works.
+  EXPECT_THAT(Run(Here(steps[0])).err, HasSubstr("required revision has been compacted"));
+  Ok(Here(steps[1]));
+  Ok(Here(steps[1]));
   EXPECT_THAT(Ok("etcdctl alarm list"), IsEmpty());
   EXPECT_EQ(Ok("etcdctl put small 1"), "OK\n");
 }

@@ -177,7 +177,9 @@ TEST_F(DiagnosisTest, OneMissingMemberOfThreeLeavesNoTolerance) {
   state(1).auto_join = true;
   Codes();
   EXPECT_THAT(findings_[0].remedy, HasSubstr("--auto-join"));
-  EXPECT_THAT(findings_[0].page, HasSubstr("docs/auto-join.md"));
+  for (const Finding& finding : findings_) {
+    EXPECT_EQ(finding.page, "docs/health.md#a-member-is-down") << finding.code;
+  }
 }
 
 TEST_F(DiagnosisTest, AMissingMemberIsNotToBeReplacedWhileADirectoryHasChanged) {
@@ -210,10 +212,10 @@ TEST_F(DiagnosisTest, QuorumLossComesFirstAndSuggestsNoReplacement) {
   EXPECT_THAT(findings_[0].summary, HasSubstr("needs 2 of its 3 voting members, and 1 responds."));
   EXPECT_THAT(findings_[1].remedy, Not(HasSubstr("replace")));
   EXPECT_EQ(WorstOf(findings_), Severity::kCritical);
-  EXPECT_THAT(findings_[0].page, HasSubstr("docs/quorum-loss.md"));
+  EXPECT_EQ(findings_[0].page, "docs/quorum-loss.md#start-the-stopped-members");
   state(0).auto_join = true;
   Codes();
-  EXPECT_THAT(findings_[0].page, HasSubstr("docs/auto-join.md"));
+  EXPECT_EQ(findings_[0].page, "docs/quorum-loss.md#start-the-stopped-members");
 }
 
 TEST_F(DiagnosisTest, ALeaderThatCannotServeReadsIsNoQuorum) {
@@ -284,7 +286,7 @@ TEST_F(DiagnosisTest, ASurvivorThatRunsEtcdIsRecoveredByHand) {
 TEST_F(DiagnosisTest, ARemedyNamesTheFindingThatMustBeResolvedFirst) {
   view_.alarms = {{MemberId(0xa1), "NOSPACE"}};
   state(0).conditions = {{.type = "setting_ineffective"}};
-  EXPECT_THAT(RemedyOf("alarm-nospace"), StartsWith("Delete"));
+  EXPECT_THAT(RemedyOf("alarm-nospace"), StartsWith("Raise"));
   EXPECT_THAT(RemedyOf("setting-ineffective"), EndsWith("and restart the member."));
 
   MakeUnreachable(&view_.members[2]);
@@ -293,10 +295,10 @@ TEST_F(DiagnosisTest, ARemedyNamesTheFindingThatMustBeResolvedFirst) {
   state(0).conditions.push_back({.type = "tls_reload_failing"});
   EXPECT_THAT(RemedyOf("setting-ineffective"), EndsWith("repair the TLS file."));
   view_.alarms.push_back({MemberId(0xa2), "CORRUPT"});
-  EXPECT_THAT(RemedyOf("alarm-nospace"), StartsWith("First resolve the CORRUPT alarm. Delete"));
+  EXPECT_THAT(RemedyOf("alarm-nospace"), StartsWith("First resolve the CORRUPT alarm. Raise"));
 
   LoseQuorum();
-  EXPECT_THAT(RemedyOf("alarm-nospace"), StartsWith("First restore the quorum. Delete"));
+  EXPECT_THAT(RemedyOf("alarm-nospace"), StartsWith("First restore the quorum. Raise"));
   EXPECT_THAT(RemedyOf("alarm-corrupt"), StartsWith("First restore the quorum. Compare"));
   EXPECT_THAT(RemedyOf("setting-ineffective"), EndsWith("restore the quorum."));
   EXPECT_THAT(RemedyOf("tls-reload-failing"), Not(HasSubstr("quorum")));
