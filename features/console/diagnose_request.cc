@@ -29,6 +29,9 @@ Status CheckMembers(const kvorumpb::DiagnoseRequest& request) {
   if (request.members_size() > kMaxMembers) {
     return absl::InvalidArgumentError(StrCat("there are more than ", kMaxMembers, " members"));
   }
+  if (request.failed_endpoints_size() + request.outsiders_size() > kMaxEntries) {
+    return absl::InvalidArgumentError("there are too many endpoints");
+  }
   std::set<uint64_t> ids;
   int total = 0;
   for (const SurveyedMember& surveyed : request.members()) {
@@ -60,6 +63,11 @@ ClusterId ClusterOf(const kvorumpb::DiagnoseRequest& request) {
 health::MemberState SurveyedState(const SurveyedMember& surveyed) {
   health::MemberState state = health::StateOf(surveyed.status());
   state.read_error = surveyed.read_error();
+  if (surveyed.has_largest_key()) {
+    state.largest_key = {.key = surveyed.largest_key().key(),
+                         .history_bytes = surveyed.largest_key().history_bytes(),
+                         .revisions = surveyed.largest_key().revisions()};
+  }
   if (surveyed.has_describe()) {
     health::AddDescription(surveyed.describe(), &state);
     return state;
@@ -73,6 +81,14 @@ health::MemberState SurveyedState(const SurveyedMember& surveyed) {
   return state;
 }
 
+health::Failure ConvertFailure(const kvorumpb::EndpointFailure& failure) {
+  return {.endpoint = failure.endpoint(),
+          .cause = failure.cause(),
+          .leaderless = failure.leaderless(),
+          .running = failure.running(),
+          .affects_clients = failure.affects_clients()};
+}
+
 health::Member ConvertMember(const SurveyedMember& surveyed, ClusterId cluster) {
   health::Member member = health::MemberOf(surveyed.member());
   if (surveyed.has_status()) {
@@ -80,15 +96,13 @@ health::Member ConvertMember(const SurveyedMember& surveyed, ClusterId cluster) 
     if (state.cluster == cluster && state.id == member.id) {
       member.state = std::move(state);
       member.endpoint = surveyed.endpoint();
-      return member;
+      member.is_relayed = !surveyed.failures().empty();
+    } else {
+      member.failures.push_back(Misdirected(surveyed.endpoint(), state, cluster));
     }
-    member.failures.push_back(Misdirected(surveyed.endpoint(), state, cluster));
   }
   for (const kvorumpb::EndpointFailure& failure : surveyed.failures()) {
-    member.failures.push_back({.endpoint = failure.endpoint(),
-                               .cause = failure.cause(),
-                               .leaderless = failure.leaderless(),
-                               .running = failure.running()});
+    member.failures.push_back(ConvertFailure(failure));
   }
   return member;
 }
@@ -104,6 +118,14 @@ StatusOr<health::ClusterView> ParseDiagnoseRequest(std::string_view json) {
                               .committed = Index(request.committed())};
   for (const SurveyedMember& surveyed : request.members()) {
     view.members.push_back(ConvertMember(surveyed, view.id));
+  }
+  for (const kvorumpb::EndpointFailure& failure : request.failed_endpoints()) {
+    view.failed_endpoints.push_back(ConvertFailure(failure));
+  }
+  for (const kvorumpb::Outsider& outsider : request.outsiders()) {
+    view.outsiders.push_back({.endpoint = outsider.endpoint(),
+                              .cluster = ClusterId(outsider.header().cluster_id()),
+                              .id = MemberId(outsider.header().member_id())});
   }
   CompleteView(&view);
   return view;

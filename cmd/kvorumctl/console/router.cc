@@ -154,8 +154,15 @@ http::Reply Router::OpenSession(const std::string& json) {
 }
 
 http::Reply Router::SessionReply(const std::string& secret) const {
-  const nlohmann::json session = {
+  nlohmann::json session = {
       {"session", secret}, {"user", options_.user}, {"endpoints", endpoints_.given()}};
+  // A page that is loaded while the user's endpoints are down needs the other members' URLs.
+  for (const std::string& url : endpoints_.Verified()) {
+    const std::optional<ClusterCheck> check = endpoints_.CheckFor(url);
+    if (!check) continue;
+    session["discovered"]["endpoints"].push_back(url);
+    session["discovered"]["cluster"] = std::to_string(check->cluster.value());
+  }
   return JsonReply(http::kOk, session.dump(-1, ' ', /*ensure_ascii=*/true,
                                            nlohmann::json::error_handler_t::replace));
 }

@@ -221,3 +221,15 @@ describe("a rejected token", () => {
     assert.equal(prompts(), 0);
   });
 });
+
+test("a discovered endpoint that leads to another cluster is skipped", async (t) => {
+  fakeBrowser(t, ({ member }) =>
+    member === "m1"
+      ? refuseConnection()
+      : json({ header: { cluster_id: member === "m2" ? "9" : "7" } }),
+  );
+  const discovered = { endpoints: ["http://m2", "http://m3"], cluster: "7" };
+  const client = new Client({ ...PROXY_HOST, endpoints: ["http://m1"], discovered });
+  await client.call("maintenance/status", {});
+  assert.equal(client.endpoint, "http://m3");
+});

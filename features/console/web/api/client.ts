@@ -37,7 +37,7 @@ export class Client {
   constructor(readonly host: Host) {
     this.credentials = new Credentials(host.cluster);
     this.guard = new ClusterGuard(host);
-    this.endpoints = host.endpoints;
+    this.endpoints = [...host.endpoints, ...(host.discovered?.endpoints ?? [])];
   }
 
   /** The endpoint that serves the next request. */

@@ -10,7 +10,7 @@ import { readJson } from "./transport";
 const PROBE_TIMEOUT_MS = 3000;
 
 export class ClusterGuard {
-  /** The proxy's cluster is that of the first response. */
+  /** The proxy's cluster is that of the first response from an endpoint of the user's. */
   private cluster: string | undefined;
   /** Set while a member's address may lead elsewhere. No token is then sent to it. */
   private isInDoubt = false;
@@ -46,6 +46,8 @@ export class ClusterGuard {
     signal: AbortSignal | undefined,
     request: () => Promise<T>,
   ): Promise<T> {
+    // An advertised URL may have come to lead elsewhere, so it must not choose the cluster.
+    if (!this.host.endpoints.includes(endpoint)) this.cluster ??= this.host.discovered?.cluster;
     if (this.isInDoubt) await this.confirm(endpoint, signal);
     try {
       return await request();

@@ -4,6 +4,12 @@
 
 import { type RequestOptions, readJson, send } from "./transport";
 
+/** The members' client URLs that have led to the proxy's cluster, and its decimal ID. */
+interface Discovered {
+  readonly endpoints: readonly string[];
+  readonly cluster: string;
+}
+
 export interface Host {
   readonly kind: "member" | "proxy";
   readonly version: string;
@@ -13,6 +19,8 @@ export interface Host {
   readonly cluster: string | undefined;
   /** The endpoints that the user has chosen. A member's page has only its own address. */
   readonly endpoints: readonly string[];
+  /** The further endpoints that the proxy knew when the page was loaded. */
+  readonly discovered?: Discovered;
   /** `token` is empty without a login. */
   route(
     endpoint: string,
@@ -31,6 +39,7 @@ interface ProxySession {
   session: string;
   user: string;
   endpoints: string[];
+  discovered?: Discovered;
 }
 
 const SESSION_ITEM = "kvorum.session";
@@ -57,13 +66,17 @@ function memberHost({ version, cluster_id }: Config): Host {
   };
 }
 
-function proxyHost({ version }: Config, { session, user, endpoints }: ProxySession): Host {
+function proxyHost(
+  { version }: Config,
+  { session, user, endpoints, discovered }: ProxySession,
+): Host {
   return {
     kind: "proxy",
     version,
     user,
     cluster: undefined,
     endpoints,
+    discovered,
     route: (endpoint, path, token) => ({
       url: path,
       headers: {

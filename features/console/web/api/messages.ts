@@ -49,6 +49,8 @@ export interface StatusResponse {
   header: Header;
   leader?: Int64;
   raftIndex?: Int64;
+  dbSizeInUse?: Int64;
+  dbSizeQuota?: Int64;
   isLearner?: boolean;
 }
 
@@ -138,6 +140,7 @@ export interface RestoreDrill {
 }
 
 export interface DescribeResponse {
+  may_read_all_keys?: boolean;
   backup?: { last_drill?: RestoreDrill; last_verified_drill?: RestoreDrill };
 }
 

@@ -2,6 +2,7 @@
 
 import type { Client } from "../api/client";
 import { poll } from "../lib/async";
+import type { Failure } from "./contacts";
 import type { Peer } from "./peers";
 import { type Report, hasQuorum } from "./report";
 import { type Drills, Survey } from "./survey";
@@ -15,6 +16,8 @@ export class Cluster {
   drills: Drills = {};
   /** Set if the last survey failed. */
   error: unknown;
+  /** The failure of each endpoint, if the last survey reached none. */
+  outage: readonly Failure[] = [];
 
   private members: readonly Peer[] = [];
   private readonly events = new EventTarget();
@@ -27,6 +30,7 @@ export class Cluster {
     const survey = new Survey(client);
     const publish = (error?: unknown) => {
       this.error = error;
+      this.outage = survey.outage;
       this.events.dispatchEvent(new Event("change"));
     };
     const step = async () => {

@@ -15,14 +15,16 @@ import {
   relayCause,
 } from "../api/errors";
 import { type Target, requestFrom } from "../api/member_requests";
-import type { Member, StatusResponse } from "../api/messages";
+import type { Header, Member, StatusResponse } from "../api/messages";
 import { type RequestOptions, readJson } from "../api/transport";
 
 /** An EndpointFailure of proto/console.proto. */
 export interface Failure {
   readonly endpoint: string;
   readonly cause: string;
+  readonly leaderless?: boolean;
   readonly running?: boolean;
+  readonly affects_clients?: boolean;
 }
 
 export interface Contact {
@@ -32,12 +34,20 @@ export interface Contact {
   readonly failures: readonly Failure[];
 }
 
+/** The user's endpoints that lead to no member, as in a DiagnoseRequest. */
+export interface Strays {
+  readonly failed_endpoints: readonly Failure[];
+  readonly outsiders: readonly { endpoint: string; header: Header }[];
+}
+
 /** The outcome of a status request to one endpoint. */
 interface Attempt {
   readonly endpoint: string;
   readonly status?: StatusResponse;
   readonly servedCertificate?: unknown;
   readonly cause?: string;
+  /** Also set if another cluster has responded. */
+  readonly header?: Header;
 }
 
 function explainFailure(error: unknown): string {
@@ -47,6 +57,10 @@ function explainFailure(error: unknown): string {
     return "it rejects your token until you log in again";
   }
   return causeOf(error);
+}
+
+export function failureOf(endpoint: string, error: unknown): Failure {
+  return { endpoint, cause: explainFailure(error), leaderless: isEtcdError(error, "no leader") };
 }
 
 function relayFailure(error: unknown): Failure {
@@ -69,7 +83,13 @@ function attemptOf(member: Member, attempts: readonly Attempt[]): Attempt | unde
   return attempts.find(({ status }) => status?.header.member_id === member.ID);
 }
 
+function isLoopback(url: string): boolean {
+  return /^\w+:\/\/(localhost|127\.[\d.]+|\[::1\])(:|$)/.test(url);
+}
+
 export class Contacts {
+  /** The attempts of the last round. A member's page makes none. */
+  private attempts: readonly Attempt[] = [];
   /** The endpoints that led to a member in the last round. */
   private known: string[] = [];
 
@@ -83,7 +103,52 @@ export class Contacts {
     }
     const attempts = await this.attemptAll(members, options);
     this.known = members.flatMap((member) => attemptOf(member, attempts)?.endpoint ?? []);
-    return Promise.all(members.map((member) => this.directOrRelayed(member, attempts, options)));
+    this.attempts = attempts;
+    const contacts = await Promise.all(
+      members.map((member) => this.directOrRelayed(member, attempts, options)),
+    );
+    return contacts.map((contact) => this.judgeUrls(contact, members));
+  }
+
+  /** `contacts` is the result of the last round. */
+  strays(contacts: readonly Contact[]): Strays {
+    const isExplained = ({ endpoint, status }: Attempt) =>
+      contacts.some(
+        ({ member, failures }) =>
+          status?.header.member_id === member.ID || failures.some((f) => f.endpoint === endpoint),
+      );
+    const given = this.attempts.filter(({ endpoint }) =>
+      this.client.host.endpoints.includes(endpoint),
+    );
+    const strays = given.filter((attempt) => {
+      // Without a member list, a server of this cluster may well be a member.
+      if (attempt.status) return contacts.length > 0 && !isExplained(attempt);
+      return attempt.header !== undefined || !isExplained(attempt);
+    });
+    return {
+      failed_endpoints: strays.flatMap(({ endpoint, header, cause = "" }) =>
+        header ? [] : { endpoint, cause },
+      ),
+      outsiders: strays.flatMap(({ endpoint, header }) => (header ? { endpoint, header } : [])),
+    };
+  }
+
+  /**
+   * Keeps the failures of a relayed member only if another member's own URL works from this host.
+   * A loopback endpoint of the user's may be a tunnel, and then proves nothing about clients.
+   */
+  private judgeUrls(contact: Contact, members: readonly Member[]): Contact {
+    if (!contact.reached?.target.isRelayed) return contact;
+    const working = members.flatMap((member) => {
+      const url = attemptOf(member, this.attempts)?.endpoint ?? "";
+      const isShared = members.every(({ clientURLs }) => clientURLs?.includes(url));
+      return member.clientURLs?.includes(url) && !isShared ? url : [];
+    });
+    const affects_clients = working.some(
+      (url) => !(isLoopback(url) && this.client.host.endpoints.includes(url)),
+    );
+    const failures = working.length === 0 ? [] : contact.failures;
+    return { ...contact, failures: failures.map((failure) => ({ ...failure, affects_clients })) };
   }
 
   private async relay(member: Member, endpoint: string, options: RequestOptions): Promise<Contact> {
@@ -114,8 +179,7 @@ export class Contacts {
     for (const endpoint of this.known) {
       // In a mixed cluster, only some members can relay.
       const contact = await this.relay(member, endpoint, options).catch(() => undefined);
-      if (contact?.reached) return contact;
-      if (contact) return { member, failures: [...failures, ...contact.failures] };
+      if (contact) return { ...contact, failures: [...failures, ...contact.failures] };
     }
     return { member, failures };
   }
@@ -134,17 +198,20 @@ export class Contacts {
 
   private async attempt(endpoint: string, options: RequestOptions): Promise<Attempt> {
     let servedCertificate: unknown;
-    const read = (response: Response) => {
-      const header = response.headers.get("X-Console-Certificate");
-      if (header !== null) servedCertificate = JSON.parse(atob(header));
-      return readJson<StatusResponse>(response);
+    let header: Header | undefined;
+    const read = async (response: Response) => {
+      const certificate = response.headers.get("X-Console-Certificate");
+      if (certificate !== null) servedCertificate = JSON.parse(atob(certificate));
+      const status = await readJson<StatusResponse>(response);
+      header = status.header;
+      return status;
     };
     try {
       const rpc = "maintenance/status";
       const status = await this.client.callMember(endpoint, rpc, {}, options, read);
-      return { endpoint, status, servedCertificate };
+      return { endpoint, status, servedCertificate, header };
     } catch (error) {
-      return { endpoint, cause: explainFailure(error) };
+      return { endpoint, cause: explainFailure(error), header };
     }
   }
 }

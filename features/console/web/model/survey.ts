@@ -3,10 +3,12 @@
 
 import { withOtherBackends } from "../api/balancer";
 import type { Client } from "../api/client";
-import { Code, ConnectionError, hasCode, isEtcdError, messageOf } from "../api/errors";
+import { Code, ConnectionError, hasCode, isEtcdError, isTemporary, messageOf } from "../api/errors";
+import { readConfig } from "../api/host";
 import { type Target, requestFrom } from "../api/member_requests";
 import {
   type DescribeResponse,
+  type KeyUsage,
   type Member,
   type RestoreDrill,
   type StatusResponse,
@@ -14,7 +16,8 @@ import {
 } from "../api/messages";
 import { type RequestOptions, readJson, send } from "../api/transport";
 import { hexId } from "../lib/format";
-import { type Contact, Contacts, type Failure } from "./contacts";
+import { type Contact, Contacts, type Failure, failureOf } from "./contacts";
+import { LargestKey } from "./largest_key";
 import type { Peer } from "./peers";
 import { type Report, nameOf } from "./report";
 
@@ -31,6 +34,7 @@ interface Observation {
   served_certificate?: unknown;
   read_error?: string;
   failures?: readonly Failure[];
+  largest_key?: KeyUsage;
 }
 
 /** The latest restore drill that any member knows, and the latest that succeeded. */
@@ -67,19 +71,32 @@ function peersOf({ members }: Report, contacts: readonly Contact[]): Peer[] {
   });
 }
 
+function diagnose(body: object, options: RequestOptions): Promise<Report> {
+  return withOtherBackends(() => send({ url: "diagnose", body, ...options }, readJson<Report>));
+}
+
 export class Survey {
+  /** The failure of each endpoint, if none could be reached in the last run. */
+  outage: readonly Failure[] = [];
+
   private members: Member[] = [];
   private readonly contacts: Contacts;
+  private readonly largestKey: LargestKey;
 
   constructor(private readonly client: Client) {
     this.contacts = new Contacts(client);
+    this.largestKey = new LargestKey(client);
   }
 
-  /** Rejects if no member reports its state. */
+  /** Rejects if no member reports its state, or at least that it has no leader. */
   async run(signal: AbortSignal): Promise<SurveyResult> {
     const options = { signal, timeoutMs: TIMEOUT_MS };
     // A lag that is measured against an earlier commit index is never overstated.
-    const first = await this.client.call("maintenance/status", {}, options);
+    const first = await this.firstStatus(options);
+    if (Array.isArray(first)) {
+      const report = await diagnose({ failed_endpoints: first }, options);
+      return { report, revision: 0, peers: [], drills: {} };
+    }
     const listError = await this.updateMembers(options);
     const contacts = await this.contacts.reach(this.members, options);
     const cause = contacts.flatMap(({ failures }) => failures)[0]?.cause;
@@ -88,11 +105,33 @@ export class Survey {
     }
     const members = await Promise.all(contacts.map((contact) => this.observe(contact, options)));
     this.orderEndpoints(members.filter((_, i) => contacts[i]?.reached?.target.isRelayed === false));
+    await this.largestKey.addTo(members, options);
     const body = { members, list_error: listError, committed: first.raftIndex };
-    const diagnose = () => send({ url: "diagnose", body, ...options }, readJson<Report>);
-    const report = await withOtherBackends(diagnose);
+    const report = await diagnose({ ...body, ...this.contacts.strays(contacts) }, options);
     const revision = int(first.header.revision);
     return { report, revision, peers: peersOf(report, contacts), drills: drillsOf(members) };
+  }
+
+  /** Returns the failures instead if a member has no leader, and so cannot log the proxy in. */
+  private async firstStatus(options: RequestOptions): Promise<StatusResponse | Failure[]> {
+    const { client } = this;
+    const failures: Failure[] = [];
+    this.outage = [];
+    try {
+      return await client.withFailover((endpoint) =>
+        client.callMember(endpoint, "maintenance/status", {}, options).catch((error: unknown) => {
+          failures.push(failureOf(endpoint, error));
+          throw error;
+        }),
+      );
+    } catch (error) {
+      if (!isTemporary(error)) throw error;
+      if (failures.some(({ leaderless }) => leaderless)) return failures;
+      // If the proxy itself is gone, the failures say nothing about the members.
+      if (client.host.kind === "proxy") await readConfig(options.signal);
+      this.outage = failures;
+      throw error;
+    }
   }
 
   /** Keeps the last list if none can be read. Returns the error if there is no list at all. */
@@ -122,6 +161,7 @@ export class Survey {
       member,
       endpoint: target.endpoint,
       status,
+      failures,
       served_certificate: servedCertificate,
       ...(await this.describe(target, options)),
       read_error: isVoting(status) ? await this.testLinearizableRead(target, options) : "",

@@ -3,12 +3,13 @@
 import type { Client } from "../api/client";
 import { isEtcdError, isTemporary } from "../api/errors";
 import { brand } from "../app/brand";
+import { manualHref } from "../app/routes";
 import { poll } from "../lib/async";
 import { readMemberHealth } from "../model/member_health";
 import { openDialog } from "../ui/dialog";
 import { type Content, h, render } from "../ui/dom";
 import { explain } from "../ui/states";
-import { button, notice } from "../ui/widgets";
+import { button, link, notice } from "../ui/widgets";
 import { memberHealthCard } from "./member_health";
 
 const HEALTH_PAUSE_MS = 2000;
@@ -78,6 +79,10 @@ export function loginPage(client: Client, signal: AbortSignal, done: () => void)
           "critical",
           h("strong", {}, "Login is unavailable without a quorum. "),
           "This member has no leader. Start the stopped members, and check the network between them.",
+        ),
+        link(
+          manualHref("docs/quorum-loss.md#start-the-stopped-members"),
+          "How to restore the quorum",
         ),
         memberHealthCard(health),
       ],

@@ -17,6 +17,7 @@ import { TrafficCharts } from "./charts";
 import { findingsCard } from "./findings";
 import { healthOf } from "./health";
 import { membersCard } from "./members";
+import { outageCard } from "./outage";
 import { summaryStats } from "./summary";
 
 /** Shows the member's own endpoints while the cluster cannot report its state. */
@@ -48,6 +49,7 @@ export function openOverview(context: Context, params: Params): View {
       top,
       pageHeader("Overview", subtitle),
       h("div.verdict", { class: `tone-${tone}`, role: "status" }, icon(tone), sentence),
+      outageCard(cluster, context.client.host.kind),
     );
     render(
       details,
@@ -56,8 +58,7 @@ export function openOverview(context: Context, params: Params): View {
         : [
             error !== undefined && h("p.muted", {}, "The figures below are the last known ones."),
             findingsCard(report.findings, context.client.host.kind),
-            summaryStats(report, drills),
-            membersCard(report),
+            report.members.length > 0 && [summaryStats(report, drills), membersCard(report)],
           ],
     );
   });
