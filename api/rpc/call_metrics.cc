@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 
+#include "api/rpc/failed_calls.h"
 #include "api/wire/errors.h"
 #include "base/check.h"
 #include "base/log/log.h"
@@ -123,6 +124,17 @@ uint64_t MethodMetrics::handled() const {
   uint64_t sum = 0;
   for (const metrics::Counter* const counter : handled_) sum += counter->value();
   return sum;
+}
+
+std::map<std::string, uint64_t> FailedKeyRequests() {
+  std::map<std::string, uint64_t> failed;
+  for (const char* const method : {"Range", "RangeStream", "Put", "DeleteRange", "Txn"}) {
+    const metrics::Labels labels = LabelsOf("etcdserverpb.KV", method);
+    for (size_t code = grpc::UNKNOWN; code <= grpc::UNAUTHENTICATED; ++code) {
+      failed[NameOf(static_cast<grpc::StatusCode>(code))] += AddHandled(code, labels).value();
+    }
+  }
+  return failed;
 }
 
 void AddCallMetrics(bool extensive) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "api/rpc/failed_calls.h"
 #include "api/services/waiter_queue.h"
 #include "features/activity/activity_recorder.h"
 #include "features/activity/sample.h"
@@ -78,6 +79,7 @@ api::Task<grpc::Status> ActivityService::Sample(api::StreamCall& call) {
     co_return grpc::Status(grpc::StatusCode::RESOURCE_EXHAUSTED,
                            "etcdserver: too many activity samples are running");
   }
+  const auto failed_before = api::FailedKeyRequests();
   const TimePoint begin = SystemClock().Now();
   const TimePoint end = begin + std::chrono::milliseconds(request.duration_milliseconds());
   const bool completed = co_await SleepWhileOpen(call, end);
@@ -85,6 +87,12 @@ api::Task<grpc::Status> ActivityService::Sample(api::StreamCall& call) {
   if (!completed) co_return api::ToStatus(server::Error::kContextCanceled);
   kvorumpb::ActivityResponse response;
   response.set_elapsed_microseconds((SystemClock().Now() - begin) / std::chrono::microseconds(1));
+  for (const auto& [code, total] : api::FailedKeyRequests()) {
+    if (total == failed_before.at(code)) continue;
+    kvorumpb::FailedRequests& failed = *response.add_failed();
+    failed.set_code(code);
+    failed.set_count(static_cast<int64_t>(total - failed_before.at(code)));
+  }
 
   SlowWatchers slowest;
   for (api::ServiceLoop& rpcs : loops_) {

@@ -68,6 +68,20 @@ describe("the activity view", () => {
     assert.equal(await page.getByLabel("Filter by prefix").inputValue(), BUSY.shown);
     await button(page, "Pause").click();
     await button(page, "Resume").waitFor();
+    await seeText(page, "Sampling is paused. This sample is from ");
+  });
+
+  test("reports the requests that the members reject", async (t) => {
+    for (const member of cluster.members.slice(1)) {
+      const client = cluster.client("bob", member);
+      startLoad(t, () => client.put("/rejected/key", "x", "404"));
+    }
+    const route = "activity?prefix=/rejected/";
+    const page = await openConsole(t, browser, cluster, { user: "root", route });
+    await seeText(page, /Failed requests per second, for all keys: [\d.]+\./);
+    await seeText(page, /The members responded with NotFound \([\d.]+\/s\)\./);
+    await seeText(page, "No read or write succeeded in this sample.");
+    await assertUsable(page);
   });
 
   test("shows a slow watcher, and names a member that is missing", async (t) => {

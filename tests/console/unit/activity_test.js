@@ -69,3 +69,16 @@ test("slow watchers name their member, and the slowest is first", () => {
     { member: "m1", revisions_behind: "900" },
   ]);
 });
+
+test("failures add up by status code, and the most frequent is first", () => {
+  const failed = (code, count) => ({ code, count });
+  const samples = [
+    sample("m1", 2, { failed: [failed("NotFound", "8"), failed("ResourceExhausted", "6")] }),
+    sample("m2", 1, { failed: [failed("ResourceExhausted", "2")] }),
+    sample("m3", 1, {}),
+  ];
+  assert.deepEqual(mergeSamples(samples, "reads").failures, [
+    ["ResourceExhausted", 5],
+    ["NotFound", 4],
+  ]);
+});

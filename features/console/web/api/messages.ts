@@ -110,6 +110,7 @@ export interface ActivityResponse {
   clients?: { client?: ActivityClient; counts?: ActivityCounts }[];
   approximate?: boolean;
   slow_watchers?: SlowWatcher[];
+  failed?: { code: string; count: Int64 }[];
 }
 
 export interface AuditChange {

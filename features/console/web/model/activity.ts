@@ -37,6 +37,8 @@ export interface Activity {
   readonly prefixes: readonly { subject: Bytes; rates: Rates }[];
   readonly clients: readonly { subject: ActivityClient; rates: Rates }[];
   readonly slowWatchers: readonly (SlowWatcher & { member: string })[];
+  /** The failed reads and writes per second by status code, the most frequent first. */
+  readonly failures: readonly (readonly [string, number])[];
   readonly isApproximate: boolean;
 }
 
@@ -81,6 +83,7 @@ export function mergeSamples(samples: readonly MemberSample[], order: Order): Ac
   const total = noRates();
   const prefixes = new Ranking<Bytes>();
   const clients = new Ranking<ActivityClient>();
+  const failures = new Map<string, number>();
   for (const { response } of samples) {
     const seconds = int(response.elapsed_microseconds) / 1e6;
     addCounts(total, response.total, seconds);
@@ -88,6 +91,9 @@ export function mergeSamples(samples: readonly MemberSample[], order: Order): Ac
       prefixes.add(fromBase64(row.prefix), row.counts, seconds);
     }
     for (const row of response.clients ?? []) clients.add(row.client ?? {}, row.counts, seconds);
+    for (const { code, count } of response.failed ?? []) {
+      failures.set(code, (failures.get(code) ?? 0) + int(count) / seconds);
+    }
   }
   const slowWatchers = samples
     .flatMap(({ name, response }) =>
@@ -100,6 +106,7 @@ export function mergeSamples(samples: readonly MemberSample[], order: Order): Ac
     prefixes: prefixes.top(order),
     clients: clients.top(order),
     slowWatchers,
+    failures: [...failures].sort(([, a], [, b]) => b - a),
     isApproximate: samples.some(({ response }) => response.approximate),
   };
 }

@@ -8,7 +8,7 @@ import { type Params, href, keyHref, navigate } from "../app/routes";
 import type { Context, View } from "../app/view";
 import { childController, poll } from "../lib/async";
 import { type Bytes, fromBase64, parseKey, showKey } from "../lib/bytes";
-import { count, decimal, latency, size } from "../lib/format";
+import { count, dateTime, decimal, latency, size } from "../lib/format";
 import { type Activity, type Order, type Rates, sampleActivity, weightOf } from "../model/activity";
 import { type Content, h, render } from "../ui/dom";
 import { empty, failure, loading, staleNotice } from "../ui/states";
@@ -93,6 +93,19 @@ const WATCHER_COLUMNS: readonly Column<Activity["slowWatchers"][number]>[] = [
   { title: "Blocked", kind: "number", cell: (w) => latency(int(w.blocked_milliseconds) / 1000) },
 ];
 
+function failureNotice({ failures }: Activity): Content {
+  const total = failures.reduce((sum, [, rate]) => sum + rate, 0);
+  const causes = failures.map(([code, rate]) => `${code} (${decimal(rate)}/s)`).join(", ");
+  return (
+    total > 0 &&
+    notice(
+      "warning",
+      h("strong", {}, `Failed requests per second, for all keys: ${decimal(total)}. `),
+      `The members responded with ${causes}. The figures below omit these requests.`,
+    )
+  );
+}
+
 function report(activity: Activity, params: Params): Content {
   const { total, prefixes, clients, slowWatchers } = activity;
   const rates = rateColumns(total, queryOf(params).order);
@@ -115,7 +128,7 @@ function report(activity: Activity, params: Params): Content {
       title,
       rows.length > 0
         ? table(title, [first, ...rates], rows, (row) => JSON.stringify(row.subject))
-        : h("p.card-body.muted", {}, "There was no request in the last sample."),
+        : h("p.card-body.muted", {}, "No read or write succeeded in this sample."),
       activity.isApproximate && "Figures can be slightly too low",
     );
   };
@@ -145,7 +158,7 @@ class ActivityView implements View {
   private readonly body = h("div.stack");
   readonly element: HTMLElement;
   private params: Params = {};
-  private sample: { activity: Activity; missing: string[] } | undefined;
+  private sample: { activity: Activity; missing: string[]; timeMs: number } | undefined;
   /** Undefined while the view is paused. */
   private sampling: AbortController | undefined;
 
@@ -173,7 +186,7 @@ class ActivityView implements View {
       const peers = await cluster.peers();
       const sample = await sampleActivity(client, peers, { ...queryOf(this.params), signal });
       if (signal.aborted) return;
-      this.sample = sample;
+      this.sample = { ...sample, timeMs: Date.now() };
       this.draw();
     };
     const onError = (error: unknown) => {
@@ -202,6 +215,7 @@ class ActivityView implements View {
       : button(
           "Resume",
           () => {
+            this.sample = undefined;
             this.resume();
           },
           { glyph: "play" },
@@ -221,18 +235,25 @@ class ActivityView implements View {
       render(this.body, h("div.card", {}, error === undefined ? waiting : failure(error)));
       return;
     }
-    const { activity, missing } = sample;
+    const { activity, missing, timeMs } = sample;
     render(
       this.body,
       staleNotice(error),
+      !this.sampling &&
+        notice("info", `Sampling is paused. This sample is from ${dateTime(timeMs)}.`),
       missing.length > 0 && notice("warning", nameText(`Not included: ${missing.join(", ")}.`)),
+      failureNotice(activity),
       report(activity, params),
     );
   }
 }
 
 function activityHeader(action?: Content): HTMLElement {
-  return pageHeader("Activity", "The traffic of all members, in samples of 2 seconds", action);
+  return pageHeader(
+    "Activity",
+    "The successful requests of all members, in samples of 2 seconds",
+    action,
+  );
 }
 
 export function openActivity(context: Context, params: Params): View {
