@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { prefixRange } from "../harness/client.js";
 import { waitFor } from "../harness/wait.js";
 import { assertUsable } from "../harness/console_page.js";
 import { eventually, useKeyBrowser } from "./key_browser.js";
@@ -106,6 +108,47 @@ describe("the key tree", () => {
     await assertUsable(keys.page);
     await keys.click("Prefix");
     await keys.page.getByText("No key starts with this prefix.").waitFor();
+  });
+
+  test("updates the matches of a word", async (t) => {
+    await putKeys(["/moving/a-thimble"]);
+    const keys = await fixture.open(t, { word: "thimble" });
+    const matches = () => keys.page.locator(".match").allTextContents();
+    await eventually(matches, ["/moving/a-thimble"]);
+    await putKeys(["/moving/b-thimble"]);
+    await fixture.client.delete("/moving/a-thimble");
+    await eventually(matches, ["/moving/b-thimble"]);
+  });
+
+  test("says that a large search is not updated, and repeats it on request", async (t) => {
+    await putKeys(numbered(5001).map((name) => `/haystack/${name}`));
+    t.after(() => fixture.client.call("kv/deleterange", prefixRange("/haystack/")));
+    const keys = await fixture.open(t, { word: "bodkin" });
+    const notice = keys.page.getByText("A search of this many keys is not updated.");
+    // On a slow host, a run can stop at its time limit.
+    await notice.or(keys.button("Continue")).first().waitFor();
+    while (!(await notice.isVisible())) {
+      await keys.click("Continue");
+      await notice.or(keys.button("Continue")).first().waitFor();
+    }
+    await putKeys(["/a-bodkin"]);
+    await keys.click("Search again");
+    await eventually(() => keys.page.locator(".match").allTextContents(), ["/a-bodkin"]);
+  });
+
+  test("marks the tree as old while it defers an update", async (t) => {
+    await putKeys(["/deferred/a"]);
+    const keys = await fixture.open(t, { prefix: "/deferred/" });
+    await eventually(keys.rows, ["a"]);
+    const slowly = (route) => delay(1000).then(() => route.continue());
+    await keys.page.route("**/kv/range", slowly);
+    await putKeys(["/deferred/b"]);
+    await eventually(keys.rows, ["a", "b"]);
+    await putKeys(["/deferred/c"]);
+    const notice = keys.page.getByText(/This may be out of date. It is from /);
+    await notice.waitFor();
+    await eventually(keys.rows, ["a", "b", "c"]);
+    await notice.waitFor({ state: "detached" });
   });
 
   test("keeps what the user types while a search starts", async (t) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { launchBrowser } from "../harness/browser.js";
 import { base64 } from "../harness/client.js";
 import { startCluster } from "../harness/cluster.js";
@@ -13,6 +14,7 @@ import {
   seeText,
   tableRows,
 } from "../harness/console_page.js";
+import { waitFor } from "../harness/wait.js";
 
 const LOCK = hostileKey("/locks/");
 const VALUE = hostileKey("");
@@ -71,7 +73,7 @@ describe("the leases view", () => {
     await link(page, HIGHEST).click();
     await eventually(() => keys(page), ["/last"]);
 
-    await page.getByLabel("Open a lease by ID").fill(LARGE);
+    await page.getByLabel("Lock name or lease ID").fill(LARGE);
     await page.keyboard.press("Enter");
     await eventually(() => keys(page), SERVICE_KEYS.slice(0, 100));
     await link(page, "Next").click();
@@ -120,5 +122,69 @@ describe("the leases view", () => {
     const page = await openConsole(t, browser, cluster, { user: "root", route });
     await eventually(() => tableRows(page, "Contenders", "Value"), [["masked secret"]]);
     assert.doesNotMatch(await page.content(), /hunter2/);
+  });
+
+  // Returns the lease's hexadecimal ID.
+  async function contend(name) {
+    const lease = await cluster.client().grant(3600);
+    const id = BigInt(lease).toString(16);
+    await cluster.client().put(`${name}/${id}`, "", lease);
+    return id;
+  }
+
+  test("follows a lock promptly after a slow load", async (t) => {
+    const [holder, waiter] = [await contend("/slow"), await contend("/slow")];
+    const page = await openConsole(t, browser, cluster, { user: "root", route: "access" });
+    const slowly = (route) => delay(2500).then(() => route.continue());
+    await page.route("**/lease/timetolive", slowly, { times: 1 });
+    await goTo(page, `leases?id=${waiter}`);
+    await link(page, holder).waitFor();
+    await cluster.client().call("lease/revoke", { ID: decimal(holder) });
+    // A pause in proportion to the load's duration would last 20 s.
+    await waitFor("the next holder", async () => (await queue(page))[0][1] === waiter, 15_000);
+  });
+
+  test("marks a lease that it cannot read as old, and does not count it down", async (t) => {
+    const page = await openConsole(t, browser, cluster, { user: "root", route: "leases?id=a" });
+    const timeLeft = page.locator(".time-left");
+    await timeLeft.waitFor();
+    await new Promise((hold) => void page.route("**/lease/timetolive", hold));
+    const lastRead = await timeLeft.textContent();
+    await seeText(page, "This may be out of date.");
+    assert.equal(await timeLeft.textContent(), lastRead);
+  });
+
+  test("finds a lock by its name or by a part of it", async (t) => {
+    const migration = await contend("/locks/db-migration");
+    const hexadecimal = await contend("cafe");
+    await cluster.client().put("/locks/migration-notes/0123456789abcdef", "not a contender");
+    const page = await openConsole(t, browser, cluster, { user: "root", route: "leases" });
+    const find = async (text) => {
+      await page.getByLabel("Lock name or lease ID").fill(text);
+      await page.keyboard.press("Enter");
+      await page.locator(".breadcrumbs").getByText(text, { exact: true }).waitFor();
+    };
+    await find("Migration");
+    await eventually(() => queue(page), [["holder", migration]]);
+    await assertUsable(page);
+    await find("cafe");
+    await eventually(() => queue(page), [["holder", hexadecimal]]);
+    // The IDs of this lock's leases are too short for the search by a part of the name.
+    await find(LOCK.shown);
+    await eventually(async () => (await queue(page)).at(-1)[1], "a");
+    await find("/services");
+    await seeText(page, "No lock or election was found");
+    await find("later");
+    await seeText(page, "No lock or election was found");
+    const later = await contend("/locks/later");
+    await eventually(() => queue(page), [["holder", later]]);
+  });
+
+  test("finds only readable locks for a user who may not list the leases", async (t) => {
+    const readable = await contend("/locks/nightly");
+    await contend("/private/nightly");
+    const route = "leases?find=nightly";
+    const page = await openConsole(t, browser, cluster, { user: "bob", route });
+    await eventually(() => queue(page), [["holder", readable]]);
   });
 });

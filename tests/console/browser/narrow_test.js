@@ -57,4 +57,19 @@ describe("a screen of 390 px", () => {
     await link(page, "‹ Back to the keys").click();
     await page.getByRole("treeitem", { name: "greeting" }).waitFor();
   });
+
+  test("keeps the matches when Enter is pressed, and links to a deleted key", async (t) => {
+    const client = cluster.client();
+    for (const key of ["/app", "/apple"]) await client.put(key, "");
+    await client.delete("/app");
+    const page = await open(t);
+    await link(page, "Keys").click();
+    await page.getByRole("searchbox").fill("/app");
+    await page.keyboard.press("Enter");
+    await page.waitForURL(/prefix=/);
+    assert.doesNotMatch(page.url(), /key=/);
+    await page.getByRole("treeitem", { name: "apple" }).waitFor();
+    await link(page, "History of a key with exactly this name").click();
+    await page.locator(".timeline .badge").getByText("Deleted").waitFor();
+  });
 });

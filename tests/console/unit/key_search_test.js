@@ -46,3 +46,36 @@ for (const [what, limits, word, examined] of [
     );
   });
 }
+
+test("a repeated search stops where the first did, even at a deleted key, and continues", async (t) => {
+  setLimits(t, { matches: 2 });
+  const { store, search, run } = newSearch(["/b-x", "/c-x", "/d-x"], "x");
+  await run();
+  store.delete("/c-x");
+  store.put("/a-x", "");
+  const { signal } = new AbortController();
+  const next = await search.repeat(signal);
+  assert.deepEqual(
+    [next.matches, next.lastKey, next.isComplete],
+    [["/a-x", "/b-x"], "/c-x", false],
+  );
+  await next.run(signal, () => {});
+  assert.deepEqual([next.matches, next.isComplete], [["/a-x", "/b-x", "/d-x"], true]);
+});
+
+test("a repeated search is bounded if the store has grown", async (t) => {
+  setLimits(t, {});
+  for (const [word, examined, isRepeatable] of [
+    ["/k", 100, true],
+    ["none", 5500, false],
+  ]) {
+    const { store, search, run } = newSearch([], word);
+    await run();
+    for (const key of numbered("/k", 7000)) store.put(key, "");
+    const next = await search.repeat(new AbortController().signal);
+    assert.deepEqual(
+      [next.examined, next.isRepeatable, next.isComplete],
+      [examined, isRepeatable, false],
+    );
+  }
+});

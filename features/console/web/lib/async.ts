@@ -4,6 +4,11 @@
 const BACK_OFF_FACTOR = 10;
 const MAX_BACK_OFF_MS = 20_000;
 
+/** Returns the pause that limits the load of a repeated step, which began at `start`. */
+export function backOffMs(start: number): number {
+  return Math.min(BACK_OFF_FACTOR * (performance.now() - start), MAX_BACK_OFF_MS);
+}
+
 /** Returns a controller that is also aborted when `parent` is. */
 export function childController(parent: AbortSignal | undefined): AbortController {
   const child = new AbortController();
@@ -40,8 +45,6 @@ async function whenVisible(): Promise<void> {
 export interface PollOptions {
   readonly signal: AbortSignal;
   readonly pauseMs: number;
-  /** Lengthens the pause after a slow step, which limits the load on a large or distant cluster. */
-  readonly backOff?: boolean;
   readonly onError: (error: unknown) => void;
 }
 
@@ -50,14 +53,9 @@ export function poll(step: () => Promise<void>, options: PollOptions): void {
   const aborted = () => options.signal.aborted;
   const run = async () => {
     while (!aborted()) {
-      const start = performance.now();
       let pauseMs = options.pauseMs;
       try {
         await step();
-        if (options.backOff) {
-          const scaled = BACK_OFF_FACTOR * (performance.now() - start);
-          pauseMs = Math.max(pauseMs, Math.min(scaled, MAX_BACK_OFF_MS));
-        }
       } catch (error) {
         if (!aborted()) options.onError(error);
         pauseMs = Math.max(pauseMs, 1000);

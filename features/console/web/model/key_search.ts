@@ -3,11 +3,13 @@
 
 import type { Client } from "../api/client";
 import { type Bytes, fromBase64 } from "../lib/bytes";
-import { type KeyRange, type RangeSet, keyRange, rangeFields } from "../lib/ranges";
+import { KEYSPACE_END, type KeyRange, type RangeSet, keyRange, rangeFields } from "../lib/ranges";
 
 const BATCH_KEYS = 500;
 /** A run stops at the first of these limits. */
 export const RUN_LIMITS = { keys: 50_000, matches: 100, milliseconds: 5000 };
+/** A search that has examined more keys is too expensive to repeat after every change. */
+const MAX_REPEATED_KEYS = 5000;
 
 /** Returns the index of `word` in `key`, or -1. It ignores the case of ASCII letters. */
 export function indexOfWord(key: Bytes, word: Bytes): number {
@@ -24,14 +26,35 @@ export class KeySearch {
 
   constructor(
     private readonly client: Client,
-    readable: RangeSet,
+    private readonly readable: RangeSet,
     readonly word: Bytes,
+    /** A further condition for a match. */
+    private readonly accepts: (key: Bytes) => boolean = () => true,
   ) {
     this.unread = readable.ranges;
   }
 
   get isComplete(): boolean {
     return this.unread.length === 0;
+  }
+
+  get isRepeatable(): boolean {
+    return this.examined <= MAX_REPEATED_KEYS;
+  }
+
+  /** Returns a new search of the current keys, up to where this one has stopped. It is bounded. */
+  async repeat(signal: AbortSignal): Promise<KeySearch> {
+    const next = new KeySearch(this.client, this.readable, this.word, this.accepts);
+    const end = this.isComplete ? KEYSPACE_END : keyRange(this.lastKey).end;
+    const maxMatches = this.matches.length + RUN_LIMITS.matches;
+    while (
+      (next.unread[0]?.start ?? end) < end &&
+      next.isRepeatable &&
+      next.matches.length < maxMatches
+    ) {
+      await next.readBatch(maxMatches, signal, end);
+    }
+    return next;
   }
 
   /** Runs must not overlap. */
@@ -46,7 +69,11 @@ export class KeySearch {
     }
   }
 
-  private async readBatch(maxMatches: number, signal: AbortSignal): Promise<void> {
+  private async readBatch(
+    maxMatches: number,
+    signal: AbortSignal,
+    end = KEYSPACE_END,
+  ): Promise<void> {
     const [range, ...rest] = this.unread;
     if (range === undefined) return;
     const request = {
@@ -57,14 +84,19 @@ export class KeySearch {
     };
     const { kvs = [], more = false } = await this.client.call("kv/range", request, { signal });
     let used = 0;
-    for (const { key } of kvs) {
+    let start = range.start;
+    for (const key of kvs.map((kv) => fromBase64(kv.key))) {
       if (this.matches.length >= maxMatches) break;
-      this.lastKey = fromBase64(key);
+      if (key >= end) {
+        [this.lastKey, start] = [end.slice(0, -1), end];
+        break;
+      }
+      [this.lastKey, start] = [key, keyRange(key).end];
       used++;
-      if (indexOfWord(this.lastKey, this.word) >= 0) this.matches.push(this.lastKey);
+      if (indexOfWord(key, this.word) >= 0 && this.accepts(key)) this.matches.push(key);
     }
     this.examined += used;
-    const remainder = { start: keyRange(this.lastKey).end, end: range.end };
+    const remainder = { start, end: range.end };
     this.unread = more || used < kvs.length ? [remainder, ...rest] : rest;
   }
 }

@@ -7,14 +7,14 @@ import type { Client } from "../api/client";
 import { Code, hasCode, onCode } from "../api/errors";
 import { int } from "../api/messages";
 import type { RequestOptions } from "../api/transport";
-import { mapConcurrently } from "../lib/async";
+import { backOffMs, mapConcurrently } from "../lib/async";
 import { type Bytes, fromBase64, toArray } from "../lib/bytes";
 import { hexId } from "../lib/format";
 import { type RangeSet, prefixRange, rangeFields } from "../lib/ranges";
 import { mayBeSecret } from "../values/value";
 import { type Entry, entryOf } from "./keys";
 
-const MAX_QUEUES = 25;
+export const MAX_QUEUES = 25;
 const QUEUE_LIMIT = 20;
 /** The member must read all keys under a lock's name in order to sort them. */
 const MAX_SORTED_KEYS = 500;
@@ -29,8 +29,8 @@ export interface Lease {
   /** In decimal. */
   readonly id: string;
   readonly grantedSeconds: number;
-  /** By the clock of performance.now(). */
-  readonly expiresAt: number;
+  /** At the time of the read. It cannot be counted down, because the owner may renew the lease. */
+  readonly remainingSeconds: number;
   /** Undefined if the member cannot list keys in pages, or if the user may not read them. */
   readonly keys: LeaseKeys | undefined;
 }
@@ -49,7 +49,7 @@ export interface Queue {
 export interface KeyPage {
   readonly limit: number;
   readonly after?: Bytes;
-  /** etcd can only return all keys of a lease at once. This allows one such request. */
+  /** etcd can only return all keys of a lease at once. This allows such requests. */
   readonly atAnyCost?: boolean;
 }
 
@@ -59,10 +59,31 @@ export function lockNameOf(key: Bytes, leaseId: string): Bytes | undefined {
   return key.endsWith(suffix) ? key.slice(0, -suffix.length) : undefined;
 }
 
+/** Repeats a read whose response can be huge only as often as its duration allows. */
+class Throttled<T> {
+  private last: { value: T; notBefore: number; readAtMs: number } | undefined;
+
+  /** The Unix time of the value if the last `get` did not read it, and otherwise Infinity. */
+  reusedFromMs = Infinity;
+
+  async get(read: () => Promise<T>): Promise<T> {
+    const start = performance.now();
+    if (this.last && start < this.last.notBefore) {
+      this.reusedFromMs = this.last.readAtMs;
+    } else {
+      const value = await read();
+      this.last = { value, notBefore: performance.now() + backOffMs(start), readAtMs: Date.now() };
+      this.reusedFromMs = Infinity;
+    }
+    return this.last.value;
+  }
+}
+
 export class Leases {
   /** Cleared when no member turns out to have kvorum's RPC for pages of keys. */
   private canPageKeys = true;
-  private readonly allKeys = new Map<string, Bytes[]>();
+  private readonly allIds = new Throttled<string[]>();
+  private readonly allKeys = new Map<string, Throttled<Bytes[]>>();
   /** A denied request is not repeated, because each one leaves a record in the audit log. */
   private readonly denied = new Set<string>();
   private readonly options: RequestOptions;
@@ -76,9 +97,16 @@ export class Leases {
   }
 
   /** Returns all IDs, in a stable order. */
-  async ids(): Promise<string[]> {
-    const { leases = [] } = await this.client.call("lease/leases", {}, this.options);
-    return leases.map(({ ID }) => ID).sort((a, b) => a.length - b.length || (a < b ? -1 : 1));
+  ids(): Promise<string[]> {
+    return this.allIds.get(async () => {
+      const { leases = [] } = await this.client.call("lease/leases", {}, this.options);
+      return leases.map(({ ID }) => ID).sort((a, b) => a.length - b.length || (a < b ? -1 : 1));
+    });
+  }
+
+  /** The Unix time of the oldest list that was reused instead of read, or Infinity. */
+  get reusedFromMs(): number {
+    return Math.min(...[this.allIds, ...this.allKeys.values()].map((list) => list.reusedFromMs));
   }
 
   /** Returns undefined if the lease does not exist. */
@@ -89,8 +117,12 @@ export class Leases {
       this.options,
     );
     if (int(TTL) < 0) return undefined;
-    const expiresAt = performance.now() + int(TTL) * 1000;
-    const lease = { id, grantedSeconds: int(grantedTTL), expiresAt, keys: undefined };
+    const lease = {
+      id,
+      grantedSeconds: int(grantedTTL),
+      remainingSeconds: int(TTL),
+      keys: undefined,
+    };
     if (this.denied.has(id)) return lease;
     try {
       const keys = await this.pageOfKeys(id, page);
@@ -111,10 +143,30 @@ export class Leases {
     const names = leases.flatMap(({ id, keys }) =>
       (keys?.keys ?? []).flatMap((key) => lockNameOf(key, id) ?? []),
     );
-    const readable = [...new Set(names)].filter((name) =>
-      this.readable.covers(prefixRange(`${name}/`)),
-    );
-    return mapConcurrently(readable.sort().slice(0, MAX_QUEUES), (name) => this.queue(name));
+    return this.readQueues([...new Set(names)].sort());
+  }
+
+  /** Returns the queues of those names that are readable locks or elections. */
+  async queuesNamed(names: readonly Bytes[]): Promise<Queue[]> {
+    const queues = await this.readQueues(names);
+    const isLock = await mapConcurrently(queues, async ({ name, length, contenders }) => {
+      const isUnsorted = length > 0 && contenders.length === 0;
+      const entries = isUnsorted
+        ? ((await this.range(name, { limit: 1 })).kvs ?? []).map(entryOf)
+        : contenders;
+      return entries.some(({ key, lease }) => lease && lockNameOf(key, lease) === name);
+    });
+    return queues.filter((_, i) => isLock[i]);
+  }
+
+  private readQueues(names: readonly Bytes[]): Promise<Queue[]> {
+    const readable = names.filter((name) => this.readable.covers(prefixRange(`${name}/`)));
+    return mapConcurrently(readable.slice(0, MAX_QUEUES), (name) => this.queue(name));
+  }
+
+  private range(name: Bytes, request: object) {
+    const range = rangeFields(prefixRange(`${name}/`));
+    return this.client.call("kv/range", { ...range, ...request }, this.options);
   }
 
   private async pageOfKeys(
@@ -131,24 +183,19 @@ export class Leases {
   }
 
   private async sliceOfKeys(id: string, { limit, after = "" }: KeyPage): Promise<LeaseKeys> {
-    let all = this.allKeys.get(id);
-    if (all === undefined) {
+    const list = this.allKeys.get(id) ?? new Throttled<Bytes[]>();
+    this.allKeys.set(id, list);
+    const all = await list.get(async () => {
       const request = { ID: id, keys: true };
       const { keys = [] } = await this.client.call("lease/timetolive", request, this.options);
-      all = keys.map(fromBase64).sort();
-      this.allKeys.set(id, all);
-    }
+      return keys.map(fromBase64).sort();
+    });
     const rest = all.filter((key) => key > after);
     return { count: all.length, keys: rest.slice(0, limit), more: rest.length > limit };
   }
 
   private async queue(name: Bytes): Promise<Queue> {
-    const read = (request: object) =>
-      this.client.call(
-        "kv/range",
-        { ...rangeFields(prefixRange(`${name}/`)), ...request },
-        this.options,
-      );
+    const read = (request: object) => this.range(name, request);
     const length = int((await read({ count_only: true })).count);
     if (length > MAX_SORTED_KEYS) return { name, length, contenders: [] };
     const queue = await read({ sort_target: "CREATE", sort_order: "ASCEND", limit: QUEUE_LIMIT });

@@ -7,7 +7,7 @@ import type { Permission } from "../api/messages";
 import { type Params, href, keyHref } from "../app/routes";
 import type { Context, View } from "../app/view";
 import { mapConcurrently } from "../lib/async";
-import { plural } from "../lib/format";
+import { dateTime, plural } from "../lib/format";
 import { KEYSPACE_END, keyRange, prefixOf } from "../lib/ranges";
 import { rangeOfPermission } from "../model/access";
 import { type Content, h, render } from "../ui/dom";
@@ -141,6 +141,7 @@ export function openAccess(context: Context, params: Params): View {
   const load = () => {
     render(body, h("div.card", {}, loading()));
     void loadPage(context, Math.max(1, Math.floor(Number(params.page)) || 1))
+      .then((content) => [content, h("p.muted.small", {}, `Read on ${dateTime(Date.now())}.`)])
       .catch((error: unknown) => h("div.card", {}, failure(error, load)))
       .then((content) => {
         render(body, content);

@@ -5,7 +5,7 @@
 import type { Params } from "../../app/routes";
 import type { Context, View } from "../../app/view";
 import { childController } from "../../lib/async";
-import { plural } from "../../lib/format";
+import { dateTime, plural } from "../../lib/format";
 import { ChangeSearch } from "../../model/changes";
 import { type Content, h, render } from "../../ui/dom";
 import { empty, failure, loading } from "../../ui/states";
@@ -29,7 +29,7 @@ function undoHint(): Content {
   );
 }
 
-function results(search: ChangeSearch, footer: Content): Content {
+function results(search: ChangeSearch, searchedAtMs: number, footer: Content): Content {
   const { changes, logs, hasMore } = search;
   if (logs.every(({ state }) => state === "disabled")) {
     const hint = ["Start the members with ", h("code", {}, "--audit-log"), " to record changes."];
@@ -37,6 +37,11 @@ function results(search: ChangeSearch, footer: Content): Content {
   }
   const total = `${hasMore ? "The latest " : ""}${plural(changes.length, "change")}`;
   return [
+    h(
+      "p.muted.small",
+      {},
+      `Searched on ${dateTime(searchedAtMs)}. Search again for later changes.`,
+    ),
     omissionsNotice(search),
     changes.length > 0
       ? card("Changes", changeTable(changes), total)
@@ -51,6 +56,7 @@ class ChangesView implements View {
   private readonly body = h("div.stack");
   readonly element = h("div.page", {}, changesHeader(), this.filters, this.body);
   private scope: AbortController | undefined;
+  private searchedAtMs = 0;
 
   constructor(private readonly context: Context) {}
 
@@ -67,6 +73,7 @@ class ChangesView implements View {
     const { signal } = this.scope;
     render(this.body, h("div.card", {}, loading("Searching the audit logs…")));
     try {
+      this.searchedAtMs = Date.now();
       const query = queryOf(params);
       const search = new ChangeSearch(client, await cluster.peers(), query);
       await this.loadMore(search, signal);
@@ -79,12 +86,12 @@ class ChangesView implements View {
     await search.loadMore(signal);
     if (signal.aborted) return;
     const onclick = () => {
-      render(this.body, results(search, loading("Searching the audit logs…")));
+      render(this.body, results(search, this.searchedAtMs, loading("Searching the audit logs…")));
       void this.loadMore(search, signal);
     };
     const label = search.unfinished.length > 0 ? "Continue the search" : "Show older changes";
     const more = search.hasMore && h("div.toolbar", {}, button(label, onclick));
-    render(this.body, results(search, more));
+    render(this.body, results(search, this.searchedAtMs, more));
   }
 }
 

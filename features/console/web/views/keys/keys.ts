@@ -25,6 +25,10 @@ const SEARCH_LABELS = { prefix: "Search by prefix", word: "Search anywhere in ke
 
 type Mode = keyof typeof SEARCH_LABELS;
 
+function isKeyName(prefix: Bytes): boolean {
+  return prefix !== "" && !prefix.endsWith("/");
+}
+
 class KeysView implements View {
   readonly element: HTMLElement;
   private readonly search = searchInput(SEARCH_LABELS.prefix);
@@ -34,6 +38,8 @@ class KeysView implements View {
   private readonly split = h("div.split");
   /** A narrow screen shows the selected key instead of the tree, and this link to the tree. */
   private readonly back = h("div.narrow-only");
+  /** Leads to a deleted key on a narrow screen, where Enter does not. */
+  private readonly historyLink = h("div.narrow-only.small");
   private params: Params = {};
   /** With an empty search, the URL does not tell the mode. */
   private mode: Mode = "prefix";
@@ -60,9 +66,7 @@ class KeysView implements View {
       {},
       pageHeader(
         "Keys",
-        context.access.isAdmin
-          ? "All keys, updated live"
-          : "The keys that your roles may read, updated live",
+        context.access.isAdmin ? "All keys" : "The keys that your roles may read",
         canWrite && button("New key", this.createKey, { glyph: "plus", class: "primary" }),
       ),
       this.back,
@@ -72,7 +76,13 @@ class KeysView implements View {
       h(
         "section.card.tree-pane",
         { "aria-label": "Key tree" },
-        h("div.tree-search", {}, searchForm(this.search, this.openSearchedKey), this.modeChoice),
+        h(
+          "div.tree-search",
+          {},
+          searchForm(this.search, this.openSearchedKey),
+          this.modeChoice,
+          this.historyLink,
+        ),
         this.treeSlot,
       ),
       this.keySlot,
@@ -86,6 +96,11 @@ class KeysView implements View {
     this.drawMode();
     this.split.classList.toggle("has-key", Boolean(key));
     render(this.back, key && link(href("keys", { prefix, word }), "‹ Back to the keys"));
+    const history = href("keys", { prefix, key: prefix, tab: "history" });
+    render(
+      this.historyLink,
+      isKeyName(prefix) && link(history, "History of a key with exactly this name"),
+    );
     if (prefix !== this.tree?.prefix || word !== this.tree.word) this.openTree(prefix, word);
     this.tree?.pane.show(key);
     if (this.selection === undefined || key !== this.selection.pane.key) this.openKey(key);
@@ -114,14 +129,16 @@ class KeysView implements View {
 
   /** Selects the typed key even if it does not exist, because a deleted key has a history. */
   private readonly openSearchedKey = () => {
-    if (this.mode === "word") {
+    // On a narrow screen, the key would replace the matches. Enter closes the keyboard instead.
+    const isNarrow = this.keySlot.offsetParent === null;
+    if (isNarrow) this.search.blur();
+    if (isNarrow || this.mode === "word") {
       this.applySearch();
       return;
     }
     clearTimeout(this.typingTimer);
     const prefix = parseKey(this.search.value);
-    const isFolder = prefix === "" || prefix.endsWith("/");
-    navigate("keys", isFolder ? { ...this.params, prefix } : { prefix, key: prefix });
+    navigate("keys", isKeyName(prefix) ? { prefix, key: prefix } : { ...this.params, prefix });
   };
 
   private readonly refreshTree = () => {

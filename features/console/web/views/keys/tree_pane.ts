@@ -6,7 +6,7 @@ import { type Bytes, showKey } from "../../lib/bytes";
 import { abbreviate, count, plural } from "../../lib/format";
 import { type Folder, KeyTree } from "../../model/key_tree";
 import { type Child, Lister } from "../../model/listing";
-import { onStoreChange } from "../../model/live";
+import { DelayedUpdate, onStoreChange } from "../../model/live";
 import { type Content, h, render } from "../../ui/dom";
 import { icon } from "../../ui/icons";
 import { empty, explain, failure, loading, staleNotice } from "../../ui/states";
@@ -24,7 +24,10 @@ interface Row {
 }
 
 export class TreePane {
-  readonly element = h("div.tree-scroll");
+  private readonly list = h("div.tree-scroll");
+  /** A notice below the rows is always visible, and does not move them. */
+  private readonly footer = h("div.tree-notice");
+  readonly element = h("div.search-pane", {}, this.list, this.footer);
   private readonly tree: KeyTree;
   private selected: Bytes | undefined;
   /** The ID of the row that is in the tab order. */
@@ -54,6 +57,7 @@ export class TreePane {
 
   async refresh(): Promise<boolean> {
     const isComplete = await this.tree.refresh();
+    if (this.refreshError !== undefined) this.requestDraw();
     this.refreshError = undefined;
     return isComplete;
   }
@@ -86,8 +90,13 @@ export class TreePane {
 
   private draw(): void {
     const { root } = this.tree;
-    if (root.children.length === 0) {
-      render(this.element, this.placeholder(root));
+    const isEmpty = root.children.length === 0;
+    // An empty tree shows a failure in place of its rows.
+    const error =
+      isEmpty && this.refreshError instanceof DelayedUpdate ? undefined : this.refreshError;
+    render(this.footer, (!isEmpty || error === undefined) && staleNotice(this.refreshError));
+    if (isEmpty) {
+      render(this.list, this.placeholder(root, root.error ?? error));
       return;
     }
     const rows = this.rowsOf(root, 1, undefined);
@@ -102,8 +111,7 @@ export class TreePane {
       rows[0];
     const items = rows.map((row, i) => this.item(rows, i, row === active));
     render(
-      this.element,
-      staleNotice(this.refreshError),
+      this.list,
       h("div.tree", { role: "tree", "aria-label": "Keys", "data-key": "tree" }, items),
     );
     if (focused >= 0 && !this.element.contains(document.activeElement)) this.focus();
@@ -114,9 +122,8 @@ export class TreePane {
     }
   }
 
-  private placeholder(root: Folder): Content {
+  private placeholder(root: Folder, error: unknown): Content {
     if (root.isLoading) return loading();
-    const error = root.error ?? this.refreshError;
     if (error !== undefined) return failure(error, () => void this.tree.loadMore(root));
     const keys = this.context.access.isAdmin ? "key" : "key that you may read";
     if (root.prefix) {

@@ -79,7 +79,7 @@ export function leaseList({ client, access, signal }: Context, requestedPage: nu
     empty(
       "lock",
       "Permission denied",
-      "The list needs read permission on the keys of all leases. You can still open a lease by its ID, or from one of its keys.",
+      "The list needs read permission on the keys of all leases. You can still find a lock by its name, and open a lease by its ID or from one of its keys.",
     );
-  return livePanel(signal, load, show, denied);
+  return livePanel(signal, source, load, show, denied);
 }

@@ -62,5 +62,5 @@ export function leasePage(
       keysCard(lease, after),
     ];
   };
-  return livePanel(signal, load, show, () => empty("lock", "Permission denied"));
+  return livePanel(signal, source, load, show, () => empty("lock", "Permission denied"));
 }

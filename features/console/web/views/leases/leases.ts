@@ -1,18 +1,21 @@
 // The leases view.
 //
-// URL parameters: `page` for the list, or `id` (hexadecimal) and `after` (a key) for one lease.
+// URL parameters: `page` for the list, `id` (hexadecimal) and `after` (a key) for one lease, or
+// `find` for a search.
 
 import { type Params, href, navigate } from "../../app/routes";
 import type { Context, View } from "../../app/view";
-import { fromText } from "../../lib/bytes";
+import { parseKey, showKey } from "../../lib/bytes";
 import { parseLeaseId } from "../../lib/format";
 import { h } from "../../ui/dom";
 import { empty } from "../../ui/states";
 import { keyText, link, pageHeader, searchForm, searchInput } from "../../ui/widgets";
 import { leaseList } from "./lease_list";
 import { leasePage } from "./lease_page";
+import { lockResults } from "./lock_results";
 
-function bodyOf(context: Context, { id, after = "", page }: Params): HTMLElement {
+function bodyOf(context: Context, { id, after = "", page, find }: Params): HTMLElement {
+  if (find) return lockResults(context, find);
   if (!id) return leaseList(context, Math.floor(Number(page)) || 1);
   const decimalId = parseLeaseId(id);
   if (decimalId !== undefined) return leasePage(context, decimalId, after);
@@ -21,17 +24,19 @@ function bodyOf(context: Context, { id, after = "", page }: Params): HTMLElement
 }
 
 export function openLeases(context: Context, params: Params): View {
-  const input = searchInput("Open a lease by ID");
+  const input = searchInput("Lock name or lease ID");
+  input.value = showKey(params.find ?? "");
   const search = searchForm(input, () => {
-    navigate("leases", { id: fromText(input.value.trim()) });
+    navigate("leases", { find: parseKey(input.value.trim()) });
   });
+  const subject = params.find ?? params.id;
   const breadcrumbs =
-    params.id &&
+    subject &&
     h(
       "nav.breadcrumbs",
       { "aria-label": "Lease" },
       link(href("leases"), "All leases"),
-      h("span", { "aria-current": "page" }, keyText(params.id)),
+      h("span", { "aria-current": "page" }, keyText(subject)),
     );
   const header = pageHeader(
     "Leases",

@@ -12,8 +12,7 @@ export function leaseLink(id: string): HTMLElement {
   return link(leaseHref(id), h("span.mono.nowrap", {}, hexId(id)));
 }
 
-export function timeLeft({ expiresAt, grantedSeconds }: Lease): HTMLElement {
-  const seconds = Math.max(0, Math.ceil((expiresAt - performance.now()) / 1000));
+export function timeLeft({ remainingSeconds: seconds, grantedSeconds }: Lease): HTMLElement {
   return h(
     "div.share.time-left",
     {},

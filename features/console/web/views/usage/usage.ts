@@ -7,7 +7,7 @@ import { type UsageResponse, int } from "../../api/messages";
 import { type Params, href } from "../../app/routes";
 import type { Context, View } from "../../app/view";
 import type { Bytes } from "../../lib/bytes";
-import { count, percent, size } from "../../lib/format";
+import { count, dateTime, percent, size } from "../../lib/format";
 import { foldersOf, prefixOf, prefixRange } from "../../lib/ranges";
 import type { Access } from "../../model/access";
 import { type Content, h } from "../../ui/dom";
@@ -123,7 +123,10 @@ export function openUsage({ client, access, signal }: Context, { prefix = "" }: 
     };
     void client
       .call("kvorum/usage", request, { signal, timeoutMs: TIMEOUT_MS })
-      .then((response) => report(response, signal))
+      .then((response) => [
+        h("p.muted.small", {}, `Measured on ${dateTime(Date.now())}.`),
+        report(response, signal),
+      ])
       .catch((error: unknown) => h("div.card", {}, failure(error, measure)))
       .then((content) => {
         isMeasuring = false;
