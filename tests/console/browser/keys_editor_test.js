@@ -89,6 +89,16 @@ describe("the value editor", () => {
     await assertSaves(keys, key, '{\r\n  "a": 1\r\n}\r\n');
   });
 
+  test("stores one byte order mark at most, and can remove it", async (t) => {
+    const keys = await edit(t, "/mark", "\ufeffold");
+    await press(keys, "Control+a");
+    await paste(keys, "\ufeffa\r\nb");
+    await assertSaves(keys, "/mark", "\ufeffa\r\nb");
+    await press(keys, "End", "Insert", "x");
+    await keys.click("Remove byte order mark");
+    await assertSaves(keys, "/mark", "ax\r\nb");
+  });
+
   test("adds no indentation, and marks trailing spaces", async (t) => {
     const key = "/indent/a.json";
     const keys = await edit(t, key, '{\n    "a": 1');

@@ -172,8 +172,12 @@ describe("the leases view", () => {
     // The IDs of this lock's leases are too short for the search by a part of the name.
     await find(LOCK.shown);
     await eventually(async () => (await queue(page)).at(-1)[1], "a");
+    const bodies = [];
+    page.on("response", (response) => bodies.push(response.text().catch(() => "")));
+    await cluster.client().put("/services/1", "an ordinary value");
     await find("/services");
     await seeText(page, "No lock or election was found");
+    assert.ok(!(await Promise.all(bodies)).join().includes(btoa("an ordinary value")));
     await find("later");
     await seeText(page, "No lock or election was found");
     const later = await contend("/locks/later");

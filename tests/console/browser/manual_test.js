@@ -115,13 +115,17 @@ describe("the manual", () => {
     await seeText(page, "The manual has no such page");
   });
 
-  test("finds the remedy of a pasted error", async (t) => {
+  test("finds the remedy of an error that is pasted while the console connects", async (t) => {
     const page = await openPage(t, browser, `${cluster.consoleUrl}#/manual`);
+    const pasted = Promise.withResolvers();
+    await page.route("**/v3/**", (route) => pasted.promise.then(() => route.fallback()));
+    await page.reload();
     const error = "etcdserver: mvcc: database space exceeded";
     await page.getByLabel("Search the manual").focus();
     await page.keyboard.insertText(
       `{"level":"warn","ts":"2027-01-04T03:12:45.118Z","caller":"clientv3/retry_interceptor.go:62","msg":"retrying of unary invoker failed","target":"endpoint://client-5c0e1a52/127.0.0.1:2379","attempt":0,"error":"rpc error: code = ResourceExhausted desc = ${error}"}\nError: ${error}`,
     );
+    pasted.resolve();
     await page.locator(".hits a").first().click();
     await seePage(page, "docs/space.md");
     await seeSection(page, "the-quota-is-exceeded");

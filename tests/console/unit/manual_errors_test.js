@@ -151,6 +151,9 @@ test("other common lines lead to their remedies", () => {
   const refused = `transport: Error while dialing: dial tcp 10.0.0.1:2379: connect: connection refused`;
   assertFound([
     ["NOSPACE", QUOTA],
+    ["Error: unhealthy cluster", "docs/health.md#a-member-is-down"],
+    ["Error: etcdserver: no leader", "docs/quorum-loss.md#start-the-stopped-members"],
+    ["RAFT NO LEADER", "docs/quorum-loss.md#start-the-stopped-members"],
     ["grpc: received message larger than max (5000017 vs. 2097152)", REQUESTS],
     ["alarm:NOSPACE", QUOTA],
     ["memberID:10276657743932975437 alarm:NOSPACE", QUOTA],

@@ -9,7 +9,7 @@ import { int } from "../api/messages";
 import type { RequestOptions } from "../api/transport";
 import { backOffMs, mapConcurrently } from "../lib/async";
 import { type Bytes, fromBase64, toArray } from "../lib/bytes";
-import { hexId } from "../lib/format";
+import { hexId, parseLeaseId } from "../lib/format";
 import { type RangeSet, prefixRange, rangeFields } from "../lib/ranges";
 import { mayBeSecret } from "../values/value";
 import { type Entry, entryOf } from "./keys";
@@ -148,20 +148,31 @@ export class Leases {
 
   /** Returns the queues of those names that are readable locks or elections. */
   async queuesNamed(names: readonly Bytes[]): Promise<Queue[]> {
-    const queues = await this.readQueues(names);
-    const isLock = await mapConcurrently(queues, async ({ name, length, contenders }) => {
-      const isUnsorted = length > 0 && contenders.length === 0;
-      const entries = isUnsorted
-        ? ((await this.range(name, { limit: 1 })).kvs ?? []).map(entryOf)
-        : contenders;
-      return entries.some(({ key, lease }) => lease && lockNameOf(key, lease) === name);
-    });
-    return queues.filter((_, i) => isLock[i]);
+    const readable = this.readableOf(names);
+    const isLock = await mapConcurrently(readable, (name) => this.isLock(name));
+    return this.readQueues(readable.filter((_, i) => isLock[i]));
+  }
+
+  /** Transfers no value, because the name may be a prefix of large keys. */
+  private async isLock(name: Bytes): Promise<boolean> {
+    const { kvs = [] } = await this.range(name, { limit: QUEUE_LIMIT, keys_only: true });
+    for (const { key } of kvs.map(entryOf)) {
+      const lease = parseLeaseId(key.slice(name.length + 1));
+      if (lease === undefined) continue;
+      const compare = [{ key: btoa(key), target: "LEASE", result: "EQUAL", lease }];
+      const { succeeded = false } = await this.client.call("kv/txn", { compare }, this.options);
+      return succeeded;
+    }
+    return false;
+  }
+
+  private readableOf(names: readonly Bytes[]): Bytes[] {
+    const readable = names.filter((name) => this.readable.covers(prefixRange(`${name}/`)));
+    return readable.slice(0, MAX_QUEUES);
   }
 
   private readQueues(names: readonly Bytes[]): Promise<Queue[]> {
-    const readable = names.filter((name) => this.readable.covers(prefixRange(`${name}/`)));
-    return mapConcurrently(readable.slice(0, MAX_QUEUES), (name) => this.queue(name));
+    return mapConcurrently(this.readableOf(names), (name) => this.queue(name));
   }
 
   private range(name: Bytes, request: object) {

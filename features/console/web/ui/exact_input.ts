@@ -93,7 +93,9 @@ function markTrailingSpace(stream: CodeMirror.StringStream): string | null {
 export function useExactInput(editor: Editor): void {
   editor.setOption("electricChars", false);
   editor.setOption("lineWiseCopyCut", false);
-  editor.addKeyMap({ Enter: breakLine, "Shift-Enter": breakLine });
+  // CodeMirror would decode a dropped file as UTF-8, and its overwrite mode would erase a CR.
+  editor.setOption("allowDropFileTypes", []);
+  editor.addKeyMap({ Enter: breakLine, "Shift-Enter": breakLine, Insert: () => undefined });
   editor.addOverlay({ token: markTrailingSpace });
   keepCrlfTogether(editor);
   useExactClipboard(editor);

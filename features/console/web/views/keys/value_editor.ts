@@ -46,6 +46,7 @@ export class ValueEditor {
   private encoding: Encoding = "text";
   /** The editor hides a byte order mark, because it would count as indentation. */
   private byteOrderMark = "";
+  private hadText = false;
   private typingTimer: number | undefined;
 
   constructor(private readonly options: EditorOptions) {
@@ -86,7 +87,13 @@ export class ValueEditor {
 
   private value(): Bytes | undefined {
     const { text } = this.code;
-    return this.encoding === "hex" ? parseHex(text) : fromText(this.byteOrderMark + text);
+    return this.encoding === "hex" ? parseHex(text) : fromText(this.markBefore(text) + text);
+  }
+
+  /** Returns the hidden mark, unless the user has cleared the text or entered another mark. */
+  private markBefore(text: string): string {
+    const isReplaced = text.startsWith("\ufeff") || (text === "" && this.hadText);
+    return isReplaced ? "" : this.byteOrderMark;
   }
 
   private syntax(text: string): Syntax | undefined {
@@ -100,6 +107,7 @@ export class ValueEditor {
     this.encoding = encoding;
     this.byteOrderMark = text.startsWith("\ufeff") ? "\ufeff" : "";
     const plain = text.slice(this.byteOrderMark.length);
+    this.hadText = plain !== "";
     this.code.show(plain, this.syntax(plain) ?? encoding);
     this.draw();
     return true;
@@ -144,6 +152,10 @@ export class ValueEditor {
     const format = () => {
       if (syntax) this.format(syntax);
     };
+    const removeMark = () => {
+      this.byteOrderMark = "";
+      this.draw();
+    };
     render(
       this.toolbar,
       segmented("Encoding", ENCODINGS, this.encoding, this.convert),
@@ -151,6 +163,7 @@ export class ValueEditor {
       h(
         "div.actions",
         { "data-key": "actions" },
+        this.markBefore(text) !== "" && button("Remove byte order mark", removeMark),
         syntax && button(`Format ${SYNTAX_NAMES[syntax]}`, format),
       ),
     );

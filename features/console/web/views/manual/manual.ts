@@ -3,7 +3,7 @@
 // URL parameters: `page` (a path such as docs/space.md), `section` (an anchor) and `match` (the
 // index of a passage in that section), or `search`.
 
-import { type Params, href, manualHref } from "../../app/routes";
+import { type Params, href, manualHref, parseRoute } from "../../app/routes";
 import type { View } from "../../app/view";
 import { fromText, toText } from "../../lib/bytes";
 import { count } from "../../lib/format";
@@ -93,7 +93,11 @@ class ManualView implements View {
       this.content,
     );
     signal.addEventListener("abort", () => {
+      clearTimeout(this.typingTimer);
       this.scroll.save();
+      // Once the console has connected, another view replaces this one, and reads the URL.
+      const isPending = this.search.value !== this.text("search");
+      if (isPending && parseRoute(location.hash).page === "manual") this.applySearch();
     });
     void this.load();
   }
@@ -130,7 +134,6 @@ class ManualView implements View {
   /** A search adds one entry to the browser's history, however often it is refined. */
   private readonly applySearch = () => {
     clearTimeout(this.typingTimer);
-    if (this.signal.aborted) return;
     const target = href("manual", { search: fromText(this.search.value) });
     if (this.params.search) location.replace(target);
     else location.hash = target;

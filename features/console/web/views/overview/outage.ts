@@ -13,7 +13,7 @@ const PAGE = "docs/quorum-loss.md#start-the-stopped-members";
 const NEXT_STEP: Record<Host["kind"], string> = {
   proxy:
     "Start the stopped members. A member that starts without a quorum does not respond until it " +
-    "has one, so start all of them. If they run, check their server logs and the endpoints.",
+    "has one, so start all that still have their data. If they run, check their server logs and the endpoints.",
   member:
     "Start this member if it is stopped, or open the console of another member. A member that " +
     "starts without a quorum does not respond until it has one.",
