@@ -24,7 +24,7 @@ import (
 // equal to the reference's.
 func TestProtocolsOnTheClientPort(t *testing.T) {
 	a := newAuthority(t)
-	both := peers.StartBothAt(t, a.Site(0))
+	both := peers.StartBothAt(t, a.Site(0), "--cors=*") // This is the default only in etcd.
 	t.Run("Negotiation", func(t *testing.T) { negotiation(t, a, both) })
 	t.Run("GRPC", func(t *testing.T) { grpcClients(t, a, both) })
 	t.Run("HTTP", func(t *testing.T) { httpClients(t, a, both) })
