@@ -70,12 +70,15 @@ func TestMayStopEndsALoopAtTheFirstBrokenHostOfFive(t *testing.T) {
 		t.Errorf("%v: %s", err, rest)
 	}
 
-	// A loop that repairs the members must get past those that are down, even without a quorum.
-	for _, member := range m[:3] {
-		member.Kill()
-	}
+	// A loop that repairs the members must get past those that are down, while the others are a quorum.
+	m[0].Kill()
+	m[1].Kill()
 	expectMayStop(t, 0, "Member m2 may stop.", entry, "m2")
-	expectMayStop(t, 1, "No member that responds has a quorum", entry, "m4", "--timeout=1s")
+	// A member that refuses this host's connections may still vote, as behind a firewall.
+	m[2].Kill()
+	for _, name := range []string{"m2", "m4"} {
+		expectMayStop(t, 1, "No member that responds has a quorum", entry, name, "--timeout=1s")
+	}
 }
 
 func TestMayStopWaitsForAMemberThatHangs(t *testing.T) {
