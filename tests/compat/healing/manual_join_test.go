@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -55,7 +56,15 @@ func TestJoinAdviceCanBeFollowed(t *testing.T) {
 		},
 		"lost data": func(first, lost, joiner *member) {
 			joiner.followJoinAdvice(first, unequal, 1)
+			added := time.Now().Unix()
 			joiner.Stop()
+			// An ID is a hash of the URLs and the current second, and cannot be reused.
+			peers.Eventually(first.t, func() string {
+				if time.Now().Unix() == added {
+					return "the member would get its former ID"
+				}
+				return ""
+			})
 			joiner.AddFlags("--data-dir="+first.t.TempDir(), initialCluster(first, lost, joiner))
 			joiner.followJoinAdvice(first, unequal, 2)
 		},
