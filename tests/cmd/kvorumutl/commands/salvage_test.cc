@@ -426,23 +426,27 @@ TEST_F(SalvageTest, ReportsAnEntryOnWhichAMemberWouldExit) {
 }
 
 TEST_F(SalvageTest, CountsAVoterWithTheUrlOfALearnerThatMayHaveBeenRefused) {
-  const auto add = [](uint64_t index, raftpb::ConfChangeType type) {
+  uint64_t index = 1;
+  const auto commit = [&](raftpb::ConfChangeType type, uint64_t id, std::string_view host) {
     raftpb::ConfChange change;
     change.set_type(type);
-    change.set_node_id(index);
-    change.set_context(StrCat(R"({"id":)", index, R"(,"peerURLs":["http://x:2380"],"isLearner":)",
-                              type == raftpb::ConfChangeAddNode ? "false}" : "true}"));
-    LogEntry entry{.term = Term(2), .index = Index(index)};
+    change.set_node_id(id);
+    change.set_context(StrCat(R"({"id":)", id, R"(,"peerURLs":["http://)", host,
+                              R"(:2380"],"isLearner":)",
+                              type == raftpb::ConfChangeAddLearnerNode ? "true}" : "false}"));
+    LogEntry entry{.term = Term(2), .index = Index(++index)};
     entry.type = EntryType::kConfChange;
     entry.data = SharedBytes(change.SerializeAsString());
-    return entry;
+    Log(*Start().wal, entry, index);
   };
-  Log(*Start().wal, add(2, raftpb::ConfChangeAddLearnerNode), 2);
-  Log(*Start().wal, add(3, raftpb::ConfChangeAddNode), 3);
-  Log(*Start().wal, PutEntry(4, 2, "pending"), 3);
+  commit(raftpb::ConfChangeAddNode, 2, "b");
+  commit(raftpb::ConfChangeAddLearnerNode, 3, "x");
+  commit(raftpb::ConfChangeAddNode, 4, "x");
+  commit(raftpb::ConfChangeRemoveNode, 2, "b");
+  Log(*Start().wal, PutEntry(6, 2, "pending"), 5);
   ASSERT_EQ(RunSave(), 0) << err();
   EXPECT_THAT(SavedKeys(), IsEmpty());
-  EXPECT_THAT(err(), HasSubstr("It lacks the WAL entries up to index 4"));
+  EXPECT_THAT(err(), HasSubstr("ends at index 5. It lacks the WAL entries up to index 6"));
 }
 
 TEST_F(SalvageTest, AppliesNoEntryThatAnotherVoterMustCommit) {
