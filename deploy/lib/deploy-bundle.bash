@@ -162,12 +162,15 @@ write_bundles() {
 }
 
 write_admin_settings() {
-  local name endpoints='' client
+  local name endpoints='' client tools=${top:-$here}
   client=$(realpath -- "$dir")/certs/clients/root
   for name in $(member_names); do endpoints+=,$(url_of https "${addresses[$name]}" 2379); done
   print_assignments "ETCDCTL_ENDPOINTS=${endpoints#,}" "ETCDCTL_CACERT=$client/ca.pem" \
     "ETCDCTL_CERT=$client/client.pem" "ETCDCTL_KEY=$client/client-key.pem" \
     "KVORUM_MEMBERS=${cluster[MEMBERS]//,/ }" | sed 's/^/export /' >"$work/admin.env"
+  # The manual's commands must work in a new shell, which lacks the folder of the unpacked tarball.
+  # shellcheck disable=SC2016 # The reader's shell expands PATH.
+  printf 'case :$PATH: in *:%q:*) ;; *) export PATH=%q:"$PATH" ;; esac\n' "$tools" "$tools" >>"$work/admin.env"
   put_file "$work/admin.env" "$dir/admin.env" -m 0600
   echo "Wrote $dir/admin.env for kvorumctl and etcdctl."
 }

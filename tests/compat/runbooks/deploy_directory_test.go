@@ -182,7 +182,7 @@ func TestALostDirectoryIsRecoveredFromAHost(t *testing.T) {
 	shell.run("! " + getAs("lost/certs/clients/thief"))
 	shell.expect(blocks[1], "(?s)run kvorum-deploy bundle --renew first.*exited with 1")
 
-	shell.expect(productionBlocks(t, "Renew the certificates")[0], `(?s)(server-key.pem server.pem peer-key.pem peer.pem\n.*){3}exited with 0\.`)
+	shell.follow(shell.block("tls.md", "Renew the certificates", 1), `(?s)(server-key.pem server.pem peer-key.pem peer.pem\n.*){3}`)
 	shell.run(blocks[1])
 	shell.await("! "+getAs("lost/certs/clients/app"), `exited with 0\.`)
 	shell.awaitVoters(3)

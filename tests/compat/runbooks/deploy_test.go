@@ -13,7 +13,7 @@ const s3Backup = "--backup-url 's3://bucket/a?endpoint=http://127.0.0.1:1' --bac
 // newWorkstation returns a shell with the unpacked tarball, which the first host has too.
 func newWorkstation(t *testing.T) *operatorShell {
 	t.Helper()
-	shell := &operatorShell{t: t, m: newProductionHosts(t)}
+	shell := &operatorShell{t: t, m: newProductionHosts(t, 5)}
 	blocks := productionBlocks(t, "1. Write the bundles")
 	shell.run(blocks[0])
 	shell.run("cat >credentials <<END\n" + blocks[1] + "END\ntar -c kvorum | ssh 10.0.0.1 tar -x")

@@ -17,7 +17,14 @@ import (
 	"kvorum/tests/compat/peers"
 )
 
-func TestMain(m *testing.M) { peers.RunTestsOffline(func() int { return netns.Run(m) }) }
+func TestMain(m *testing.M) {
+	peers.RunTestsOffline(func() int {
+		if status := netns.Run(m); status != 0 {
+			return status
+		}
+		return min(reportBlocksNotRun(), 1)
+	})
+}
 
 // report is what a test program of googletest says of its tests.
 type report struct {

@@ -121,7 +121,7 @@ func TestProductionUpgradeAndRollback(t *testing.T) {
 	former := peers.FormerKvorum(t)
 	apiServer := peers.KubernetesTool(t, "kube-apiserver")
 
-	m := newProductionHosts(t)
+	m := newProductionHosts(t, 5)
 	shell := &operatorShell{t: t, m: m}
 	writeBundles(t, shell, "--kubernetes")
 	shell.run("cp -r kvorum current && cp " + former + " kvorum/kvorum && cp -r kvorum former")

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154 # tests/deploy/production sets $work and $page.
-# Runs the commands of the manual's page in $page. Only the S3 endpoint is replaced.
+# Runs the commands of the manual's pages, which $page holds. Only the S3 endpoint is replaced.
 
 # Prints a code block of the page, counted from 1 in its section, without samples of output.
 block() { # <heading> <number>
@@ -34,8 +34,6 @@ expect_block_fails() { # <heading> <number> <text of the error>
   ((block_status != 0)) || die "block $2 of '$1' succeeded"
   grep -qF -- "$3" "$work/block.log" || die "block $2 of '$1' did not fail with '$3'"
 }
-
-page_command() { grep -o "kvorumutl $1 [^\`]*" "$page"; } # <command of kvorumutl>
 
 # Puts a tarball into the current directory in place of the former one, and unpacks it.
 unpack_release() { # <tarball>

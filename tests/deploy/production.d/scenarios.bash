@@ -227,7 +227,7 @@ lose_all_data() {
   for n in 1 2 3; do reboot_host $n; done
   run_block '2. Install the bundles' 1
   for n in 1 2 3; do expect_waiting $n cluster_exists; done
-  on 1 "$(page_command recover-from-backup) --yes"
+  on 1 'kvorumutl recover-from-backup --data-dir /var/lib/kvorum/data --yes'
   expect_healthy 3
   expect_output written etcdctl get last
 }
@@ -235,6 +235,6 @@ lose_all_data() {
 lose_the_quorum() {
   wipe 1 3
   expect_waiting 1 quorum_lost
-  on 2 "$(page_command recover-quorum) --yes"
+  on 2 'kvorumutl recover-quorum --data-dir /var/lib/kvorum/data --yes'
   expect_healthy 3
 }

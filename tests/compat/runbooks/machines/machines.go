@@ -25,8 +25,15 @@ var systemctl []byte
 // ssh and rsync take the place of the real ones, for whoever has all machines in reach.
 const (
 	ssh = `#!/usr/bin/env bash
+set -o pipefail
+terminal=no
+if [[ $1 == -t ]]; then terminal=yes && shift; fi
 host=${1#*@} && shift
-exec "$MACHINES/enter-$host" "$*"
+[[ -e $MACHINES/enter-$host ]] || { echo "ssh: connect to host $host port 22: No route to host" >&2; exit 255; }
+if [[ $terminal == yes || ! -t 2 ]]; then exec "$MACHINES/enter-$host" "$*"; fi
+# As with OpenSSH, a command has no terminal without -t.
+if [[ -t 0 ]]; then exec </dev/null; fi
+{ setsid --wait "$MACHINES/enter-$host" "$*" 2>&1 >&3 3>&- | cat >&2; } 3>&1 | cat
 `
 	rsync = `#!/usr/bin/env bash
 # rsync -rpc --chown=USER:GROUP FROM/ USER@HOST:TO/
