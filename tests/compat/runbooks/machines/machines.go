@@ -50,7 +50,18 @@ for name in "${!settings[@]}"; do export "$name=${settings[$name]}"; done
 exec "${@:4}"
 `
 	journalctl = `#!/bin/sh
-[ "$*" = "-u kvorum -o cat" ] && exec cat /var/lib/kvorum.log
+# journalctl -u kvorum [-n LINES] [-o cat] [--no-pager]
+[ "$1 $2" = "-u kvorum" ] && shift 2 || exit 2
+lines=+1
+while [ $# -gt 0 ]; do
+  case "$1 ${2-}" in
+    "-n "*) lines=$2 && shift 2 ;;
+    "-o cat") shift 2 ;;
+    "--no-pager "*) shift ;;
+    *) echo "journalctl: no $1 here" >&2 && exit 2 ;;
+  esac
+done
+exec tail -n "$lines" /var/lib/kvorum.log
 `
 )
 
