@@ -102,38 +102,15 @@ func TestMigrateInPlaceByHand(t *testing.T) {
 	m.expectRuns("kvorum")
 }
 
-func TestMigrateByReplacementByHand(t *testing.T) {
-	t.Parallel()
-	peers.FullOnly(t)
-	m := startMigration(t)
-	steps := peers.CodeBlocks(t, "migrate.md", "By replacement")
-	for _, n := range []string{"3", "2", "1"} {
-		other := "1"
-		if n == "1" {
-			other = "2"
-		}
-		here := strings.NewReplacer("10.0.0.1:2379", "10.0.0."+other+":2379", "m3", "m"+n,
-			"10.0.0.3:2380", "10.0.0."+n+":2380")
-		m.Run(0, here.Replace(steps[0]))
-		m.Run(int(n[0]-'0'), steps[1])
-		m.expectEqual(m.Run(0, peers.CodeBlocks(t, "migrate.md", "In place")[1]))
-	}
-	m.expectRuns("kvorum")
-}
-
 func TestMigrateBySnapshot(t *testing.T) {
 	t.Parallel()
 	m := startMigration(t)
 	steps := peers.CodeBlocks(t, "migrate.md", "From a snapshot")
 	m.Run(0, steps[0])
 	m.Each("systemctl disable --now etcd; cp " + m.Run(0, "echo -n $PWD/backup.db") + " .")
-	restore := peers.CodeBlocks(t, "restore.md", "On existing hosts")
-	for n := range 3 {
-		m.Run(n+1, on(n+1, regexp.MustCompile(`.*--bump-revision.*\n`).ReplaceAllString(restore[1], "")))
-	}
-	m.Each(restore[2])
+	m.Each(steps[1])
 	m.Run(0, endpoints+healthy)
-	said := m.Run(0, steps[1])
+	said := m.Run(0, steps[2])
 	m.expectEqual(said)
 	if file, _, _ := strings.Cut(said, ","); !strings.Contains(said, ":2379, "+file+", ") {
 		t.Errorf("the members do not have the hash of the file:\n%s", said)

@@ -54,3 +54,22 @@ func TestBackToEtcdByReplacement(t *testing.T) {
 	m.MustPaste(0, forReal(rollingRollback(t)))
 	m.expectRuns("etcd")
 }
+
+// sameSettings gives etcd the settings of the kvorum member that it replaces.
+const sameSettings = "cp /etc/default/kvorum /etc/default/etcd"
+
+func TestDowngradeByHand(t *testing.T) {
+	t.Parallel()
+	m := startThree(t, 3)
+	m.Install("etcd", peers.Former(t, "3.6"))
+	steps := peers.CodeBlocks(t, "migrate.md", "Downgrade to etcd 3.6")
+	m.Run(1, steps[0])
+	storage := strings.TrimSpace(steps[1]) + ` | awk -F '│' '$5 ~ / 3[.]6[.]0 /' | wc -l`
+	m.Run(1, "until [ \"$("+storage+")\" = 3 ]; do sleep 0.2; done")
+	m.Each(sameSettings)
+	m.Each(steps[2])
+	expectMembers(t, m, 1, "m1", "m2", "m3")
+	if said := m.Run(1, "curl -s http://127.0.0.1:2379/version"); !strings.Contains(said, `"etcdserver":"3.6`) {
+		t.Errorf("the version: %s", said)
+	}
+}
