@@ -25,7 +25,8 @@ check_settings() { # <what is checked> <server> <directory of the bundle> <NAME=
   local assignment output all=() quiet=()
   for assignment in "${@:4}"; do
     all+=("${assignment//"$config/"/"$3/"}")
-    [[ $assignment =~ ^ETCD_LOG_(LEVEL|FORMAT|OUTPUTS)= ]] || quiet+=("${all[-1]}")
+    # The second run must log to stderr, which the server refuses to rotate.
+    [[ $assignment =~ ^ETCD_(LOG_(LEVEL|FORMAT|OUTPUTS)|ENABLE_LOG_ROTATION)= ]] || quiet+=("${all[-1]}")
   done
   output=$(ask_server "$2" "${all[@]}") || die "$1 is not usable: ${output//"$3/"/"$config/"}"
   ask_server "$2" "${quiet[@]}" | sed -n 's/^warn: //p'
