@@ -174,16 +174,18 @@ func TestALostDirectoryIsRecoveredFromAHost(t *testing.T) {
 	})
 
 	const kept = "cat cluster.env settings.env credentials files/token && head -n 1 keys"
-	blocks := productionBlocks(t, "Replace a lost or outdated directory")
-	shell.expect(blocks[0], `(?s)Make a new copy now.*(Replaced in /etc/kvorum: ca.pem peer-ca.pem crl.der peer-crl.der\n.*){3}exited with 0\.`)
+	const heading = "Replace a lost or outdated directory"
+	retireCAs := shell.block("production.md", heading, 2)
+	shell.follow(shell.block("production.md", heading, 1),
+		`(?s)Make a new copy now.*(Replaced in /etc/kvorum: ca.pem peer-ca.pem crl.der peer-crl.der\n.*){3}`)
 	shell.run("diff <(cd lost && " + kept + ") <(cd cluster && " + kept + ")")
 	shell.awaitVoters(3)
 	shell.run(getAs("lost/certs/clients/app"))
 	shell.run("! " + getAs("lost/certs/clients/thief"))
-	shell.expect(blocks[1], "(?s)run kvorum-deploy bundle --renew first.*exited with 1")
+	shell.refused(retireCAs, "run kvorum-deploy bundle --renew first")
 
 	shell.follow(shell.block("tls.md", "Renew the certificates", 1), `(?s)(server-key.pem server.pem peer-key.pem peer.pem\n.*){3}`)
-	shell.run(blocks[1])
+	shell.follow(retireCAs, "")
 	shell.await("! "+getAs("lost/certs/clients/app"), `exited with 0\.`)
 	shell.awaitVoters(3)
 	shell.run(servers + " | cmp - pids")

@@ -186,3 +186,17 @@ func TestInstallWithDNSNamesAndAFileBackup(t *testing.T) {
 	shell.m.Run(3, "systemctl start kvorum")
 	shell.expect(again, "needs no restart")
 }
+
+func TestAdminSettingsPutTheToolsIntoPath(t *testing.T) {
+	t.Parallel()
+	shell := newWorkstation(t)
+	shell.run(`mkdir "it's here" && mv kvorum "it's here" && cd "it's here" && kvorum/` + threeMembers)
+	// Unlike the operator's shell, this one has not exported the tarball's folder.
+	shell.m.Run(workstation, `cd "work/it's here"
+		before=$PATH
+		. cluster/admin.env
+		. cluster/admin.env
+		test "$PATH" = "$(pwd -P)/kvorum:$before"
+		test "$(bash -c 'command -v kvorumctl')" = "$(pwd -P)/kvorum/kvorumctl"
+		kvorumctl version`)
+}

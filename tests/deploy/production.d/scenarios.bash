@@ -56,7 +56,7 @@ enable_authentication() {
     say "the cluster lacks ETCD_CLIENT_CERT_AUTH, so the block must stop"
     expect_block_fails 'Enable authentication' 2 ''
     expect_output 'Status: false' etcdctl auth status
-    run_block 'Change a setting' 1 's/ETCD_QUOTA_BACKEND_BYTES=[^ ]*/ETCD_CLIENT_CERT_AUTH=true/'
+    run_block 'Change a setting' 1 's/ETCD_QUOTA_BACKEND_BYTES=8GiB/ETCD_CLIENT_CERT_AUTH=true/'
     expect_healthy 3
   fi
   run_block 'Enable authentication' 2

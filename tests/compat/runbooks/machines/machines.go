@@ -41,13 +41,17 @@ if [[ -t 0 ]]; then exec </dev/null; fi
 tar -C "$3" -c . | "$MACHINES/ssh" "${4%%:*}" "tar -C ${4#*:} -x && chown -R ${2#--chown=} ${4#*:}"
 `
 	systemdRun = `#!/usr/bin/env bash
-# systemd-run --quiet --pipe --property=EnvironmentFile=FILE COMMAND...
-[[ "$1 $2" == "--quiet --pipe" && $3 == --property=EnvironmentFile=* ]] || exit 2
+# systemd-run --quiet --pipe [--uid=USER] [--setenv=NAME=VALUE] --property=EnvironmentFile=FILE COMMAND...
+[[ "$1 $2" == "--quiet --pipe" ]] && shift 2 || exit 2
+as=()
+if [[ $1 == --uid=* ]]; then as=(setpriv --reuid="${1#*=}" --regid="${1#*=}" --clear-groups) && shift; fi
+if [[ $1 == --setenv=* ]]; then export "${1#*=}" && shift; fi
+[[ $1 == --property=EnvironmentFile=* ]] || exit 2
 . "$(dirname "$0")/deploy/lib/environment-file.bash"
 declare -A settings=()
-read_environment_file "${3##*=}" systemd-252 settings
+read_environment_file "${1##*=}" systemd-252 settings
 for name in "${!settings[@]}"; do export "$name=${settings[$name]}"; done
-exec "${@:4}"
+exec "${as[@]}" "${@:2}"
 `
 	journalctl = `#!/bin/sh
 # journalctl -u kvorum [-n LINES] [-o cat] [--no-pager]
