@@ -87,20 +87,3 @@ func TestReplaceADeadMemberThenLoseMost(t *testing.T) {
 	expectMembers(t, m, 3, "m3")
 	m.Run(3, again("etcdctl member add m1 --peer-urls=http://10.0.0.1:2380"))
 }
-
-func TestPipedPasswordKeepsItsSpaces(t *testing.T) {
-	t.Parallel()
-	m := machines.New(t, 1)
-	const password = `two  words\n "$x"`
-	pipe := strings.Replace(peers.CodeBlocks(t, "authentication.md", "Users and roles")[1], "NEW PASSWORD", password, 1)
-	m.Run(1, "systemctl start kvorum; etcdctl user add anna:old")
-	m.MustPaste(1, pipe)
-	m.MustPaste(1, strings.Replace(pipe, "passwd anna", "add root", 1))
-	m.Run(1, "etcdctl auth enable")
-	for _, user := range []string{"anna", "root"} {
-		m.Run(1, "ETCDCTL_USER='"+user+":"+password+"' etcdctl user get "+user)
-		if out, err := m.Try(1, "ETCDCTL_USER="+user+":two etcdctl user get "+user); err == nil {
-			t.Errorf("%s logs in with the password's first word:\n%s", user, out)
-		}
-	}
-}

@@ -171,6 +171,23 @@ test("other common lines lead to their remedies", () => {
   ]);
 });
 
+test("each common TLS error leads to its remedy", () => {
+  const [errors, renew] = ["docs/tls.md#handshake-errors", "docs/tls.md#renew-the-certificates"];
+  const expired = `tls: failed to verify certificate: x509: certificate has expired or is not yet valid: current time 2027-01-04T03:12:45Z is after 2027-01-03T17:00:00Z`;
+  assertFound([
+    ["x509: certificate has expired", renew],
+    [journalLine(expired), renew],
+    ["remote error: tls: expired certificate", renew],
+    ["tls: bad certificate", errors],
+    [journalLine("remote error: tls: bad certificate"), errors],
+    ["certificate signed by unknown authority", errors],
+    [journalLine("tls: client didn't provide a certificate"), errors],
+    [journalLine("tls: first record does not look like a TLS handshake"), errors],
+    ["x509: certificate is valid for 10.0.0.1, 127.0.0.1, not 10.0.0.9", errors],
+    ["tls: private key does not match public key", "docs/tls.md#unusable-files"],
+  ]);
+});
+
 test("an error in a table opens at its own row", () => {
   const [{ section, passage }] = searchManual(
     manual,
