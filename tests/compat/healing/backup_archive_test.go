@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"kvorum/tests/compat/peers"
 )
@@ -147,12 +148,16 @@ func newSecondCopy(t *testing.T) *secondCopy {
 	return s
 }
 
-// run runs a script in a new directory that has the key file. It returns that directory.
+// run runs a script in a new directory with the files of cluster/ that it needs. It returns that directory.
 func (s *secondCopy) run(script string) (string, error) {
 	variables, _, _ := strings.Cut(s.copy, "\n")
 	cmd := exec.Command(s.env[0], slices.Concat(s.env[1:], []string{"bash", "-c", variables + "\n" + script})...)
 	cmd.Dir = s.t.TempDir()
-	peers.Must(s.t, os.Symlink(s.keys, filepath.Join(cmd.Dir, "keys")))
+	cluster := filepath.Join(cmd.Dir, "cluster")
+	peers.Must(s.t, os.CopyFS(cluster, fstest.MapFS{
+		"admin.env": {}, "credentials": {}, "cluster.env": {Data: fmt.Appendf(nil, "BACKUP_URL=%q\n", s.url)},
+	}))
+	peers.Must(s.t, os.Symlink(s.keys, filepath.Join(cluster, "keys")))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%s%w\n%s", script, err, out)
 	}
@@ -225,7 +230,7 @@ func TestSecondCopyWithRclone(t *testing.T) {
 	// The pruning spares a restore point that the source has lost.
 	bases := s.objects("base")
 	_, commands, _ := strings.Cut(s.prune, "\n")
-	prune := fmt.Sprintf("url=%q timeline=%s\n%s", s.url, filepath.Base(filepath.Dir(filepath.Dir(bases[0]))), commands)
+	prune := fmt.Sprintf("timeline=%s\n%s", filepath.Base(filepath.Dir(filepath.Dir(bases[0]))), commands)
 	s.mustRun(`rclone delete "$from" --include 'point/*'`)
 	s.mustRun(prune)
 	if left := s.objects("base"); len(left) >= len(bases) {

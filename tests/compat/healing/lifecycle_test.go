@@ -79,15 +79,17 @@ func (l *lifecycle) loseQuorum() {
 	survivor, others := l.leader()
 	l.terminate(others...)
 	l.boot()
-	l.refused(l.boot(), l.manual("restore.md", "recover-from-backup")+recoveryFlags, "has data")
+	l.refused(l.boot(), recoverFromBackup+recoveryFlags, "has data")
 	l.await(survivor, "! kvorumctl status", "quorum")
 	l.recoverOn(survivor, command)
 }
 
+const recoverFromBackup = "kvorumutl recover-from-backup --data-dir /var/lib/kvorum/data"
+
 func (l *lifecycle) loseEverything() {
 	old := l.live
 	before := old[0].header()
-	command := l.manual("restore.md", "recover-from-backup")
+	command := recoverFromBackup
 	chosen := command + " --timeline " + l.timeline()
 
 	// To a host that is cut off, a running cluster looks like a lost one.
@@ -259,7 +261,7 @@ func (l *lifecycle) checkStatus() {
 			Health string
 			Backup struct{ Timeline string }
 		}
-		output, err := l.shell(l.live[0], l.manual("restore.md", "kvorumctl status")+" -w json")
+		output, err := l.shell(l.live[0], "kvorumctl status -w json")
 		if err != nil || json.Unmarshal([]byte(output), &status) != nil || status.Health != "healthy" {
 			return fmt.Sprintf("the status is not healthy (%v): %s", err, output)
 		}
@@ -278,7 +280,7 @@ func (l *lifecycle) checkBackup(timelines int) {
 		len(list.Timelines[timelines-1].Gaps) > 0 {
 		l.t.Fatalf("the cluster has used %v; want %d timelines and no gap: %s", l.timelines, timelines, output)
 	}
-	_, restore, _ := strings.Cut(l.manual("restore.md", "kvorumutl backup restore"), "\n")
+	_, restore, _ := strings.Cut(l.manual("restore.md", `kvorumutl backup restore "$url"`), "\n")
 	l.run(host, "timeline="+l.timeline()+"\n"+restore)
 	var restored struct{ Hash uint32 }
 	l.decode(l.run(host, fmt.Sprint("kvorumutl hashkv backup.db -w json --rev ", revision)), &restored)

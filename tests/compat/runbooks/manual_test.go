@@ -130,6 +130,12 @@ var testedElsewhere = []string{
 	"cluster.md", "migrate.md",
 	// tests/deploy and the suites helm, kubeadm and distributions.
 	"containers.md", "distributions.md", "helm.md", "helm-bitnami.md", "install.md", "kubeadm.md", "tour.md",
+	// backup_test.go runs them on the hosts of a cluster that was set up by hand.
+	"restore.md, Without kvorum-deploy", "restore.md, Choose the point to restore", "restore.md, Create the snapshot",
+	// The suites helm, kubeadm and kubernetes.
+	"restore.md, With Helm", "restore.md, On kubeadm nodes", "restore-keys.md, Under Kubernetes",
+	// TestSecondCopyWithRclone in the suite healing.
+	"backup.md, Keep a second copy", "backup.md, Limit the size of the copy", "backup.md, Restore from the copy",
 	// Commands for a source tree.
 	"benchmarks.md", "release.md",
 }
