@@ -1,9 +1,9 @@
 // Pastes errors into the search of the real manual, and expects each remedy among the first three
 // hits. The errors are read from the tables in the source, so a new one fails until it has a remedy.
 //
-// Messages without such a table are not covered: the server's startup errors and log lines, usage
-// errors, the errors of kvorumutl, the scripts and kvorumctl's commands, and the wording of a finding
-// where it differs from the catalog's.
+// Messages without such a table are not covered: most startup errors and log lines, usage errors,
+// the errors of kvorumutl, the scripts and kvorumctl's commands, and the wording of a finding where
+// it differs from the catalog's.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -186,6 +186,21 @@ test("each common TLS error leads to its remedy", () => {
     ["x509: certificate is valid for 10.0.0.1, 127.0.0.1, not 10.0.0.9", errors],
     ["tls: private key does not match public key", "docs/tls.md#unusable-files"],
   ]);
+});
+
+test("each common startup error leads to its remedy", () => {
+  const errors = [
+    "listen tcp 10.0.0.3:2380: bind: address already in use",
+    "listen tcp 10.0.0.3:2379: bind: cannot assign requested address",
+    "cannot access data directory: mkdir /var/lib/kvorum/data/member: Permission denied",
+    "failed to open WAL: openAtIndex failed: open member/wal/0-0.wal: Permission denied",
+    "data directory is in use by another process; waiting for it to exit",
+    "failed to verify flags",
+    "flag provided but not defined: -nonsense",
+    "member 8e9e05c52164694d has already been bootstrapped, but its data directory is missing",
+    "the member has been permanently removed from the cluster",
+  ];
+  assertFound(errors.map((text) => [journalLine(text), "docs/health.md#startup-errors"]));
 });
 
 test("an error in a table opens at its own row", () => {
