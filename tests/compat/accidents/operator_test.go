@@ -68,7 +68,7 @@ func (tr *trial) removeMemberVia(via, m *member) {
 	})
 }
 
-// replace follows docs/replace-member.md. The other members must be a quorum.
+// replace follows docs/members.md. The other members must be a quorum.
 func (tr *trial) replace(m *member) {
 	tr.Helper()
 	tr.note("replacing %s", m)

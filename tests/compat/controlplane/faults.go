@@ -83,7 +83,7 @@ func pause(member peers.Seat) {
 	member.Resume()
 }
 
-// replaceFollower destroys a follower's data, and then follows docs/replace-member.md.
+// replaceFollower destroys a follower's data, and then follows docs/members.md.
 func (p *plane) replaceFollower() {
 	members := p.leaderLast()
 	victim, leader := members[0], members[2]

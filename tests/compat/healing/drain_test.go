@@ -60,7 +60,7 @@ const (
 
 func (m *member) runRecipe(block int) *script {
 	m.t.Helper()
-	page, err := os.ReadFile("../../../docs/disposable-hosts.md")
+	page, err := os.ReadFile("../../../docs/auto-join.md")
 	peers.Must(m.t, err)
 	_, section, _ := strings.Cut(string(page), "## Renew the hosts")
 	text := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)[block][1]

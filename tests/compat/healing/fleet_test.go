@@ -17,7 +17,7 @@ import (
 
 const fleetName = "group.test"
 
-// fleet is an autoscaling group as in docs/disposable-hosts.md. Its hosts start from one template,
+// fleet is an autoscaling group as in docs/auto-join.md. Its hosts start from one template,
 // which has mTLS and every feature, and one DNS name leads to all of them.
 type fleet struct {
 	*hosts
@@ -98,7 +98,7 @@ func (f *fleet) boot() *member {
 	f.t.Helper()
 	m := f.newMember("--cluster-exists", "--initial-cluster=seed=https://"+fleetName+":2380")
 	f.admit(m)
-	f.await(m, f.manual("disposable-hosts.md", "/livez"), "")
+	f.await(m, f.manual("auto-join.md", "/livez"), "")
 	return m
 }
 

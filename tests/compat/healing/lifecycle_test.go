@@ -60,7 +60,7 @@ func TestFleetLivesThroughRefreshCrashAndBothRecoveries(t *testing.T) {
 func (l *lifecycle) refresh() {
 	for _, old := range slices.Clone(l.live) {
 		l.boot()
-		l.run(old, l.manual("disposable-hosts.md", "kvorumctl drain"))
+		l.run(old, l.manual("auto-join.md", "kvorumctl drain"))
 		l.terminate(old)
 	}
 }
@@ -136,7 +136,7 @@ func (l *lifecycle) loseEverything() {
 // recoverOn runs a recovery with a bump, during which the host must pass the group's health check.
 func (l *lifecycle) recoverOn(m *member, command string) (output string) {
 	l.t.Helper()
-	healthCheck := l.manual("disposable-hosts.md", "/livez")
+	healthCheck := l.manual("auto-join.md", "/livez")
 	done := make(chan error, 1)
 	go func() {
 		var err error

@@ -136,6 +136,8 @@ var testedElsewhere = []string{
 	"restore.md, With Helm", "restore.md, On kubeadm nodes", "restore-keys.md, Under Kubernetes",
 	// TestSecondCopyWithRclone in the suite healing.
 	"backup.md, Keep a second copy", "backup.md, Limit the size of the copy", "backup.md, Restore from the copy",
+	// tests/compat/healing runs the hook and the health check on disposable hosts.
+	"auto-join.md, Renew the hosts",
 	// Commands for a source tree.
 	"benchmarks.md", "release.md",
 }

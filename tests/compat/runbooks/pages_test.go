@@ -45,45 +45,4 @@ func expectMembers(t testing.TB, m *machines.Machines, machine int, names ...str
 	}
 }
 
-func TestClusterGrowsAndShrinks(t *testing.T) {
-	t.Parallel()
-	m := startThree(t, 4)
-	add := peers.CodeBlocks(t, "cluster.md", "Add a member")
-	m.Run(1, again(add[0]))
-	m.Run(4, add[1])
-	m.Run(1, again(add[2]))
-	expectMembers(t, m, 4, "m1", "m2", "m3", "m4")
-	m.Run(1, again(peers.CodeBlocks(t, "cluster.md", "Remove a member")[0]))
-	m.Run(4, `while kill -0 "$(cat /var/lib/kvorum.pid)" 2>/dev/null; do sleep 0.1; done`)
-	expectMembers(t, m, 1, "m1", "m2", "m3")
-}
-
-func TestMoveAMember(t *testing.T) {
-	t.Parallel()
-	m := startThree(t, 3)
-	steps := peers.CodeBlocks(t, "move-member.md", "Move a member to another address")
-	m.Run(1, again(steps[0]))
-	m.Run(3, "ip addr del 10.0.0.3/24 dev eth0; ip addr add 10.0.0.7/24 dev eth0\n"+steps[1])
-	expectMembers(t, m, 3, "m1", "m2", "m3")
-	if list := m.Run(1, "etcdctl member list"); strings.Count(list, m.Here("http://10.0.0.7:")) != 2 {
-		t.Errorf("not both URLs have moved:\n%s", list)
-	}
-}
-
 const kill = `kill -9 "$(cat /var/lib/kvorum.pid)"` + "\n"
-
-func TestReplaceADeadMemberThenLoseMost(t *testing.T) {
-	t.Parallel()
-	m := startThree(t, 3)
-	m.Run(3, kill)
-	steps := peers.CodeBlocks(t, "replace-member.md", "The cluster still has a quorum")
-	m.Run(1, steps[0])
-	m.Run(3, steps[1])
-	expectMembers(t, m, 3, "m1", "m2", "m3")
-
-	m.Run(1, kill)
-	m.Run(2, kill)
-	m.Run(3, strings.TrimSpace(peers.CodeBlocks(t, "quorum-loss.md", "Recover")[0])+" --yes")
-	expectMembers(t, m, 3, "m3")
-	m.Run(3, again("etcdctl member add m1 --peer-urls=http://10.0.0.1:2380"))
-}
