@@ -74,7 +74,8 @@ func (l *lifecycle) crash() {
 
 // loseQuorum spares the leader, which has every acknowledged write.
 func (l *lifecycle) loseQuorum() {
-	command := l.manual("quorum-loss.md", "kvorumutl recover-quorum") + recoveryFlags
+	_, command, _ := strings.Cut(l.manual("quorum-loss.md", "kvorumutl recover-quorum"), "root@$host ")
+	command += recoveryFlags
 	l.refused(l.live[0], command, "a quorum exists")
 	survivor, others := l.leader()
 	l.terminate(others...)

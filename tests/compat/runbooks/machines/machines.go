@@ -27,6 +27,7 @@ const (
 	ssh = `#!/usr/bin/env bash
 set -o pipefail
 terminal=no
+if [[ $1 == -o ]]; then shift 2; fi
 if [[ $1 == -t ]]; then terminal=yes && shift; fi
 host=${1#*@} && shift
 [[ -e $MACHINES/enter-$host ]] || { echo "ssh: connect to host $host port 22: No route to host" >&2; exit 255; }
