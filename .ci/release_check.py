@@ -1,7 +1,7 @@
 """Runs the steps and the long suites of release_steps.py, and records each result with its commit.
 
-A step counts only on the commit on which it ran. A long suite also counts on other commits until
-its subject changes, and is always shown with its own commit.
+A result also counts on other commits until the subject of its step changes, and is always shown
+with its own commit.
 
 A result is saved as soon as its step ends, so a stopped run loses only the step in progress.
 Several runs can share the steps: each skips those that another one is running or has run.
@@ -25,8 +25,6 @@ from release_steps import Step, long_suites, release_steps
 
 # The results that --save has published.
 SAVED_RESULTS = ".ci/release-results.json"
-# The README of a suite describes it, and is no part of its subject.
-EXCEPT_READMES = ":(exclude,glob)tests/**/README.md"
 # These variables could shorten a suite, or substitute a program or the repository.
 UNWANTED_VARIABLE = re.compile(
     r"(KVORUM|ETCD|COMPAT_|DIFFERENTIAL_|GTEST_|GOFAIL_).*|.*_BIN|.*SAN_OPTIONS|GOFLAGS|RC_PARAMS"
@@ -84,15 +82,9 @@ class Repository:
         paths = (self.root / name for name in self.git("ls-files", "-z").split("\0") if name)
         return [path.lstat().st_mtime_ns for path in paths if os.path.lexists(path)]
 
-    def compare(self, first: str, second: str, paths: tuple[str, ...]) -> str:
-        """Returns whether the paths differ between two commits, in the words of the table."""
-        try:
-            changed = self.git(
-                "diff-tree", "-r", "--name-only", first, second, "--", *paths, EXCEPT_READMES
-            )
-        except CheckError:
-            return "unknown commit"
-        return "changed" if changed else "unchanged"
+    def differences(self, first: str, second: str) -> list[str]:
+        """Returns the files that differ between two commits, a renamed one under both names."""
+        return self.git("diff-tree", "-r", "-z", "--name-only", first, second).split("\0")[:-1]
 
 
 @contextlib.contextmanager
@@ -197,20 +189,26 @@ def markdown_table(rows: list[list[str]]) -> str:
 class ReleaseCheck:
     def __init__(self, root: Path, steps: list[Step]) -> None:
         self.repository = Repository(root)
-        self.steps = [step for step in steps if not step.subject]
-        self.long_suites = [step for step in steps if step.subject]
+        self.steps = [step for step in steps if not step.is_long]
+        self.long_suites = [step for step in steps if step.is_long]
         self.directory = root / "build/release-check"
         self.directory.mkdir(parents=True, exist_ok=True)
         self.results = Results(self.directory / "records.json", root / SAVED_RESULTS)
         self.commit = self.repository.head()
 
+    def subject_since(self, step: Step, result: Result) -> str:
+        """Returns whether the subject has changed since the result, in the words of the table."""
+        try:
+            files = self.repository.differences(result.commit, self.commit)
+        except CheckError:
+            return "unknown commit"
+        return "changed" if any(map(step.covers, files)) else "unchanged"
+
     def is_done(self, step: Step) -> bool:
         result = self.results.of(step)
         if result is None or not result.passed:
             return False
-        if step.subject:
-            return self.repository.compare(result.commit, self.commit, step.subject) == "unchanged"
-        return result.commit == self.commit
+        return self.subject_since(step, result) == "unchanged"
 
     def pending(self, steps: list[Step]) -> list[Step]:
         """Returns the steps that are not done. Those that passed on another commit come last."""
@@ -278,43 +276,35 @@ class ReleaseCheck:
 
     def row(self, step: Step) -> list[str]:
         result = self.results.of(step)
-        if result is None or not (step.subject or result.commit == self.commit):
-            return [step.name, "not run", *[""] * (4 if step.subject else 3)]
-        row = [step.name, "passed" if result.passed else "FAILED", result.commit[:8]]
-        if step.subject:
-            row.append(self.repository.compare(result.commit, self.commit, step.subject))
-        return [*row, str(round(result.seconds / 60)), result.counts]
+        if result is None:
+            return [step.name, "not run", "", "", "", ""]
+        verdict = "passed" if result.passed else "FAILED"
+        since, minutes = self.subject_since(step, result), str(round(result.seconds / 60))
+        return [step.name, verdict, result.commit[:8], since, minutes, result.counts]
+
+    def table(self, kind: str, steps: list[Step]) -> str:
+        """Returns the results as a Markdown table with a closing line."""
+        header = [kind, "result", "commit", "subject since", "minutes", "tests"]
+        return (
+            f"{markdown_table([header, *map(self.row, steps)])}\n"
+            f"{len(self.pending(steps))} of {len(steps)} {kind}s are due on {self.commit[:8]}."
+        )
 
     def report(self) -> str:
-        """Returns the results as two Markdown tables, each with a closing line."""
-        suites = [["long suite", "result", "commit", "subject since", "minutes", "tests"]]
-        steps = [["step", "result", "commit", "minutes", "tests"]]
-        return (
-            f"{markdown_table(suites + list(map(self.row, self.long_suites)))}\n"
-            f"{len(self.pending(self.long_suites))} of {len(self.long_suites)} long suites are due."
-            f"\n\n{markdown_table(steps + list(map(self.row, self.steps)))}\n"
-            f"{sum(map(self.is_done, self.steps))} of {len(self.steps)} steps have passed on "
-            f"{self.commit[:8]}."
-        )
+        return f"{self.table('long suite', self.long_suites)}\n\n{self.table('step', self.steps)}"
 
 
 def parse_arguments(arguments: list[str], names: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="./dev release-check",
-        description="Run the short form of every suite on the current commit.",
+        description="Run the short form of every suite whose subject has changed.",
     )
     add = parser.add_argument
     add("steps", nargs="*", metavar="NAME", help="run only these steps or long suites, again")
     add("--long", action="store_true", help="run the long suites that are due, and no steps")
     add("--table", action="store_true", help="print the results and run nothing")
     add("--save", action="store_true", help=f"write all results to {SAVED_RESULTS}")
-    add("--accept-earlier", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args(arguments)
-    if options.accept_earlier:
-        parser.error(
-            "--accept-earlier was removed: every step must pass on the current commit. Only the "
-            "long suites (--long) keep their results until their subject changes."
-        )
     if options.steps and options.long:
         parser.error("give either --long or names")
     if options.save and len(arguments) > 1:

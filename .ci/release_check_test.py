@@ -18,9 +18,11 @@ DRIVER = """
 import sys
 from pathlib import Path
 from release_check import main
-from release_steps import Step
-steps = [Step(*item) for item in {steps!r}.items()]
-steps.append(Step("long", "echo L >>build/ran; test ! -e build/broken", ("src", "tests")))
+from release_steps import EXCEPT_READMES, Step
+subjects = {{"a": ("**", "!.ci"), "b": ("**", "!.ci", "!docs", "docs/b")}}
+steps = [Step(name, run, subjects.get(name, ("**",))) for name, run in {steps!r}.items()]
+long_subject = ("src", "tests", EXCEPT_READMES)
+steps.append(Step("long", "echo L >>build/ran; test ! -e build/broken", long_subject, True))
 sys.exit(main(Path.cwd(), steps, sys.argv[1:], is_root=True))
 """
 INHERITED = ["COMPAT_SHORT", "KVORUM_BIN", "KVORUMUTL_BIN", "KUBE_APISERVER_BIN", "ETCD_3_4",
@@ -80,16 +82,21 @@ class ReleaseCheckTest(unittest.TestCase):
         self.assertEqual(self.check(), (0, ""))
         self.assertEqual(self.check("a"), (0, "a"))
 
-    def test_results_belong_to_their_commit(self) -> None:
-        self.assertEqual(self.check("a"), (0, "a"))
-        second = self.commit()
-        self.assertEqual(self.check("--table"), (1, ""))
-        self.assertIn(f"0 of 2 steps have passed on {second}", self.output)
-        self.assertNotIn("| passed", self.output)
-        self.assertEqual(self.check("--accept-earlier"), (2, ""))
-        self.assertIn("was removed", self.output)
-        self.assertEqual(self.check(), (0, "ba"))
-        self.assertIn(f"2 of 2 steps have passed on {second}", self.output)
+    def test_a_commit_repeats_only_the_steps_whose_subject_it_touches(self) -> None:
+        self.assertEqual(self.check(), (0, "ab"))
+        (self.root / "docs").mkdir()
+        for file, due in ("docs/a", "a"), ("docs/b", "ab"), ("new é", "ab"), (".ci/x", ""):
+            (self.root / file).write_text(file)
+            commit = self.commit()
+            self.assertEqual(self.check("--table"), (1 if due else 0, ""))
+            self.assertIn(f"{len(due)} of 2 steps are due on {commit}", self.output)
+            self.assertEqual(self.check(), (0, due))
+
+    def test_moving_a_file_out_of_a_subject_changes_it(self) -> None:
+        self.check()
+        self.git("mv", "src", "docs")
+        self.commit()
+        self.assertEqual(self.check(), (0, "ab"))
 
     def test_a_long_suite_keeps_its_commit_until_its_subject_changes(self) -> None:
         self.assertEqual(self.check(), (0, "ab"))
@@ -131,19 +138,13 @@ class ReleaseCheckTest(unittest.TestCase):
         self.assertIn("| 00000000 | unknown commit ", self.output)
         self.assertEqual(self.check("--long"), (0, "L"))
 
-    def test_saved_steps_resume_the_check_of_their_commit(self) -> None:
-        self.check("a")
+    def test_the_committed_record_of_a_check_keeps_it_passed(self) -> None:
+        self.check()
         self.check("--save")
-        saved = self.root / ".ci/release-results.json"
-        saved.replace(self.root / "build/release-check/records.json")
-        self.assertEqual(self.check(), (0, "b"))
-
-    def test_ignores_records_of_the_old_format(self) -> None:
-        old = {"passed": True, "commit": self.git("rev-parse", "HEAD").strip(),
-               "command": self.steps["a"], "seconds": 0, "counts": ""}
-        (self.root / "build/release-check").mkdir()
-        (self.root / "build/release-check/results.json").write_text(json.dumps({"a": old}))
-        self.assertEqual(self.check(), (0, "ab"))
+        self.commit()
+        (self.root / "build/release-check/records.json").unlink()
+        self.assertEqual(self.check(), (0, ""))
+        self.assertRegex(self.output, rf"\| b +\| passed \| {self.first} \| unchanged ")
 
     def test_results_of_another_command_do_not_count(self) -> None:
         self.check()
@@ -243,7 +244,7 @@ class ReleaseCheckTest(unittest.TestCase):
         with open(pipe, "w"):
             self.assertEqual(self.check(), (1, "b"))
             self.assertIn("a is left to another release check", self.output)
-        self.assertIn("2 of 2 steps have passed", first.communicate()[0])
+        self.assertIn("0 of 2 steps are due", first.communicate()[0])
         self.assertEqual(first.returncode, 0)
         self.assertEqual((self.root / "build/ran").read_text(), "b\n")
 
@@ -273,12 +274,33 @@ class StepsTest(unittest.TestCase):
         for step in steps:
             subprocess.run(["bash", "-n", "-c", step.command], check=True)
 
-    def test_every_path_of_a_subject_exists(self) -> None:
+    def test_every_pattern_of_a_subject_matches_a_file(self) -> None:
         root = CI_DIRECTORY.parent
-        for suite in release_steps.long_suites(root):
-            self.assertTrue(suite.subject, suite.name)
-            for path in suite.subject:
-                self.assertTrue(any(root.glob(path.removeprefix(":(glob)"))), path)
+        steps = release_steps.release_steps(root) + release_steps.long_suites(root)
+        # Pages are left out, because tests also name Markdown files that they write.
+        patterns = {pattern.removeprefix("!") for step in steps for pattern in step.subject}
+        named = {pattern for step in steps if step.is_long for pattern in step.subject}
+        for pattern in patterns:
+            if pattern in named or not pattern.startswith("docs/"):
+                self.assertTrue(any(root.glob(pattern)), pattern)
+
+    def test_the_steps_that_a_file_makes_due(self) -> None:
+        steps = release_steps.release_steps(CI_DIRECTORY.parent)
+
+        def due(file: str) -> set[str]:
+            return {step.name for step in steps if step.covers(file)}
+
+        everything, of_text = {step.name for step in steps}, {"tests", "console", "packages"}
+        for file in "raft/raft.cc", "CMakeLists.txt", "dev", "new-folder/file":
+            self.assertEqual(due(file), everything, file)
+        self.assertEqual(due(".ci/release-results.json"), set())
+        self.assertEqual(due("CHANGELOG.md"), of_text)
+        self.assertEqual(due("docs/glossary.md"), of_text | {"compat-runbooks", "upgrade"})
+        self.assertIn("compat-kubeadm", due("docs/kubeadm.md"))
+        self.assertEqual(
+            due("tests/compat/auth/new_test.go"), {"lint", "tests", "compat-auth", "packages"}
+        )
+        self.assertLessEqual({"compat", "robustness"}, due("tests/compat/peers/wait.go"))
 
 
 if __name__ == "__main__":

@@ -1,7 +1,8 @@
 """The steps and the long suites of ./dev release-check. See docs/release.md."""
 
+import re
 from dataclasses import dataclass
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 # The Go tests of this package are compiled only by `./dev compat robustness`.
 ROBUSTNESS_PACKAGE = "suite/robustness"
@@ -13,14 +14,33 @@ FORMER_RELEASE_TESTS = {
     "runbooks": "TestProductionUpgradeAndRollback",
 }
 
+# A step's subject starts with every file and names what cannot affect the step, so that a new
+# folder is covered.
+EXCEPT_RECORD = "!.ci/release-results.json"
+# The server contains the manual, but only the console's tests and the packages' depend on that.
+CODE = ("**", "!docs", "!**/*.md", "!.ci")
+CPP_TESTS = (*CODE, "!tests/compat", "!tests/console")
+# The README of a suite describes it, and is no part of its subject.
+EXCEPT_READMES = "!tests/**/README.md"
+
 
 @dataclass(frozen=True)
 class Step:
     name: str
     # A bash command, which runs in the root of the repository.
     command: str
-    # The files and folders whose change makes a long suite due. Only long suites have a subject.
-    subject: tuple[str, ...] = ()
+    # The files whose change makes the step due, as patterns of files and folders. The last pattern
+    # that matches a file decides, and one that starts with "!" excludes it.
+    subject: tuple[str, ...]
+    is_long: bool = False
+
+    def covers(self, file: str) -> bool:
+        path = PurePosixPath(file)
+        for pattern in reversed(self.subject):
+            glob = pattern.removeprefix("!")
+            if path.full_match(glob) or path.full_match(f"{glob}/**"):
+                return glob == pattern
+        return False
 
 
 def last_release(root: Path) -> str:
@@ -70,48 +90,71 @@ def resumable(directory: str, results: str, command: str) -> str:
     )
 
 
-def compat_step(package: str, former: str) -> Step:
+def compat_subject(root: Path, *packages: str) -> tuple[str, ...]:
+    """Returns the code with the Go tests of only these packages, and the pages that they name.
+
+    It has the C++ tests too, because the Go tests run some of their programs.
+    """
+    folders = [root / "tests/compat" / package for package in packages]
+    source = "".join(file.read_text() for folder in folders for file in folder.glob("*.go"))
+    # A name in a string, as in "cluster.md", "docs/helm.md" or "*.md".
+    pages = sorted({f"docs/{name}" for name in re.findall(r'["/]([\w*-]+\.md)"', source)})
+    tests = [f"{folder.relative_to(root)}/*_test.go" for folder in folders]
+    others = ("!tests/console", "!tests/compat/**/*_test.go")
+    return (*CODE, ".ci/former-dev", *others, *tests, *pages)
+
+
+def compat_step(root: Path, package: str, former: str) -> Step:
     name = "compat" if package == "." else "compat-" + package.replace("/", "-")
     command = f"COMPAT_SHORT=1 ./dev compat -package {package}"
-    return Step(name, with_former_release(former, command))
+    return Step(name, with_former_release(former, command), compat_subject(root, package))
 
 
-def upgrade_step(former: str) -> Step:
+def upgrade_step(root: Path, former: str) -> Step:
     command = " && ".join(
         f"./dev compat -package {package} -run {pattern}"
         for package, pattern in FORMER_RELEASE_TESTS.items()
     )
-    return Step("upgrade", with_former_release(former, command))
+    subject = compat_subject(root, *FORMER_RELEASE_TESTS)
+    return Step("upgrade", with_former_release(former, command), subject)
 
 
 def release_steps(root: Path) -> list[Step]:
     """Returns the steps in the order in which they run."""
     former = last_release(root)
     return [
-        Step("lint", "./dev check --no-test && ./dev lint locks"),
-        Step("tests", "KVORUM_ALL_STEPS=1 ./dev test --all"),
+        Step("lint", "./dev check --no-test && ./dev lint locks", (*CODE, ".ci", EXCEPT_RECORD)),
+        # These tests also check the manual, and the names of its pages in all other files.
+        Step("tests", "KVORUM_ALL_STEPS=1 ./dev test --all", ("**", EXCEPT_RECORD)),
         Step(
             "failpoint-crashes",
             "./dev build --preset failpoints --target kvorum && "
             "KVORUM_ALL_STEPS=1 ./dev test --preset failpoints -R failpoint_crash_test",
+            CPP_TESTS,
         ),
-        Step("console", "./dev console test"),
-        Step("asan", "./dev test --preset asan --all"),
-        Step("tsan", "./dev test --preset tsan --all"),
-        Step("sim", "./dev sim 1 --seeds 500 --keep-going && tests/sim/planted/run fsync-skipped"),
-        *(compat_step(package, former) for package in compat_packages(root)),
-        upgrade_step(former),
+        Step("console", "./dev console test", ("**", "!.ci", "!tests/**/*_test.go")),
+        Step("asan", "./dev test --preset asan --all", CPP_TESTS),
+        Step("tsan", "./dev test --preset tsan --all", CPP_TESTS),
+        Step(
+            "sim",
+            "./dev sim 1 --seeds 500 --keep-going && tests/sim/planted/run fsync-skipped",
+            CPP_TESTS,
+        ),
+        *(compat_step(root, package, former) for package in compat_packages(root)),
+        upgrade_step(root, former),
         Step(
             "etcd-suites",
             "./dev build --preset failpoints --target kvorum && "
             "KVORUM_FAILPOINT_BIN=build/failpoints/kvorum ./dev compat suite",
+            compat_subject(root, "suite"),
         ),
-        Step("robustness", "./dev compat robustness"),
-        Step("kubernetes", "./dev compat kubernetes"),
-        Step("debian-13", "./dev test-on trixie"),
-        Step("conda", "./dev test-on conda"),
+        Step("robustness", "./dev compat robustness", compat_subject(root, ROBUSTNESS_PACKAGE)),
+        Step("kubernetes", "./dev compat kubernetes", compat_subject(root, "kubernetes")),
+        Step("debian-13", "./dev test-on trixie", CPP_TESTS),
+        Step("conda", "./dev test-on conda", CPP_TESTS),
         # This includes the production page on systemd, also from the last release's tarball.
-        Step("packages", "./dev release"),
+        # The files that it builds contain the manual, and are the ones to publish.
+        Step("packages", "./dev release", ("**", "!.ci")),
     ]
 
 
@@ -119,11 +162,11 @@ def long_suites(root: Path) -> list[Step]:
     """Returns the long suites. A subject has the suite's own files and the code that it is for."""
 
     def suite(name: str, command: str, *paths: str) -> Step:
-        return Step(name, command, tuple(" ".join(paths).split()))
+        return Step(name, command, (*" ".join(paths).split(), EXCEPT_READMES), is_long=True)
 
     def compat_suite(name: str, packages: list[str], *paths: str) -> Step:
         command = f"KVORUM_ALL_STEPS=1 ./dev compat -package {','.join(packages)} -timeout 3h"
-        own = [f"tests/compat/{p}" if p != "." else ":(glob)tests/compat/*.go" for p in packages]
+        own = [f"tests/compat/{p}" if p != "." else "tests/compat/*.go" for p in packages]
         return suite(name, with_former_release(last_release(root), command), *own, harness, *paths)
 
     harness = "tests/compat/peers tests/compat/go.mod"
@@ -160,7 +203,7 @@ def long_suites(root: Path) -> list[Step]:
             with_former_release(last_release(root), "./dev compat backup-accidents"),
             "features/backup cmd/kvorumutl", harness, "tests/compat/accidents",
         ),
-        suite("helm", "./dev compat helm", on_node, "deploy/helm features/join"),
+        suite("helm", "./dev compat helm", on_node, "deploy/helm docs/helm*.md features/join"),
         suite("kubeadm", "./dev compat kubeadm", on_node, "docs/kubeadm.md tests/compat/kubeadm"),
         suite(
             "control-plane",
