@@ -133,7 +133,9 @@ func readFigure(results string, r row) (figure, error) {
 func compare(r row, s setup, etcd, kvorum runs) (figure, error) {
 	var ratios []float64
 	for i := range min(len(etcd.Samples), len(kvorum.Samples)) {
-		if e, k := etcd.Samples[i][r.metric], kvorum.Samples[i][r.metric]; e > 0 && k > 0 {
+		// Zero is a result only for a count of failures, and a ratio needs failures on etcd.
+		k, measured := kvorum.Samples[i][r.metric]
+		if e := etcd.Samples[i][r.metric]; e > 0 && (k > 0 || measured && r.metric == failed) {
 			ratios = append(ratios, k/e)
 		}
 	}
@@ -163,7 +165,7 @@ func formatRatio(ratio float64) string {
 
 // formatNumber prints two digits of a number below 10, and otherwise a whole number with commas.
 func formatNumber(value float64) string {
-	if value < 10 {
+	if value > 0 && value < 10 {
 		return strings.TrimSuffix(fmt.Sprintf("%#.2g", value), ".")
 	}
 	text := fmt.Sprintf("%.0f", value)

@@ -11,8 +11,10 @@ const (
 	oldPage = "# B\n\n## Empty\n\n## Puts\n\nBefore.\n\n| old |\n| rows |\n\nAfter.\n"
 	results = `{"versions": ["etcd Version: 3.7.5", "kvorum Version: 0.5.0"], "cpus": 2, "cpu_model": "Z80",
 		"workloads": [{"name": "put",
-		"etcd":   {"samples": [{"cpu": 1000, "p99": 1}, {"cpu": 3000, "p99": 1}], "median": {"cpu": 2000}},
-		"kvorum": {"samples": [{"cpu": 400, "p99": 1}, {"cpu": 600}], "median": {"cpu": 500}}}]}`
+		"etcd":   {"samples": [{"cpu": 1000, "p99": 1, "failed_requests": 30},
+			{"cpu": 3000, "p99": 1, "failed_requests": 50}], "median": {"cpu": 2000, "failed_requests": 40}},
+		"kvorum": {"samples": [{"cpu": 400, "p99": 1, "failed_requests": 0},
+			{"cpu": 600, "failed_requests": 5}], "median": {"cpu": 500, "failed_requests": 0}}}]}`
 )
 
 func publishRow(t *testing.T, heading, workload, metric string) (page, svg string, err error) {
@@ -44,6 +46,13 @@ func TestReplacesOnlyTheTable(t *testing.T) {
 		if !strings.Contains(svg, text) {
 			t.Errorf("the plot lacks %q:\n%s", text, svg)
 		}
+	}
+}
+
+func TestNoFailureIsAResult(t *testing.T) {
+	page, _, err := publishRow(t, "Puts", "put", failed)
+	if err != nil || !strings.Contains(page, "| 40 | 0 | 0 (0 to 0.10) |") {
+		t.Errorf("error %v, page:\n%s", err, page)
 	}
 }
 

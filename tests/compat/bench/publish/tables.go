@@ -17,27 +17,52 @@ type plottedRow struct {
 }
 
 // More is better only for the throughput.
-const cpu, throughput = "cpu_us_per_op", "ops_per_s"
+const cpu, throughput, failed = "cpu_us_per_op", "ops_per_s", "failed_requests"
 
-// The plot has the results that an operator notices, from normal operation to faults and maintenance.
+// The plot has the results that an operator notices, with those of the README first.
 var plotted = []plottedRow{
-	{"Puts of 1,000 clients: puts per second", "Write throughput of one member", "puts/s"},
-	{"Creating pods: writes per second", "Throughput, creating pods", "pods/s"},
-	{"Creating pods: p99 latency, ms", "p99 latency, creating pods", "ms"},
-	{"200 updates/s: p99 latency, ms", "p99 latency, 200 updates/s", "ms"},
+	{"The leader is killed: failed requests", "Failed requests, leader killed five times", ""},
+	{"The leader freezes: failed requests", "Failed requests, leader frozen five times", ""},
+	{"20 ms: write at a follower", "Write at a follower, zones 20 ms apart", "round trips"},
+	{"20 ms: linearizable read at a follower", "Read at a follower, zones 20 ms apart", "round trips"},
+	{"Creating pods: CPU per write, µs", "CPU time per write, creating pods", "µs"},
 	{"600 updates/s: CPU per write, µs", "CPU time per write, 600 updates/s", "µs"},
+	{"Creating pods: writes per second", "Throughput, creating pods", "pods/s"},
+	{"200 updates/s: p99 latency, ms", "p99 latency, 200 updates/s", "ms"},
 	{"600 updates/s: anonymous memory per member, MiB", "Anonymous memory, 30,000 pods", "MiB"},
 	{"Running members: duration, ms", "Start of an API server", "ms"},
 	{"Slow leader: write, ms", "Write latency, slow leader disk", "ms"},
-	{"Slow leader and follower: p99 of writes, ms", "p99 latency, two slow disks", "ms"},
 	{"2,000 puts of 12 KB: p99 of those writes, ms", "p99 latency beside a flood of 12 KB puts", "ms"},
 	{"A new member catches up: duration, ms", "Catch-up of a new member", "ms"},
 	{"Defragmentation: slowest put, ms", "Defragmentation: longest write stall", "ms"},
-	{"Defragmentation: duration, ms", "Defragmentation: duration", "ms"},
 	{"Restart: duration, ms", "Restart of a member", "ms"},
 }
 
 var tables = []table{
+	{"Failovers", []row{
+		{"The leader is killed: failed requests", "failover", "failover-kill", failed},
+		{"The leader is killed: slowest request, ms", "failover", "failover-kill", "p50_ms"},
+		{"The leader freezes: failed requests", "failover", "failover-freeze", failed},
+		{"The leader freezes: slowest request, ms", "failover", "failover-freeze", "p50_ms"},
+		{"All peer connections break: failed requests", "failover", "failover-links", failed},
+		{"All peer connections break: slowest request, ms", "failover", "failover-links", "p50_ms"},
+	}},
+	{"Distant members", []row{
+		{"20 ms: write at the leader", "distance", "distance-3-20ms-quiet-write-leader", "p50_rtt"},
+		{"20 ms: write at a follower", "distance", "distance-3-20ms-quiet-write-follower", "p50_rtt"},
+		{"20 ms: p99 of those writes", "distance", "distance-3-20ms-quiet-write-follower", "p99_rtt"},
+		{"20 ms: linearizable read at the leader", "distance", "distance-3-20ms-quiet-read-leader", "p50_rtt"},
+		{"20 ms: linearizable read at a follower", "distance", "distance-3-20ms-quiet-read-follower", "p50_rtt"},
+		{"20 ms: p99 of those reads", "distance", "distance-3-20ms-quiet-read-follower", "p99_rtt"},
+		{"20 ms: from a write at a follower to its event", "distance", "distance-3-20ms-quiet-event-follower", "p50_rtt"},
+		{"20 ms: keepalive at a follower", "distance", "distance-3-20ms-quiet-keepalive-follower", "p50_rtt"},
+		{"20 ms: creating a ConfigMap", "distance", "distance-3-20ms-configmap-create", "p50_rtt"},
+		{"20 ms: getting a ConfigMap", "distance", "distance-3-20ms-configmap-get", "p50_rtt"},
+		{"80 ms: write at a follower", "distance", "distance-3-80ms-quiet-write-follower", "p50_rtt"},
+		{"80 ms: linearizable read at a follower", "distance", "distance-3-80ms-quiet-read-follower", "p50_rtt"},
+		{"Five members, 20 ms: write at a follower", "distance", "distance-5-20ms-quiet-write-follower", "p50_rtt"},
+		{"Five members, 20 ms: linearizable read at a follower", "distance", "distance-5-20ms-quiet-read-follower", "p50_rtt"},
+	}},
 	{"Kubernetes traffic", []row{
 		{"Creating pods: CPU per write, µs", "busy", "deployed-create", cpu},
 		{"Creating pods: writes per second", "busy", "deployed-create", throughput},
@@ -107,6 +132,10 @@ var tables = []table{
 		{"64 puts of 1 MB: another client's write, ms", "faults", "flood-1m-leader", "p50_ms"},
 		{"64 puts of 1 MB: p99 of those writes, ms", "faults", "flood-1m-leader", "p99_ms"},
 		{"64 puts of 1 MB: the flood's puts per second", "faults", "flood-1m-leader", throughput},
+	}},
+	{"A large deletion", []row{
+		{"Until every watch has its events, ms", "deletion", "deletion-400k", "took_ms"},
+		{"From an unrelated put to its event, at most, ms", "deletion", "deletion-400k", "watch_max_ms"},
 	}},
 	{"Memory and restart", []row{
 		{"Reading all keys at once: duration, ms", "single", "list", "p50_ms"},
