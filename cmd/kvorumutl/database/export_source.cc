@@ -1,5 +1,7 @@
 #include "cmd/kvorumutl/database/export_source.h"
 
+#include <absl/strings/strip.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -12,6 +14,7 @@
 #include "mvcc/backend/directory/store_dir.h"
 #include "mvcc/backend/directory/version_view.h"
 #include "mvcc/boltfile/import.h"
+#include "server/bootstrap/next_step.h"
 #include "server/bootstrap/start_plan.h"
 #include "server/membership/membership.h"
 #include "server/takeover/etcd_files.h"
@@ -187,13 +190,17 @@ StatusOr<SavedState> SaveBackend(const mvcc::Store& store, const StateWriter& wr
   return SavedState{.index = store.opened_at().index, .revision = store.current_revision()};
 }
 
-std::string DescribeLoss(const SavedState& saved, const Status& damage) {
+std::string DescribeLoss(const SavedState& saved, const Status& damage,
+                         const server::DataPaths& paths) {
+  // The general advice of startup is to run this very command.
+  const std::string advice = StrCat(". ", server::RecoverySteps(paths));
   return StrCat("the snapshot holds only the RocksDB backend",
                 saved.replayed ? " and the usable WAL entries" : "", ", up to index ",
                 saved.index.value(), " (revision ", saved.revision.value(),
                 "). All later writes are missing, even acknowledged ones and any change to "
                 "authentication, because the WAL cannot be used",
-                saved.replayed ? " further: " : ": ", ToStd(damage.message()));
+                saved.replayed ? " further: " : ": ",
+                ToStd(absl::StripSuffix(damage.message(), advice)));
 }
 
 // Returns the warnings for a member whose WAL is intact.
@@ -292,7 +299,7 @@ StatusOr<std::vector<std::string>> SaveCommittedState(const server::DataPaths& p
     }
     if (source.store) saved = SaveBackend(*source.store, write);
     RETURN_IF_ERROR(saved.status());
-    warnings.push_back(DescribeLoss(*saved, damage));
+    warnings.push_back(DescribeLoss(*saved, damage, paths));
   }
   const std::string later = CheckNoLaterEtcdDatabase(env, paths, saved->index).value_or("");
   if (!later.empty()) warnings.push_back(later);

@@ -184,6 +184,7 @@ TEST_F(ExportTest, SaveRescuesTheWritesBeforeTheDamageInAWal) {
   EXPECT_THAT(err(), HasSubstr(segment));
   EXPECT_EQ(SavedWrites(), 3u);
   EXPECT_THAT(err(), HasSubstr("up to index 4 (revision 7). All later writes are missing"));
+  EXPECT_THAT(err(), ::testing::Not(HasSubstr("The last resort is")));
   // The replay fails, because this name is too long for the suffix of the temporary directory.
   backup_ = dir_ / std::string(239, 'b');
   EXPECT_EQ(SavedWrites(), 2u);
