@@ -2,7 +2,7 @@
 # ARCHITECTURE.md, "Folders". A call into a higher layer fails to link, and tests/tidy checks
 # includes.
 cmake_minimum_required(VERSION 4.4)
-project(kvorum VERSION 0.5.0 LANGUAGES C CXX)
+project(kvorum VERSION 0.6.0 LANGUAGES C CXX)
 
 # Clang builds only the fuzz targets. The arm64 release is cross-compiled, and the newest cross
 # compiler for it is GCC 15 (docs/design/building.md).
