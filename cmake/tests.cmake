@@ -5,7 +5,7 @@
 # ctest starts these long tests first, in this order, so that no test runs alone at the end.
 set(KVORUM_FIRST_TESTS
   snapshot_space_test snapshot_crash_test e2e_health_test join_test_slow auto_join_runbook
-  lost_directory_test restored_directory_test_slow certs_test full_disk_test pages_runbook
+  lost_directory_test restored_directory_test_slow certs_test full_disk_test
   server_io_error_sweep_test restore_crash_test mvcc_test api_grpc_test server_cluster_test
   server_test tour_test tls_test peer_tls_test)
 

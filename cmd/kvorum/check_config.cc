@@ -74,7 +74,8 @@ Status CheckCertificateDates(const std::vector<tls::CertificateFile>& files) {
 void WarnOfCertificateDifferences(const server::Config& config) {
   const auto warn = [](const tls::Options& options, std::string_view prefix) {
     for (const std::string& finding : tls::FindDifferences(options, prefix)) {
-      LOG_WARN("a certificate may be rejected; see docs/certificates.md", {"finding", finding});
+      LOG_WARN("a certificate may be rejected; see docs/tls.md#certificates-from-your-own-ca",
+               {"finding", finding});
     }
   };
   warn(config.client_tls, "");
@@ -84,7 +85,8 @@ void WarnOfCertificateDifferences(const server::Config& config) {
 void WarnOfRevokedPeerCertificate(const server::Config& config) {
   for (const std::string& path : tls::FindRevokedFiles(config.peer_tls)) {
     LOG_WARN("--peer-crl-file revokes this member's own certificate, so its peers reject it",
-             {"path", path}, {"next-step", "issue a new certificate; see docs/tls.md"});
+             {"path", path},
+             {"next-step", "issue a new certificate; see docs/tls.md#revoke-a-certificate"});
   }
 }
 

@@ -70,7 +70,7 @@ Status UpgradeGuard::RecordStart(TimePoint now) {
   if (!upgrading.ok()) {
     if (options_.expect_rollback) return upgrading.status();
     LOG_WARN("failed to remove obsolete marker files", {"error", upgrading.status()},
-             {"next-step", "see docs/kubeadm-rollback.md"});
+             {"next-step", "see docs/kubeadm.md#marker-files"});
   }
   probation_end_ = upgrading.value_or(false) ? now + server::kUpgradeProbation : TimePoint::max();
   return absl::OkStatus();
@@ -89,7 +89,7 @@ void UpgradeGuard::Report(const Status& status) {
   if (status.ok()) return conditions_.Clear(kType);
   if (!conditions_.HasAny(kType)) {
     LOG_WARN("failed to record this start in the data directory; will retry", {"error", status},
-             {"next-step", "see docs/kubeadm-rollback.md"});
+             {"next-step", "see docs/kubeadm.md#marker-files"});
   }
   conditions_.Raise({.type = kType, .detail = StrCat("The error is: ", status.message())});
 }
@@ -103,11 +103,11 @@ Status CheckNoRollbackInProgress(const server::Config& config, Env& env) {
   const std::vector<std::string> markers =
       server::ListStaleCopyFiles(env, paths.data).value_or(std::vector<std::string>());
   if (markers.empty() || server::HasMember(config, env)) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      StrCat("there is no Raft log in ", paths.wal, ", but a member has recently run in ",
-             paths.data, ", so this member does not create a new cluster. A rollback may be ",
-             "replacing its data. To create an empty cluster, delete ",
-             absl::StrJoin(markers, " and "), " in that directory (see docs/kubeadm-rollback.md)"));
+  return absl::FailedPreconditionError(StrCat(
+      "there is no Raft log in ", paths.wal, ", but a member has recently run in ", paths.data,
+      ", so this member does not create a new cluster. A rollback may be ",
+      "replacing its data. To create an empty cluster, delete ", absl::StrJoin(markers, " and "),
+      " in that directory (see docs/kubeadm.md#marker-files)"));
 }
 
 }  // namespace kvorum

@@ -27,12 +27,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} is unreachable"
+          description: "Start the member, and keep its data. See docs/health.md#a-member-is-down."
       - alert: etcdNoLeader
         expr: etcd_server_has_leader{job=~".*(etcd|kvorum).*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has no leader"
+          description: "Run kvorumctl status. See docs/quorum-loss.md#start-the-stopped-members."
       - alert: etcdHighNumberOfLeaderChanges
         expr: |
           max by (job) (increase(etcd_server_leader_changes_seen_total{job=~".*(etcd|kvorum).*"}[15m])) >= 4
@@ -40,7 +42,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} had {{ $value }} leader changes in 15 minutes"
-          description: "Check for high disk latency, network latency or CPU load. See docs/slow-writes.md."
+          description: "Check for high disk latency, network latency or CPU load. See docs/slow-cluster.md#the-leader-keeps-changing."
       - alert: etcdHighNumberOfFailedProposals
         expr: rate(etcd_server_proposals_failed_total{job=~".*(etcd|kvorum).*"}[15m]) > 5
         for: 15m
@@ -82,7 +84,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The p99 WAL fsync latency on {{ $labels.instance }} is {{ $value }} s"
-          description: "See docs/slow-writes.md."
+          description: "See docs/slow-cluster.md."
       - alert: etcdHighCommitDurations
         expr: |
           histogram_quantile(0.99, rate(etcd_disk_backend_commit_duration_seconds_bucket{job=~".*(etcd|kvorum).*"}[5m]))
@@ -98,7 +100,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its backend quota"
-          description: "Writes are rejected when the quota is exceeded. See docs/space.md."
+          description: "Writes are rejected when the quota is exceeded. See docs/space.md#the-quota-is-exceeded."
       - alert: etcdExcessiveDatabaseGrowth
         expr: |
           predict_linear(etcd_mvcc_db_total_size_in_bytes{job=~".*(etcd|kvorum).*"}[4h], 4 * 3600)
@@ -137,21 +139,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is waiting to join a cluster"
-          description: "Its server log gives the reason and the next step. See docs/auto-join.md."
+          description: "Its server log gives the reason and the next step. See docs/auto-join.md#a-member-keeps-waiting."
       - alert: kvorumDamagedCopy
         expr: kvorum_auto_join_damaged_copy == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has replaced itself because its files were damaged"
-          description: "Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md."
+          description: "Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md#damaged-files."
       - alert: kvorumLeaderOfLastResort
         expr: etcd_server_is_leader == 1 and kvorum_leader_priority == 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} leads although its priority is 0"
-          description: "kvorumctl status shows why no other member takes over. See docs/leader-priority.md."
+          description: "kvorumctl status shows why no other member takes over. See docs/failure-domains.md#leader-priority."
       - alert: kvorumBackendRebuilt
         expr: kvorum_incomplete_backends > 0
         for: 5m
@@ -229,7 +231,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has two voting members, so the failure of either stops it"
-          description: "Add a third voting member. See docs/health.md."
+          description: "Add a third voting member. See docs/health.md#cluster-size."
       - alert: kvorumPeerLinkDown # A peer that is down exports no etcd_server_id.
         expr: |
           (avg_over_time(kvorum_peer_unreachable[1m]) and on (job, server_id) etcd_server_id{job=~".*(etcd|kvorum).*"}) > 0.5
@@ -237,7 +239,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot connect to member {{ $labels.server_id }}, which is running"
-          description: "Check the network, DNS and TLS between their peer URLs. See docs/health.md."
+          description: "Check the network, DNS and TLS between their peer URLs. See docs/health.md#network-links."
       - alert: kvorumMemberLagging # The offset makes up for scrapes at different times.
         expr: |
           max by (job) (etcd_server_proposals_committed_total{job=~".*(etcd|kvorum).*"} offset 1m)
@@ -246,7 +248,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is more than a minute behind in applying Raft entries"
-          description: "Check its disk, CPU and network. See docs/slow-writes.md."
+          description: "Check its disk, CPU and network. See docs/slow-cluster.md#a-member-catches-up."
       - alert: kvorumFewDescriptors
         expr: process_open_fds{job=~".*(etcd|kvorum).*"} / process_max_fds > 0.8
         for: 10m
@@ -259,14 +261,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} expires in {{ $value | printf \"%.0f\" }} days"
-          description: "Renew the certificate. See docs/tls.md."
+          description: "Renew the certificate. See docs/tls.md#renew-the-certificates."
       - alert: kvorumCertificateExpiryImminent
         expr: (kvorum_certificate_expiration_timestamp_seconds - time()) / 86400 < 7
         for: 10m
         labels: {severity: critical}
         annotations:
           summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} has expired or expires within 7 days"
-          description: "TLS handshakes fail with an expired certificate. See docs/tls.md."
+          description: "TLS handshakes fail with an expired certificate. See docs/tls.md#renew-the-certificates."
       # The remaining rules are generated from features/health/catalog.cc.
       - alert: kvorumMemberSlow
         expr: kvorum_health_condition{condition="member_slow"} == 1
@@ -274,7 +276,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk, CPU or network of {{ $labels.instance }} is slow"
-          description: "Run `kvorumctl status` for details. Check that host for other workloads, a CPU limit, a throttled volume or a congested link. The member's server log names the resource. See docs/slow-members.md."
+          description: "Run `kvorumctl status` for details. Check that host for other workloads, a CPU limit, a throttled volume or a congested link. The member's server log names the resource. See docs/slow-cluster.md#one-member-is-slow."
       - alert: kvorumMemoryLimitReached
         expr: kvorum_health_condition{condition="memory_limit"} == 1
         for: 1m
@@ -295,21 +297,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The recorded peer URL of {{ $labels.instance }} does not reach it"
-          description: "Run `kvorumctl status` for details. If the advertised URL is right, run `etcdctl member update ID --peer-urls=URLS`. If the recorded URL is right, as during a move, restart the member at that address and with that URL in --initial-advertise-peer-urls. See docs/move-member.md#an-outdated-peer-url."
+          description: "Run `kvorumctl status` for details. If the advertised URL is right, run `etcdctl member update ID --peer-urls=URLS`. If the recorded URL is right, as during a move, restart the member at that address and with that URL in --initial-advertise-peer-urls. See docs/members.md#an-outdated-peer-url."
       - alert: kvorumSnapshotFailing
         expr: kvorum_health_condition{condition="snapshot_failing"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot send a snapshot to a member that needs one"
-          description: "Run `kvorumctl status` for details. Check that member's free disk space and its link to the leader. The server logs of both give the error. The leader retries by itself. See docs/catch-up.md#failures."
+          description: "Run `kvorumctl status` for details. Check that member's free disk space and its link to the leader. The server logs of both give the error. The leader retries by itself. See docs/slow-cluster.md#a-snapshot-keeps-failing."
       - alert: kvorumDuplicateMember
         expr: max by (job) (kvorum_health_condition{condition="duplicate_member"}) == 1
         for: 0m
         labels: {severity: critical}
         annotations:
           summary: "Two processes in {{ $labels.job }} use one member ID"
-          description: "Run `kvorumctl status` for details. Stop the clone, and never start a copy of a member's data directory while it can reach the cluster. See docs/move-member.md#two-processes-with-one-id."
+          description: "Run `kvorumctl status` for details. Stop the clone, and never start a copy of a member's data directory while it can reach the cluster. See docs/members.md#two-processes-with-one-id."
       - alert: kvorumDirectoryLost
         expr: kvorum_health_condition{condition="directory_lost"} == 1
         for: 0m
@@ -344,21 +346,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The members of {{ $labels.job }} have different data"
-          description: "Run `kvorumctl status` for details. Save a snapshot of every member, because each may hold writes that the others lack. Then decide whose data to keep; the majority can be wrong. An outvoted member sheds its clients meanwhile. See docs/divergence.md#recover."
+          description: "Run `kvorumctl status` for details. Save a snapshot of every member, because each may hold writes that the others lack. Then decide whose data to keep; the majority can be wrong. An outvoted member sheds its clients meanwhile. See docs/corruption.md#diverged-members."
       - alert: kvorumEntriesLost
         expr: kvorum_health_condition{condition="entries_lost"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lost acknowledged entries, and does not vote"
-          description: "Run `kvorumctl status` for details. Start the other members, and do not restart the leader. If they are all running or permanently lost, and elect no leader, run `kvorumutl recover-quorum --data-dir DIR` on a survivor's host. See docs/replace-member.md#a-member-has-lost-entries."
+          description: "Run `kvorumctl status` for details. Start the other members, and do not restart the leader. If they are all running or permanently lost, and elect no leader, run `kvorumutl recover-quorum --data-dir DIR` on a survivor's host. See docs/members.md#a-member-has-lost-entries."
       - alert: kvorumUpgradeUnguarded
         expr: kvorum_upgrade_unguarded == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot write the marker files that reveal a rollback of its data"
-          description: "Run `kvorumctl status` for details. Free space in its data directory, or repair the volume. The member retries by itself. See docs/kubeadm-rollback.md#marker-files."
+          description: "Run `kvorumctl status` for details. Free space in its data directory, or repair the volume. The member retries by itself. See docs/kubeadm.md#marker-files."
       - alert: kvorumSnapDbStale
         expr: kvorum_health_condition{condition="snap_db_stale"} == 1
         for: 5m
@@ -386,14 +388,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The leader {{ $labels.instance }} has not replaced a dead voter"
-          description: "Run `kvorumctl status` for details. If the member is still running, repair its connection to the leader. Otherwise, start a new host with the same settings. If a new host is running, its server log says why it has not reached the leader. See docs/disposable-hosts.md#status."
+          description: "Run `kvorumctl status` for details. If the member is still running, repair its connection to the leader. Otherwise, start a new host with the same settings. If a new host is running, its server log says why it has not reached the leader. See docs/auto-join.md#spares-and-replacements."
       - alert: kvorumBelowTargetSize
         expr: kvorum_cluster_voters < kvorum_auto_join_size
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The cluster of {{ $labels.instance }} has fewer voters than --auto-join-size"
-          description: "Run `kvorumctl status` for details. Start more hosts with the same settings, unless they are already joining. See docs/disposable-hosts.md#status."
+          description: "Run `kvorumctl status` for details. Start more hosts with the same settings, unless they are already joining. See docs/auto-join.md#spares-and-replacements."
       - alert: kvorumReplacedCopy
         expr: kvorum_auto_join_replaced_copies > 0
         for: 1h
@@ -477,7 +479,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} rejects {{ $labels.subject }} from {{ $labels.address }}"
-          description: "Run `kvorumctl status` for details. Add that address to the peer's certificate, or correct the DNS records of its names. If the certificate belongs to no member, stop that host or revoke it. See docs/certificates.md#the-source-address-of-a-peer."
+          description: "Run `kvorumctl status` for details. Add that address to the peer's certificate, or correct the DNS records of its names. If the certificate belongs to no member, stop that host or revoke it. See docs/tls.md#the-source-address-of-a-peer."
       - alert: kvorumTlsReloadFailing
         expr: kvorum_tls_reload_failing{kind!="crl"} == 1
         for: 5m

@@ -41,7 +41,7 @@ constexpr Fault kFaults[] = {
    .meaning = "A member is running, but rejects the credentials that the others accept.",
    .remedy = "Give it the same authentication settings as the other members.",
    .needs = kNeedsRestart},
-  {.code = "member-unstarted", .severity = kWarning, .page = "docs/cluster.md#add-a-member",
+  {.code = "member-unstarted", .severity = kWarning, .page = "docs/members.md#add-a-member",
    .meaning = "A member has never run, or is still receiving its first snapshot.",
    .remedy = "If it is already running, it may still be receiving a snapshot. Otherwise start it "
              "with an empty data directory.",
@@ -52,19 +52,21 @@ constexpr Fault kFaults[] = {
    .remedy = "If it has just started, run the command again. Otherwise check the network and TLS "
              "between its peer URLs and the others', and its server log.",
    .unready = kYes, .metric = "etcd_server_has_leader", .other_alerts = "etcdNoLeader"},
-  {.code = "member-lagging", .severity = kWarning, .page = "docs/slow-writes.md",
+  {.code = "member-lagging", .severity = kWarning,
+   .page = "docs/slow-cluster.md#a-member-catches-up",
    .meaning = "A member is more than 5,000 entries behind.",
    .remedy = "If it has just started, wait for it to catch up. If the lag does not shrink, check "
              "its disk, CPU and network.",
    .unready = kIfReadsTimeOut, .metric = "etcd_server_proposals_applied_total",
    .other_alerts = "kvorumMemberLagging"},
-  {.code = "member-not-serving", .severity = kWarning, .page = "docs/slow-writes.md",
+  {.code = "member-not-serving", .severity = kWarning,
+   .page = "docs/slow-cluster.md#a-member-catches-up",
    .meaning = "The cluster has a quorum, but a member fails a linearizable read.",
    .remedy = "If it has just started, run the command again. Otherwise check its disk, its "
              "connection to the leader, and its server log.",
    .unready = kIfReadsTimeOut, .metric = "etcd_server_proposals_applied_total",
    .other_alerts = "kvorumMemberLagging"},
-  {.code = "member-slow", .severity = kWarning, .page = "docs/slow-members.md",
+  {.code = "member-slow", .severity = kWarning, .page = "docs/slow-cluster.md#one-member-is-slow",
    .meaning = "The disk, CPU or network of {} is slow.",
    .remedy = "Check that host for other workloads, a CPU limit, a throttled volume or a congested "
              "link. The member's server log names the resource.",
@@ -99,7 +101,7 @@ constexpr Fault kFaults[] = {
    .alert = {"kvorumPeerRequestsFailing", kPerMember, "== 1", "5m",
              "The requests of {{ $labels.instance }} for /kvorum/* do not reach a connected peer"}},
   {.code = "peer-url-outdated", .severity = kWarning,
-   .page = "docs/move-member.md#an-outdated-peer-url",
+   .page = "docs/members.md#an-outdated-peer-url",
    .meaning = "The recorded peer URL of {} does not reach it, but its advertised URL does.",
    .remedy = "If the advertised URL is right, run `etcdctl member update ID --peer-urls=URLS`. If "
              "the recorded URL is right, as during a move, restart the member at that address and "
@@ -108,7 +110,8 @@ constexpr Fault kFaults[] = {
    .condition = "peer_url_outdated",
    .alert = {"kvorumPeerURLOutdated", kPerMember, "== 1", "5m",
              "The recorded peer URL of {{ $labels.instance }} does not reach it"}},
-  {.code = "snapshot-failing", .severity = kWarning, .page = "docs/catch-up.md#failures",
+  {.code = "snapshot-failing", .severity = kWarning,
+   .page = "docs/slow-cluster.md#a-snapshot-keeps-failing",
    .meaning = "The leader cannot send a snapshot to {}, which therefore cannot catch up and "
               "provides no redundancy.",
    .remedy = "Check that member's free disk space and its link to the leader. The server logs of "
@@ -117,19 +120,19 @@ constexpr Fault kFaults[] = {
    .alert = {"kvorumSnapshotFailing", kPerMember, "== 1", "1m",
              "{{ $labels.instance }} cannot send a snapshot to a member that needs one"}},
   {.code = "duplicate-member", .severity = kCritical,
-   .page = "docs/move-member.md#two-processes-with-one-id",
+   .page = "docs/members.md#two-processes-with-one-id",
    .meaning = "Two processes use the ID of {}.",
    .remedy = "Stop the clone, and never start a copy of a member's data directory while it can "
              "reach the cluster.",
    .condition = "duplicate_member", .anonymous = "Two processes use one member ID.",
    .alert = {"kvorumDuplicateMember", kPerCluster, "== 1", "0m",
              "Two processes in {{ $labels.job }} use one member ID"}},
-  {.code = "learner", .severity = kNotice, .page = "docs/cluster.md#add-a-learner",
+  {.code = "learner", .severity = kNotice, .page = "docs/members.md#add-a-learner",
    .meaning = "A member is a learner.",
    .remedy = "To make it a voter, run `etcdctl member promote {id}`.",
    .needs = kNeedsQuorum,
    .unready = kYes},
-  {.code = "even-voters", .severity = kNotice, .page = "docs/cluster.md#add-a-member",
+  {.code = "even-voters", .severity = kNotice, .page = "docs/members.md#add-a-member",
    .meaning = "The number of voting members is even. With two, this is a warning.",
    .remedy = "Add a learner and promote it, or remove a member, so that the number is odd.",
    .metric = "kvorum_cluster_voters", .other_alerts = "kvorumTwoVoters"},
@@ -173,7 +176,7 @@ constexpr Fault kFaults[] = {
    .condition = "disk_failing",
    .alert = {"kvorumDiskFailing", kPerMember, "== 1", "1m",
              "A disk of {{ $labels.instance }} rejects writes"}},
-  {.code = "state-diverged", .severity = kCritical, .page = "docs/divergence.md#recover",
+  {.code = "state-diverged", .severity = kCritical, .page = "docs/corruption.md#diverged-members",
    .meaning = "The data of {} differs from that of the other members.",
    .remedy = "Save a snapshot of every member, because each may hold writes that the others lack. "
              "Then decide whose data to keep; the majority can be wrong. An outvoted member "
@@ -183,7 +186,7 @@ constexpr Fault kFaults[] = {
    .alert = {"kvorumStateDiverged", kPerCluster, "== 1", "0m",
              "The members of {{ $labels.job }} have different data"}},
   {.code = "entries-lost", .severity = kWarning,
-   .page = "docs/replace-member.md#a-member-has-lost-entries",
+   .page = "docs/members.md#a-member-has-lost-entries",
    .meaning = "The WAL of {} lacks entries that it acknowledged, so it does not vote until it has "
               "caught up.",
    .remedy = "Start the other members, and do not restart the leader. If they are all running or "
@@ -193,7 +196,7 @@ constexpr Fault kFaults[] = {
    .alert = {"kvorumEntriesLost", kPerMember, "== 1", "1m",
              "{{ $labels.instance }} has lost acknowledged entries, and does not vote"}},
   {.code = "upgrade-unguarded", .severity = kWarning,
-   .page = "docs/kubeadm-rollback.md#marker-files",
+   .page = "docs/kubeadm.md#marker-files",
    .meaning = "The marker files of {} cannot be written, so a rollback to an older copy of its "
               "data would go unnoticed.",
    .remedy = "Free space in its data directory, or repair the volume. The member retries by "
@@ -279,7 +282,8 @@ constexpr Fault kFaults[] = {
              "}} directory"}},
 
   // Replacements and priorities.
-  {.code = "replacement-waiting", .severity = kWarning, .page = "docs/disposable-hosts.md#status",
+  {.code = "replacement-waiting", .severity = kWarning,
+   .page = "docs/auto-join.md#spares-and-replacements",
    .meaning = "A voter is dead, and its replacement has not begun.",
    .remedy = "If the member is still running, repair its connection to the leader. Otherwise, "
              "start a new host with the same settings. If a new host is running, its server log "
@@ -288,28 +292,33 @@ constexpr Fault kFaults[] = {
    .metric = "kvorum_auto_join_dead_voters",
    .alert = {"kvorumReplacementStuck", kPerMember, "> 0", "15m",
              "The leader {{ $labels.instance }} has not replaced a dead voter"}},
-  {.code = "replacement-running", .severity = kWarning, .page = "docs/disposable-hosts.md#status",
+  {.code = "replacement-running", .severity = kWarning,
+   .page = "docs/auto-join.md#spares-and-replacements",
    .meaning = "A voter is dead, and its replacement has not ended.",
    .remedy = "Wait, and do not restart a working member until the replacement has ended. If "
              "another finding shows that the successor cannot catch up, repair or stop its host.",
    .needs = kNeedsQuorum,
    .metric = "kvorum_auto_join_dead_voters", .other_alerts = "kvorumReplacementStuck"},
-  {.code = "size-below-target", .severity = kWarning, .page = "docs/disposable-hosts.md#status",
+  {.code = "size-below-target", .severity = kWarning,
+   .page = "docs/auto-join.md#spares-and-replacements",
    .meaning = "There are fewer voters than --auto-join-size.",
    .remedy = "Start more hosts with the same settings, unless they are already joining.",
    .needs = kNeedsQuorum,
    .metric = "kvorum_cluster_voters",
    .alert = {"kvorumBelowTargetSize", kPerMember, "< kvorum_auto_join_size", "15m",
              "The cluster of {{ $labels.instance }} has fewer voters than --auto-join-size"}},
-  {.code = "size-above-target", .severity = kWarning, .page = "docs/disposable-hosts.md#status",
+  {.code = "size-above-target", .severity = kWarning,
+   .page = "docs/auto-join.md#spares-and-replacements",
    .meaning = "There are more voters than --auto-join-size. One too many is a notice.",
    .remedy = "Unless a replacement is in progress, remove the surplus with `etcdctl member "
              "remove ID`, beginning with any dead voter, or raise the size on all members.",
    .needs = kNeedsQuorum},
-  {.code = "newcomer-waiting", .severity = kNotice, .page = "docs/disposable-hosts.md#status",
+  {.code = "newcomer-waiting", .severity = kNotice,
+   .page = "docs/auto-join.md#spares-and-replacements",
    .meaning = "A spare waits to join.",
    .remedy = "A spare needs no action, and joins when a voter is dead, drained or removed."},
-  {.code = "newcomer-rejected", .severity = kWarning, .page = "docs/disposable-hosts.md#status",
+  {.code = "newcomer-rejected", .severity = kWarning,
+   .page = "docs/auto-join.md#spares-and-replacements",
    .meaning = "A newcomer is not a spare, because it could not join if a place were free.",
    .remedy = "Follow the `next-step` in its server log, and correct the settings of future hosts.",
    .metric = "kvorum_auto_join_waiting", .other_alerts = "kvorumAutoJoinWaiting"},
@@ -322,7 +331,7 @@ constexpr Fault kFaults[] = {
              "{{ $labels.instance }} was replaced while it was unreachable, and keeps its old "
              "data"}},
   {.code = "leader-not-preferred", .severity = kNotice,
-   .page = "docs/leader-priority.md#when-the-leadership-moves",
+   .page = "docs/failure-domains.md#when-the-leadership-moves",
    .meaning = "A voter has a higher priority than the leader.",
    .remedy = "The leadership moves by itself to a preferred member that is healthy and has caught "
              "up.",
@@ -422,20 +431,20 @@ constexpr Fault kFaults[] = {
 
   // TLS.
   {.code = "certificate-expired", .severity = kCritical,
-   .page = "docs/tls.md#renew-and-revoke-certificates",
+   .page = "docs/tls.md#renew-the-certificates",
    .meaning = "A certificate has expired. For a CA whose bundle also has a valid one, this is a "
               "notice.",
    .remedy = "Renew it and replace the file. New connections use it without a restart.",
    .metric = "kvorum_certificate_expiration_timestamp_seconds",
    .other_alerts = "kvorumCertificateExpiryImminent"},
   {.code = "certificate-expiring", .severity = kWarning,
-   .page = "docs/tls.md#renew-and-revoke-certificates",
+   .page = "docs/tls.md#renew-the-certificates",
    .meaning = "A certificate expires within 30 days. Within 7 days, this is critical.",
    .remedy = "Renew it and replace the file. New connections use it without a restart.",
    .metric = "kvorum_certificate_expiration_timestamp_seconds",
    .other_alerts = "kvorumCertificateExpiring kvorumCertificateExpiryImminent"},
   {.code = "certificate-not-yet-valid", .severity = kCritical,
-   .page = "docs/tls.md#renew-and-revoke-certificates",
+   .page = "docs/tls.md#renew-the-certificates",
    .meaning = "A certificate's validity has not begun. For a CA, this is a warning.",
    .remedy = "Check the clocks of this host, the members and the issuer."},
   {.code = "client-certificate-expiring", .severity = kWarning,
@@ -453,7 +462,7 @@ constexpr Fault kFaults[] = {
    .alert = {"kvorumClientCARetiring", kPerMember, "== 1", "1h",
              "The client {{ $labels.subject }} at {{ $labels.address }} still uses an old CA"}},
   {.code = "certificate-address-mismatch", .severity = kWarning,
-   .page = "docs/certificates.md#the-source-address-of-a-peer",
+   .page = "docs/tls.md#the-source-address-of-a-peer",
    .meaning = "A member rejects a peer whose source address does not match its certificate.",
    .remedy = "Add that address to the peer's certificate, or correct the DNS records of its names. "
              "If the certificate belongs to no member, stop that host or revoke it.",
@@ -508,7 +517,7 @@ constexpr Fault kFaults[] = {
    .remedy = "Set the same value on every member, and restart the changed ones one at a time.",
    .needs = kNeedsRestart},
   {.code = "replacement-settings-differ", .severity = kWarning,
-   .page = "docs/disposable-hosts.md#status",
+   .page = "docs/auto-join.md#spares-and-replacements",
    .meaning = "The members differ in --auto-join-size or --auto-join-replace-after.",
    .remedy = "Run kvorum with the same values on all members, and restart them one at a time.",
    .needs = kNeedsRestart},

@@ -272,7 +272,7 @@ void DiagnoseProgress(const ClusterView& view, const Member& member, Findings* f
       finding.remedy =
           "If it joined by itself, it is promoted once it has caught up and a voter is dead or "
           "missing.";
-      finding.page = "docs/disposable-hosts.md#a-replacement";
+      finding.page = "docs/auto-join.md#spares-and-replacements";
     } else if (state.auto_join) {
       finding.remedy += " If it joined by itself, it is promoted automatically.";
     }

@@ -40,8 +40,7 @@ inline constexpr server::DataFile kJoinFiles[] = {
     kDamagedCopy,
     {.path = "**/replaced-[0-9a-f]*",
      .owner = "`--auto-join`",
-     .contents =
-         "The files from before a [replacement](disposable-hosts.md#a-replaced-member-returns).",
+     .contents = "The files from before a [replacement](auto-join.md#a-replaced-member-returns).",
      .survives_replacement = true,
      .set_aside = true,
      .gauge = {"kvorum_auto_join_replaced_copies",

@@ -1,6 +1,6 @@
 #pragma once
 // StarvationPolicy decides when a leader that lacks CPU time *yields*: it transfers the leadership
-// to a voter that is clearly better (docs/slow-members.md).
+// to a voter that is clearly better (docs/slow-cluster.md).
 //
 // Each change of leader extends all leases, so a pause follows each yield. It binds all later
 // leaders, because every member repeats the latest yield that it knows in its report.

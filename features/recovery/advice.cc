@@ -83,7 +83,7 @@ std::string HowToRestore(const server::Config& config, const server::MemberInfo&
                 " &&\n  mv ", restored, "/member ", data, "/ &&\n  rm -r ", file, " ", restored,
                 chown, " ", data, "/member", wal.empty() ? "" : StrCat(" ", wal, "/*.wal"),
                 "\nStart this server, and add learners with empty data directories; see "
-                "docs/cluster.md#add-a-learner.");
+                "docs/members.md#add-a-learner.");
 }
 
 std::string HowToRegrow(const server::Config& config, const server::MemberInfo& self,
@@ -94,7 +94,7 @@ std::string HowToRegrow(const server::Config& config, const server::MemberInfo& 
   }
   if (former.front().info.peer_urls != self.peer_urls) {
     return "Add the other hosts as learners, with their new peer URLs; see "
-           "docs/cluster.md#add-a-member.";
+           "docs/members.md#add-a-member.";
   }
   std::vector<server::MemberInfo> others;
   for (const ComparedMember& member : former) {
@@ -102,7 +102,7 @@ std::string HowToRegrow(const server::Config& config, const server::MemberInfo& 
   }
   // A learner that stays one could use up --max-learners.
   std::ranges::stable_sort(others, {}, &server::MemberInfo::is_learner);
-  if (others.empty()) return "Add members as learners; see docs/cluster.md#add-a-learner.";
+  if (others.empty()) return "Add members as learners; see docs/members.md#add-a-learner.";
   std::string text = StrCat(
       "Add the former members one at a time, as learners, which cannot cost the quorum. Use your "
       "usual client credentials, and repeat a command that fails in the first seconds. If a host ",

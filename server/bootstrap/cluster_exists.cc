@@ -21,7 +21,8 @@ Status FoundingRefused(const Config& config) {
   return absl::FailedPreconditionError(StrCat(
       "--cluster-exists is set, and there is no Raft log in ", paths.wal,
       ", so this member does not create a new cluster. Check that its volumes are mounted, and "
-      "check --data-dir and --wal-dir. If its data is lost, see docs/replace-member.md, or "
+      "check --data-dir and --wal-dir. If its data is lost, see "
+      "docs/members.md#replace-a-failed-member, or "
       "docs/restore.md if no member has data. A member from `etcdctl member add` needs "
       "--initial-cluster-state=existing"));
 }

@@ -117,7 +117,7 @@ class StartPlanner {
                  " is from a later run of this member"),
         StrCat("If the other members have a quorum, replace this member. Otherwise restore a ",
                "newer backup, or delete ", *evidence, " to continue without those writes (see ",
-               "docs/kubeadm-rollback.md)")));
+               "docs/kubeadm.md#a-failed-upgrade)")));
   }
 
   Choice Import() const {

@@ -62,7 +62,7 @@ void StateDifferences::Publish(const std::vector<MemberInfo>& members) {
             {"diverged-member-ids", ids}, {"detail", detail},
             {"advice",
              "save a snapshot of every member before replacing any, because each may hold "
-             "acknowledged writes that the others lack; see docs/divergence.md"});
+             "acknowledged writes that the others lack; see docs/corruption.md#diverged-members"});
 }
 
 }  // namespace kvorum::server

@@ -31,7 +31,7 @@ inline constexpr DataFile kLostEntriesFile{
     .path = "member/LOST-ENTRIES",
     .owner = "peers",
     .contents =
-        "A record that the member has [lost acknowledged entries](replace-member.md#a-member-has-"
+        "A record that the member has [lost acknowledged entries](members.md#a-member-has-"
         "lost-entries), and must not vote.",
     .if_damaged = "The member does not vote until a new leader has sent it an entry.",
     .survives_restore = false};
@@ -39,7 +39,7 @@ inline constexpr DataFile kQuarantineFile{
     .path = "member/QUARANTINE",
     .owner = "peers",
     .contents =
-        "The peers that have [outvoted](divergence.md#the-outvoted-member) the member, or rejected "
+        "The peers that have [outvoted](corruption.md#the-outvoted-member) the member, or rejected "
         "its [empty bootstrap](lost-directory.md#a-volume-was-mounted-too-late).",
     .if_damaged = "The member serves clients until it has detected the fault again.",
     .survives_restore = false};
@@ -51,7 +51,7 @@ inline constexpr DataFile kGenerationFile{
 inline constexpr DataFile kCompactionFile{
     .path = "member/COMPACTION",
     .owner = "auto-compaction",
-    .contents = "The [ages of recent revisions](space.md#the-compaction-schedule).",
+    .contents = "The [ages of recent revisions](space.md#quota-and-compaction).",
     .if_damaged = "The member uses its peers' ages, or else waits for one retention period.",
     .survives_restore = false};
 
@@ -78,7 +78,8 @@ inline constexpr DataFile kCoreFiles[] = {
      .if_damaged = "The member refuses to start."},
     {.path = "member/checkpoint-[0-9]*",
      .owner = "catch-up",
-     .contents = "A [checkpoint from the leader](catch-up.md) during its installation.",
+     .contents = "A [checkpoint from the leader](slow-cluster.md#a-member-catches-up) during its "
+                 "installation.",
      .if_damaged = "A start that needs it is refused."},
     {.path = "member/snap/*.snap.db",
      .owner = "catch-up",
@@ -97,7 +98,7 @@ inline constexpr DataFile kCoreFiles[] = {
     kGenerationFile,
     {.path = "upgrade-[0-9]*-*",
      .owner = "upgrades",
-     .contents = "An empty [marker](kubeadm-rollback.md#marker-files) that reveals an older copy "
+     .contents = "An empty [marker](kubeadm.md#marker-files) that reveals an older copy "
                  "of `member/`.",
      .survives_replacement = true},
     {.path = "stale-copy",
@@ -106,9 +107,8 @@ inline constexpr DataFile kCoreFiles[] = {
      .survives_replacement = true},
     {.path = "proxy",
      .owner = "upgrades",
-     .contents =
-         "A [marker](kubeadm-rollback.md#marker-files) that blocks etcd, which refuses to start if "
-         "this name exists. kvorum creates it when etcd would miss acknowledged writes.",
+     .contents = "A [marker](kubeadm.md#marker-files) that blocks etcd, which refuses to start if "
+                 "this name exists. kvorum creates it when etcd would miss acknowledged writes.",
      .if_damaged = "It still blocks etcd, but kvorum does not delete it.",
      .survives_replacement = true},
     {.path = "member/LOCK",
@@ -129,7 +129,7 @@ inline constexpr DataFile kCoreFiles[] = {
     {.path = "member/snap/*tmp*", .owner = "any", .contents = "Unfinished snapshots and restores."},
     {.path = "before-recovery*",
      .owner = "`recover-quorum`",
-     .contents = "A copy of the data directory from before a [recovery](quorum-loss.md#the-copy).",
+     .contents = "A copy of the data directory from before a [recovery](quorum-loss.md#recover).",
      .survives_replacement = true,
      .set_aside = true},
     {.path = "member/etcd-original*",

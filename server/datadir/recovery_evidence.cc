@@ -40,7 +40,8 @@ std::vector<Objection> ObjectionsOf(const RecoveryEvidence& evidence) {
         {StrCat("a server runs at ", peer, ", but the TLS handshake fails (", error.message(), ")"),
          StrCat("any data of the server at ", peer, ", whose TLS handshake fails"),
          "The server logs of both hosts give the reason. Correct the peer certificate, the CA "
-         "bundle, the CRL, the TLS versions or the cipher suites (docs/tls.md), and this host "
+         "bundle, the CRL, the TLS versions or the cipher suites (docs/tls.md#handshake-errors), "
+         "and this host "
          "rejoins any running cluster. If that server has no useful data, stop it, and repeat the "
          "command. A TLS proxy without a backend looks the same, so stop its listener."});
   }

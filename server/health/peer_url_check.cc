@@ -120,11 +120,12 @@ void PeerUrlCheck::Report(const std::string& evidence) {
   }
   const MemberId self = membership_.self();
   if (!was_raised) {
-    LOG_WARN("this member's recorded peer URL does not reach it", {"local-member-id", HexId(self)},
-             {"detail", evidence},
-             {"advice",
-              StrCat("if the advertised URL is right, run `etcdctl member update ", HexId(self),
-                     " --peer-urls=", urls, "`, which needs a quorum; see docs/move-member.md")});
+    LOG_WARN(
+        "this member's recorded peer URL does not reach it", {"local-member-id", HexId(self)},
+        {"detail", evidence},
+        {"advice", StrCat("if the advertised URL is right, run `etcdctl member update ",
+                          HexId(self), " --peer-urls=", urls,
+                          "`, which needs a quorum; see docs/members.md#an-outdated-peer-url")});
   }
   conditions_.Raise({.type = kType, .subject = urls, .members = {self}, .detail = evidence});
 }

@@ -123,7 +123,7 @@ void Quarantine::Report() {
          StrCat("It sheds its clients and does not lead, because it is outvoted by ",
                 JoinPeerIds(proof_.outvoted_by), "."),
          "save its snapshot, and then replace it or restore the cluster from that "
-         "snapshot; see docs/divergence.md");
+         "snapshot; see docs/corruption.md#diverged-members");
   if (!rejected && !outvoted) {
     LOG_INFO("this member is no longer quarantined", {"local-member-id", HexId(self)});
   }

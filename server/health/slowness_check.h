@@ -1,6 +1,6 @@
 #pragma once
 // SlownessCheck raises kMemberSlow while this member's CPU, WAL disk or links have been much slower
-// than a peer's for some time (docs/slow-members.md).
+// than a peer's for some time (docs/slow-cluster.md).
 //
 // Each member judges itself. That works under any leader, and needs the peers' figures only while
 // its own are high. It compares a low quantile of its own samples with a high quantile of theirs,

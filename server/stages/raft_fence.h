@@ -11,7 +11,7 @@
 // would replace what may be the only copy of some writes. It stays in the quorum while it can store
 // the leader's entries, so the states can converge. It is no full substitute for a healthy voter:
 // if the leader fails after a commit that only this member has acknowledged, it must not vote for
-// the shorter logs, and no leader is elected until the former one returns (docs/divergence.md).
+// the shorter logs, and no leader is elected until the former one returns (docs/corruption.md).
 
 #include <atomic>
 #include <vector>

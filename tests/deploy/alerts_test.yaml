@@ -274,7 +274,7 @@ tests:
           - exp_labels: {severity: critical, job: etcd, instance: a}
             exp_annotations:
               summary: a is using 95% of its backend quota
-              description: "Writes are rejected when the quota is exceeded. See docs/space.md."
+              description: "Writes are rejected when the quota is exceeded. See docs/space.md#the-quota-is-exceeded."
       - eval_time: 15m
         alertname: etcdNoLeader
         exp_alerts:
@@ -333,7 +333,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, problem: certificate_address_mismatch, address: 10.0.0.8, subject: CN=m2}
             exp_annotations:
               summary: a rejects CN=m2 from 10.0.0.8
-              description: "Run `kvorumctl status` for details. Add that address to the peer's certificate, or correct the DNS records of its names. If the certificate belongs to no member, stop that host or revoke it. See docs/certificates.md#the-source-address-of-a-peer."
+              description: "Run `kvorumctl status` for details. Add that address to the peer's certificate, or correct the DNS records of its names. If the certificate belongs to no member, stop that host or revoke it. See docs/tls.md#the-source-address-of-a-peer."
   - name: a setting without effect
     interval: 1m
     input_series:
@@ -359,7 +359,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: a cannot write the marker files that reveal a rollback of its data
-              description: "Run `kvorumctl status` for details. Free space in its data directory, or repair the volume. The member retries by itself. See docs/kubeadm-rollback.md#marker-files."
+              description: "Run `kvorumctl status` for details. Free space in its data directory, or repair the volume. The member retries by itself. See docs/kubeadm.md#marker-files."
   - name: TLS files that stay unusable, and a key pair during a rotation
     interval: 1m
     input_series:
@@ -451,14 +451,14 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: The leader a has not replaced a dead voter
-              description: "Run `kvorumctl status` for details. If the member is still running, repair its connection to the leader. Otherwise, start a new host with the same settings. If a new host is running, its server log says why it has not reached the leader. See docs/disposable-hosts.md#status."
+              description: "Run `kvorumctl status` for details. If the member is still running, repair its connection to the leader. Otherwise, start a new host with the same settings. If a new host is running, its server log says why it has not reached the leader. See docs/auto-join.md#spares-and-replacements."
       - eval_time: 20m
         alertname: kvorumBelowTargetSize
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: The cluster of a has fewer voters than --auto-join-size
-              description: "Run `kvorumctl status` for details. Start more hosts with the same settings, unless they are already joining. See docs/disposable-hosts.md#status."
+              description: "Run `kvorumctl status` for details. Start more hosts with the same settings, unless they are already joining. See docs/auto-join.md#spares-and-replacements."
       - eval_time: 65m
         alertname: kvorumReplacedCopy
         exp_alerts:
@@ -472,7 +472,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: a leads although its priority is 0
-              description: kvorumctl status shows why no other member takes over. See docs/leader-priority.md.
+              description: kvorumctl status shows why no other member takes over. See docs/failure-domains.md#leader-priority.
   - name: a rebuilt backend whose former files are kept, and one whose files were deleted
     interval: 1m
     input_series:

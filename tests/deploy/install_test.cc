@@ -164,7 +164,7 @@ TEST_F(InstallTest, PagesNamedInMessagesAndAlertsAreInstalled) {
   const CommandResult named =
       Run("cd " + Path("") +
           " && grep -rahoE 'docs/[A-Za-z0-9-]+\\.md' bin etc lib share/kvorum share/man");
-  EXPECT_THAT(named.out, AllOf(HasSubstr("docs/corruption.md"), HasSubstr("docs/slow-writes.md")));
+  EXPECT_THAT(named.out, AllOf(HasSubstr("docs/corruption.md"), HasSubstr("docs/slow-cluster.md")));
   std::istringstream pages(named.out);
   for (std::string page; std::getline(pages, page);) {
     EXPECT_TRUE(fs::exists(Path("share/doc/kvorum/" + page))) << page;

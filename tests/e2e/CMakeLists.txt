@@ -149,7 +149,6 @@ kvorum_test_parts(runbooks
     compaction_runbook runbooks/compaction_runbook.cc 300
     kubernetes_restore_runbook runbooks/kubernetes_restore_runbook.cc 300
     mirror_runbook runbooks/mirror_runbook.cc 300
-    pages_runbook runbooks/pages_runbook.cc 300
     quota_runbook runbooks/quota_runbook.cc 300
     restore_runbook runbooks/restore_runbook.cc 300
     utl_progress_test runbooks/progress_test.cc 300)

@@ -1,4 +1,4 @@
-// Defines the settings that must be equal on all members, which docs/configuration.md lists.
+// Defines the settings that must be equal on all members.
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_join.h>

@@ -30,7 +30,7 @@ std::string ExplainConnectionError(std::string_view message, bool tls) {
   }
   if (has("certificate verify failed")) {
     return "the server's certificate has expired, is not signed by --cacert, or breaks a rule in "
-           "docs/certificates.md";
+           "docs/tls.md#certificates-from-your-own-ca";
   }
   if (has("missing selected alpn")) {
     return "the server does not serve gRPC; this may be a peer port, or a member with --auto-join "

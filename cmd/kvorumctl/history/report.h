@@ -1,5 +1,5 @@
 #pragma once
-// The output of `kvorumctl history`. docs/history.md describes both formats.
+// The output of `kvorumctl history`. docs/kvorumctl.md#history describes both formats.
 
 #include <string>
 

@@ -1,5 +1,5 @@
 #pragma once
-// The output of `kvorumctl top`. docs/top.md describes both formats.
+// The output of `kvorumctl top`. docs/kvorumctl.md#top describes both formats.
 
 #include <string>
 

@@ -1,6 +1,6 @@
 #pragma once
 // Finds the certificates of a configuration that peers or clients would reject, or that etcd and
-// kvorum treat differently, for --check-config. docs/certificates.md has the rules.
+// kvorum treat differently, for --check-config. docs/tls.md has the rules.
 
 #include <string>
 #include <string_view>

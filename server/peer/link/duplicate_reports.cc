@@ -52,7 +52,7 @@ void DuplicateReports::Report(MemberId id, std::string detail) {
                 {"duplicate-member-id", HexId(id)}, {"detail", detail},
                 {"advice",
                  "stop the process that is not at the member's peer URL and keep both data "
-                 "directories; see docs/move-member.md"});
+                 "directories; see docs/members.md#two-processes-with-one-id"});
       context_->handler->OnDuplicateMember(id, detail);
     }
     expiry->After(context_->timing.duplicate_timeout, [this, id] {

@@ -1,6 +1,6 @@
 package healing
 
-// These tests cover members that are slow, frozen or nearly full (docs/slow-members.md).
+// These tests cover members that are slow, frozen or nearly full (docs/slow-cluster.md#one-member-is-slow).
 
 import (
 	"context"

@@ -92,7 +92,7 @@ func isOfFormerCommands(suite, test string) bool {
 func TestRunbook(t *testing.T) {
 	for suites, tests := range map[string]int{
 		"BackupRunbook": 3, "CompactionRunbook": 3, "*QuotaRunbook": 4, "With/RestoreRunbook": 15,
-		"MirrorRunbook": 2, "KubernetesRestoreRunbook": 3, "PagesRunbook": 7,
+		"MirrorRunbook": 2, "KubernetesRestoreRunbook": 3,
 	} {
 		t.Run(strings.Trim(suites, "*"), func(t *testing.T) {
 			t.Parallel()

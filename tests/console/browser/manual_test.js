@@ -133,11 +133,11 @@ describe("the manual", () => {
 
   test("opens a hit at the match, and returns to the reader's place", async (t) => {
     const page = await openConsole(t, browser, cluster, { user: "root" });
-    const rows = Array.from({ length: 90 }, (_, i) => `| row${i} | See [b](top.md) too. |`);
+    const rows = Array.from({ length: 90 }, (_, i) => `| row${i} | See [b](tls.md) too. |`);
     const sections = Array.from({ length: 40 }, (_, i) => `## Part ${i}\n\nhay`);
     const json = {
       "docs/README.md": `# A\n\n## Long\n\n| a | b |\n|---|---|\n${rows.join("\n")}`,
-      "docs/top.md": `# B\n\n${sections.join("\n\n")}`,
+      "docs/tls.md": `# B\n\n${sections.join("\n\n")}`,
     };
     await page.route("**/manual.json", (route) => route.fulfill({ json }));
     const scrollTop = () => page.locator("main").evaluate((main) => main.scrollTop);

@@ -1,9 +1,8 @@
 // Pastes errors into the search of the real manual, and expects each remedy among the first three
 // hits. The errors are read from the tables in the source, so a new one fails until it has a remedy.
 //
-// Messages without such a table are not covered: most startup errors and log lines, usage errors,
-// the errors of kvorumutl, the scripts and kvorumctl's commands, and the wording of a finding where
-// it differs from the catalog's.
+// Startup, kvorumutl and the scripts have no such table, so only their common errors are listed.
+// The others name their own remedy.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -37,18 +36,18 @@ const REMEDIES = {
   "docs/corruption.md#a-corrupt-alarm": "Corrupt",
   "docs/health.md#stalled-disks": "DiskStalled",
   "docs/lost-directory.md#a-volume-was-mounted-too-late": "EmptyBootstrap",
-  "docs/divergence.md#the-outvoted-member": "Outvoted",
-  "docs/client-failover.md#when-a-member-sheds-its-clients": "Removed",
+  "docs/corruption.md#the-outvoted-member": "Outvoted",
+  "docs/health.md#client-failover": "Removed",
   "docs/audit.md#strict-mode": "NotRecorded",
   "docs/limits.md#backpressure": "TooManyRequests",
-  "docs/move-member.md": "MemberOnLoopback MemberUrlOutdated",
+  "docs/members.md#an-outdated-peer-url": "MemberOnLoopback MemberUrlOutdated",
   "docs/authentication.md#enable-authentication":
     "RootUserNotExist RootRoleNotExist AuthNotEnabled",
   "docs/authentication.md#errors": `UserAlreadyExists UserEmpty UserNotFound RoleAlreadyExists
     RoleNotFound RoleEmpty NoPasswordUser PermissionNotGiven PermissionDenied RoleNotGranted
     PermissionNotGranted AuthFailed InvalidAuthToken AuthOldRevision InvalidAuthManagement
     TokenVerifyOnly`,
-  "docs/cluster.md#errors-of-membership-changes": `MemberExists PeerUrlExists MemberNotEnoughStarted
+  "docs/members.md#errors-of-membership-changes": `MemberExists PeerUrlExists MemberNotEnoughStarted
     MemberBadUrls MemberNotFound MemberNotLearner LearnerNotReady TooManyLearners ClusterIdMismatch
     BadLeaderTransferee Unhealthy`,
   [REQUESTS]: `EmptyKey KeyNotFound ValueProvided LeaseProvided TooManyOps DuplicateKey
@@ -196,11 +195,54 @@ test("each common startup error leads to its remedy", () => {
     "failed to open WAL: openAtIndex failed: open member/wal/0-0.wal: Permission denied",
     "data directory is in use by another process; waiting for it to exit",
     "failed to verify flags",
+    `couldn't find local name "m1" in the initial cluster configuration`,
+    "conflicting environment variable is shadowed by corresponding command-line flag",
     "flag provided but not defined: -nonsense",
     "member 8e9e05c52164694d has already been bootstrapped, but its data directory is missing",
     "the member has been permanently removed from the cluster",
   ];
   assertFound(errors.map((text) => [journalLine(text), "docs/health.md#startup-errors"]));
+});
+
+test("each common error of the tools and scripts leads to its remedy", () => {
+  const errors = {
+    "quorum-loss.md#if-the-command-refuses": [
+      "a quorum exists",
+      "the backup is newer than this member",
+    ],
+    "quorum-loss.md#a-leftover---force-new-cluster": [
+      "--force-new-cluster is set, but a quorum of the other voters is serving",
+    ],
+    "restore.md#list-the-timelines": [
+      "the backup has several timelines, so --timeline is required",
+    ],
+    "restore.md#on-existing-hosts": ["--snapshot requires a host without data"],
+    "restore.md#recover-from-a-total-loss": ["has data, which may be newer than the backup"],
+    "kvorumutl.md#backup": [
+      "there is no backup at this URL",
+      "is not encrypted, although a key was given",
+    ],
+    "corruption.md#salvage-the-last-copy": ["a snapshot could have weaker authentication"],
+    "members.md#errors-of-membership-changes": [
+      "error validating peerURLs: member count is unequal",
+    ],
+    "members.md#a-member-has-lost-entries": ["Was the raft log corrupted, truncated, or lost?"],
+    "production.md#replace-a-lost-or-outdated-directory": ["the bundle would undo a revocation"],
+    "cluster.md#prevent-a-second-bootstrap": ["--cluster-exists is set, and there is no Raft log"],
+    "tls.md#renew-the-certificates": ["the CA expires within 365 days"],
+    "s3.md#replace-the-keys": ["InvalidAccessKeyId", "SignatureDoesNotMatch"],
+    "s3.md#permissions": ["AccessDenied"],
+    "http.md#web-pages": ["kvorum: the request comes from a foreign web page"],
+    "helm.md#authentication": ["the cluster rejects the root password in the Secret"],
+    "migrate.md#troubleshooting": ["the hashes of the members differ at revision 5"],
+    "migrate.md#delete-v2-data": ["kvorum does not serve the v2 API"],
+    "migrate.md#checks-when-kvorum-joins": ["refusing to join the cluster"],
+  };
+  assertFound(
+    Object.entries(errors).flatMap(([remedy, texts]) =>
+      texts.map((text) => [`Error: ${text}`, `docs/${remedy}`]),
+    ),
+  );
 });
 
 test("an error in a table opens at its own row", () => {

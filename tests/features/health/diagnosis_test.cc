@@ -18,7 +18,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-// Returns true if `page`, such as "docs/tls.md#flags", names an existing file and heading.
+// Returns true if `page`, such as "docs/tls.md#unusable-files", names an existing heading.
 bool PageExists(const std::string& page) {
   const size_t hash = page.find('#');
   std::ifstream file(KVORUM_SOURCE_DIR "/" + page.substr(0, hash));

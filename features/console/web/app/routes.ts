@@ -39,7 +39,7 @@ export function keyHref(key: Bytes): string {
   return href("keys", { key });
 }
 
-/** `reference` names a page or a section as messages do, such as "docs/space.md#sizes". */
+/** `reference` names a page or a section as messages do, such as "docs/space.md#disk-space". */
 export function manualHref(reference: string): string {
   const [page, section] = fromText(reference).split("#");
   return href("manual", { page, section });

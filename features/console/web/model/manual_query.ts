@@ -23,7 +23,7 @@ export function wordsOf(text: string): string[] {
 
 export interface Query {
   readonly words: readonly string[];
-  /** The pages and sections that the text cites, such as "docs/space.md#sizes". */
+  /** The pages and sections that the text cites, such as "docs/space.md#disk-space". */
   readonly references: readonly string[];
 }
 
