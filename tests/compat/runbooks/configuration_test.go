@@ -5,7 +5,6 @@ package runbooks
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -82,35 +81,31 @@ func TestUpgradeLoops(t *testing.T) {
 	shell.restartingAll(shell.block("configuration.md", "Rolling restart", 1))
 }
 
-// The server must print each error that the page quotes.
+// The server must print these errors as health.md quotes them. TestMemberIsDown causes further ones.
 func TestErrorsAtStartup(t *testing.T) {
 	t.Parallel()
+	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "health.md"))
+	peers.Must(t, err)
+	_, section, _ := strings.Cut(string(page), "## Startup errors")
+	section, _, _ = strings.Cut(section, "\n## ")
+
 	m := machines.New(t, 1)
 	m.Run(1, "systemctl start kvorum")
-	var printed []string
-	for _, command := range []string{
-		"ETCD_NAME=m1 kvorum --name m1",
-		"kvorum",
-		"kvorum --listen-peer-urls http://10.0.0.9:2380",
-		"kvorum --listen-peer-urls http://m1.test:2380",
-		"kvorum --name m1 --initial-cluster m2=http://localhost:2380 --check-config",
-		"kvorum --name m1 --initial-cluster m1=http://10.0.0.1:2380 --check-config",
+	for _, fault := range []struct{ command, message string }{
+		{"ETCD_NAME=m1 kvorum --name m1", "conflicting environment variable is shadowed by corresponding command-line flag"},
+		{"kvorum", "bind: address already in use"},
+		{"kvorum --listen-peer-urls http://10.0.0.9:2380", "bind: cannot assign requested address"},
+		{"kvorum --listen-peer-urls http://m1.test:2380", "expected IP in URL for binding"},
+		{"kvorum --no-such-flag", "flag provided but not defined"},
+		{"kvorum --name m1 --initial-cluster m2=http://localhost:2380 --check-config", "couldn't find local name"},
+		{"kvorum --name m1 --initial-cluster m1=http://10.0.0.1:2380 --check-config",
+			"but missing from --initial-advertise-peer-urls"},
 	} {
-		out, _ := m.Try(1, command)
-		printed = append(printed, out)
-	}
-	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "configuration.md"))
-	peers.Must(t, err)
-	_, section, _ := strings.Cut(string(page), "## Errors at startup")
-	section, _, _ = strings.Cut(section, "\n## ")
-	rows := strings.Split(section, "\n| `")[1:]
-	if len(rows) != len(printed) {
-		t.Errorf("the page has %d errors, and the test causes %d", len(rows), len(printed))
-	}
-	for _, row := range rows {
-		text, _, _ := strings.Cut(m.Here(row), "`")
-		if !slices.ContainsFunc(printed, func(out string) bool { return strings.Contains(out, text) }) {
-			t.Errorf("no command printed %q:\n%s", text, strings.Join(printed, "\n"))
+		if !strings.Contains(section, "`"+fault.message+"`") {
+			t.Errorf("the page does not quote %q", fault.message)
+		}
+		if out, err := m.Try(1, fault.command); err == nil || !strings.Contains(out, fault.message) {
+			t.Errorf("%s did not fail with %q:\n%s", fault.command, fault.message, out)
 		}
 	}
 }

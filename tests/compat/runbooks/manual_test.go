@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"testing"
 
 	"kvorum/tests/compat/peers"
 	"kvorum/tests/compat/runbooks/machines"
@@ -128,12 +127,15 @@ var testedElsewhere = []string{
 	"production.md",
 	// Clusters that were set up by hand, or with etcd.
 	"cluster.md", "migrate.md",
-	// tests/deploy and the suites helm, kubeadm and distributions.
-	"containers.md", "distributions.md", "helm.md", "helm-bitnami.md", "install.md", "kubeadm.md", "tour.md",
+	// tests/deploy/demo_test and the suites helm, kubeadm and distributions.
+	"distributions.md", "helm.md", "helm-bitnami.md", "kubeadm.md", "tour.md",
+	// No test reads these blocks, which need a container runtime, a package manager or Kubernetes.
+	"containers.md", "install.md, Install ", "install.md, Remove", "install.md, Replace an installed etcd",
+	"restore-keys.md, Under Kubernetes",
 	// backup_test.go runs them on the hosts of a cluster that was set up by hand.
 	"restore.md, Without kvorum-deploy", "restore.md, Choose the point to restore", "restore.md, Create the snapshot",
-	// The suites helm, kubeadm and kubernetes.
-	"restore.md, With Helm", "restore.md, On kubeadm nodes", "restore-keys.md, Under Kubernetes",
+	// The suites helm and kubeadm.
+	"restore.md, With Helm", "restore.md, On kubeadm nodes",
 	// TestSecondCopyWithRclone in the suite healing.
 	"backup.md, Keep a second copy", "backup.md, Limit the size of the copy", "backup.md, Restore from the copy",
 	// tests/compat/healing runs the hook and the health check on disposable hosts.
@@ -143,12 +145,13 @@ var testedElsewhere = []string{
 }
 
 // reportBlocksNotRun prints each block of the manual that a complete run has missed, and returns their number.
+// A short run counts too, because a changed page makes only that form due in the release check.
 func reportBlocksNotRun() int {
 	ran := false
 	for range followed.Range {
 		ran = true
 	}
-	if !ran || testing.Short() || flag.Lookup("test.run").Value.String()+flag.Lookup("test.skip").Value.String() != "" {
+	if !ran || flag.Lookup("test.run").Value.String()+flag.Lookup("test.skip").Value.String() != "" {
 		return 0
 	}
 	missed := 0
