@@ -294,6 +294,8 @@ class StepsTest(unittest.TestCase):
         for file in "raft/raft.cc", "CMakeLists.txt", "dev", "new-folder/file":
             self.assertEqual(due(file), everything, file)
         self.assertEqual(due(".ci/release-results.json"), set())
+        for file in ".ci/former-dev", ".ci/released-commits":
+            self.assertIn("packages", due(file), file)
         self.assertEqual(due("CHANGELOG.md"), of_text)
         self.assertEqual(due("docs/glossary.md"), of_text | {"compat-runbooks", "upgrade"})
         self.assertIn("compat-kubeadm", due("docs/kubeadm.md"))

@@ -154,7 +154,7 @@ def release_steps(root: Path) -> list[Step]:
         Step("conda", "./dev test-on conda", CPP_TESTS),
         # This includes the production page on systemd, also from the last release's tarball.
         # The files that it builds contain the manual, and are the ones to publish.
-        Step("packages", "./dev release", ("**", "!.ci")),
+        Step("packages", "./dev release", ("**", "!.ci", ".ci/former-dev", ".ci/released-commits")),
     ]
 
 
@@ -204,7 +204,11 @@ def long_suites(root: Path) -> list[Step]:
             "features/backup cmd/kvorumutl", harness, "tests/compat/accidents",
         ),
         suite("helm", "./dev compat helm", on_node, "deploy/helm docs/helm*.md features/join"),
-        suite("kubeadm", "./dev compat kubeadm", on_node, "docs/kubeadm.md tests/compat/kubeadm"),
+        suite(
+            "kubeadm",
+            "./dev compat kubeadm",
+            on_node, "docs/kubeadm.md docs/restore.md tests/compat/kubeadm",
+        ),
         suite(
             "control-plane",
             "./dev compat control-plane",
