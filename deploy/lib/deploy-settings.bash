@@ -62,7 +62,7 @@ write_shared_settings() {
   if [[ -e $file ]]; then
     printf '%s\n%s' "$(<"$file")" "$new_settings"
   else
-    printf '%s\n%s' "# Settings for all members, as in /etc/default/kvorum; see docs/production.md." "$new_settings"
+    printf '%s\n%s' "# Settings for all members, as in /etc/default/kvorum; see docs/configuration.md." "$new_settings"
   fi >"$work/settings.env"
   put_file "$work/settings.env" "$file" -m 0600
 }

@@ -20,7 +20,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has lost quorum and cannot accept writes"
-          description: "Reachable voters: {{ $value }}. Start the others, or see docs/quorum-loss.md."
+          description: "Reachable voters: {{ $value }}. Start the others; see docs/quorum-loss.md#start-the-stopped-members."
       - alert: etcdMembersDown
         expr: up{job=~".*(etcd|kvorum).*"} == 0
         for: 10m
@@ -160,7 +160,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has rebuilt its backend because a file was missing or cut short"
-          description: "Check its disk and delete member/store-N.incomplete. See docs/corruption.md."
+          description: "Check its disk and delete member/store-N.incomplete. See docs/corruption.md#an-incomplete-backend."
       - alert: kvorumBackupFarBehind
         expr: max by (job) (kvorum_backup_age_seconds) > 3600
         for: 5m
@@ -195,14 +195,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lost records of its audit log"
-          description: "The disk of the audit log is full, failing or too slow. See docs/audit.md."
+          description: "The disk of the audit log is full, failing or too slow. See docs/health.md#the-audit-log."
       - alert: kvorumAuditRejectingWrites
         expr: increase(kvorum_audit_rejected_requests_total[5m]) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects writes because it cannot write its audit log"
-          description: "The disk of the audit log is full, failing or too slow. See docs/audit.md."
+          description: "The disk of the audit log is full, failing or too slow. See docs/health.md#the-audit-log."
       - alert: kvorumDiskLowSpace
         expr: kvorum_disk_free_bytes < 1e9
         for: 5m
@@ -217,14 +217,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} accepts no writes, because its audit log is strict and cannot be written"
-          description: "Run kvorumctl status. See docs/health.md."
+          description: "Run kvorumctl status. See docs/health.md#the-audit-log."
       - alert: kvorumAlarmActive
         expr: max by (job, alarm_type) (etcd_debugging_server_alarms{job=~".*(etcd|kvorum).*"}) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} rejects writes because of a {{ $labels.alarm_type }} alarm"
-          description: "Run kvorumctl status. See docs/health.md."
+          description: "Run kvorumctl status. See docs/space.md#the-quota-is-exceeded, or docs/corruption.md#a-corrupt-alarm."
       - alert: kvorumTwoVoters
         expr: max by (job) (kvorum_cluster_voters) == 2
         for: 10m

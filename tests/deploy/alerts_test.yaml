@@ -14,7 +14,9 @@ tests:
         alertname: etcdMembersDown
         exp_alerts:
           - exp_labels: {severity: warning, job: etcd, instance: c}
-            exp_annotations: {summary: c of etcd is unreachable}
+            exp_annotations:
+              summary: c of etcd is unreachable
+              description: Start the member, and keep its data. See docs/health.md#a-member-is-down.
   - name: a majority or all of the members are down
     interval: 1m
     input_series:
@@ -30,11 +32,11 @@ tests:
           - exp_labels: {severity: critical, job: kvorum-a}
             exp_annotations:
               summary: kvorum-a has lost quorum and cannot accept writes
-              description: "Reachable voters: 1. Start the others, or see docs/quorum-loss.md."
+              description: "Reachable voters: 1. Start the others; see docs/quorum-loss.md#start-the-stopped-members."
           - exp_labels: {severity: critical, job: kvorum-b}
             exp_annotations:
               summary: kvorum-b has lost quorum and cannot accept writes
-              description: "Reachable voters: 0. Start the others, or see docs/quorum-loss.md."
+              description: "Reachable voters: 0. Start the others; see docs/quorum-loss.md#start-the-stopped-members."
   - name: a voter and a spare are down
     interval: 1m
     input_series:
@@ -279,7 +281,9 @@ tests:
         alertname: etcdNoLeader
         exp_alerts:
           - exp_labels: {severity: critical, job: etcd, instance: a}
-            exp_annotations: {summary: a of etcd has no leader}
+            exp_annotations:
+              summary: a of etcd has no leader
+              description: Run kvorumctl status. See docs/quorum-loss.md#start-the-stopped-members.
   - name: certificates that expire in 31 days, in 20 days and now, and one that is renewed
     interval: 1m
     input_series: # The test's clock starts at 0.
@@ -294,18 +298,18 @@ tests:
           - exp_labels: {severity: warning, instance: b, flag: cert-file, subject: CN=b}
             exp_annotations:
               summary: The certificate CN=b in --cert-file of b expires in 20 days
-              description: Renew the certificate. See docs/tls.md.
+              description: Renew the certificate. See docs/tls.md#renew-the-certificates.
           - exp_labels: {severity: warning, instance: c, flag: peer-cert-file, subject: CN=c}
             exp_annotations:
               summary: The certificate CN=c in --peer-cert-file of c expires in 0 days
-              description: Renew the certificate. See docs/tls.md.
+              description: Renew the certificate. See docs/tls.md#renew-the-certificates.
       - eval_time: 20m
         alertname: kvorumCertificateExpiryImminent
         exp_alerts:
           - exp_labels: {severity: critical, instance: c, flag: peer-cert-file, subject: CN=c}
             exp_annotations:
               summary: The certificate CN=c in --peer-cert-file of c has expired or expires within 7 days
-              description: TLS handshakes fail with an expired certificate. See docs/tls.md.
+              description: TLS handshakes fail with an expired certificate. See docs/tls.md#renew-the-certificates.
   - name: the certificates of clients and peers
     interval: 1m
     input_series:
@@ -419,14 +423,14 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: a is waiting to join a cluster
-              description: Its server log gives the reason and the next step. See docs/auto-join.md.
+              description: Its server log gives the reason and the next step. See docs/auto-join.md#a-member-keeps-waiting.
       - eval_time: 15m
         alertname: kvorumDamagedCopy
         exp_alerts:
           - exp_labels: {severity: warning, instance: b}
             exp_annotations:
               summary: b has replaced itself because its files were damaged
-              description: Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md.
+              description: Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md#damaged-files.
   - name: a replacement that is stuck and one that has ended, and leaders by priority
     interval: 1m
     input_series:
@@ -485,7 +489,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: a has rebuilt its backend because a file was missing or cut short
-              description: Check its disk and delete member/store-N.incomplete. See docs/corruption.md.
+              description: Check its disk and delete member/store-N.incomplete. See docs/corruption.md#an-incomplete-backend.
   - name: an audit log that fails for a few minutes, and a healthy one
     interval: 1m
     input_series:
@@ -500,7 +504,7 @@ tests:
           - exp_labels: {severity: warning, job: a, instance: a}
             exp_annotations:
               summary: a has lost records of its audit log
-              description: The disk of the audit log is full, failing or too slow. See docs/audit.md.
+              description: The disk of the audit log is full, failing or too slow. See docs/health.md#the-audit-log.
       - {eval_time: 30m, alertname: kvorumAuditRecordsLost}
       - eval_time: 10m
         alertname: kvorumAuditRejectingWrites
@@ -508,7 +512,7 @@ tests:
           - exp_labels: {severity: critical, job: a, instance: a}
             exp_annotations:
               summary: a rejects writes because it cannot write its audit log
-              description: The disk of the audit log is full, failing or too slow. See docs/audit.md.
+              description: The disk of the audit log is full, failing or too slow. See docs/health.md#the-audit-log.
       - {eval_time: 30m, alertname: kvorumAuditRejectingWrites}
   - name: a backup that falls behind, and one that recovers from a short outage
     interval: 1m
