@@ -84,6 +84,9 @@ func TestBackUpAndReturnToAnEarlierPoint(t *testing.T) {
 	shell.refused(create, "is not restorable")
 	shell.follow(create.with("options", "--to-time "+before), "to revision 7 ")
 	shell.refused(create.with("options", ""), "already exists")
+	shell.run("head -c -32 backup.db >truncated.db")
+	shell.refused(restore.with("file", "truncated.db"), "snapshot missing hash")
+	shell.run("etcdctl endpoint health")
 	// This volume cannot be renamed.
 	m.Run(3, "mount --bind /var/lib/kvorum/data /var/lib/kvorum/data; mkdir /var/lib/kvorum/data/lost+found")
 	shell.follow(restore, `(?s)(Restored restore.db.*){3}`)

@@ -54,9 +54,12 @@ func TestQuorumLossFromStoppedMembersToLostHosts(t *testing.T) {
 	t.Parallel()
 	m, shell := deploy(t, 6)
 	start := shell.block("quorum-loss.md", "Start the stopped members", 1)
+	replace := shell.block("quorum-loss.md", "Recover", 3)
 
 	// m3 is merely stopped, and m2's volume is not mounted. No later step may touch their data.
 	shell.refused(shell.recoverQuorumBlock(1), "a quorum exists")
+	shell.refused(replace, "m2 is still a member")
+	shell.refused(shell.block("cluster.md", "Bootstrap with TLS", 1), "kvorum-deploy manages this cluster")
 	shell.crashHosts(2, 3)
 	m.Run(2, "mv /var/lib/kvorum/data /var/lib/kvorum/unmounted")
 	shell.refused(shell.rejoinBlock(3), "Error: ")
@@ -89,7 +92,7 @@ func TestQuorumLossFromStoppedMembersToLostHosts(t *testing.T) {
 	m.Run(workstation, "rm enter-10.0.0.2 enter-10.0.0.3")
 	shell.follow(start, "(?s)Skipped m2=.*Skipped m3=")
 	shell.recoverQuorum(1, "m3 .*NOT COMPARED")
-	replace := shell.block("quorum-loss.md", "Recover", 3)
+	shell.refused(replace.with("gone", "m1 m3"), "m1 is still a member")
 	shell.follow(replace, "(?s)Started m4.*Started m5")
 	shell.follow(replace, "m5 keeps running")
 	shell.awaitKeyOnVoters("stopped", 1, 4, 6)
