@@ -71,6 +71,7 @@ func TestQuorumLossFromStoppedMembersToLostHosts(t *testing.T) {
 	shell.follow(shell.rejoinBlock(2), "is already a member")
 	shell.follow(start, "")
 	shell.awaitKeyOnVoters("stopped", 1, 2, 3)
+	shell.repeat(shell.block("quorum-loss.md", "Start the stopped members", 2), " leader ")
 
 	// m3 waits without data. m2 returns with its old data only after the recovery.
 	shell.makeFirstHostLeader()
@@ -82,6 +83,7 @@ func TestQuorumLossFromStoppedMembersToLostHosts(t *testing.T) {
 		shell.repeat(shell.rejoinBlock(2), "")
 	}
 	shell.awaitKeyOnVoters("stopped", 1, 2, 3)
+	shell.repeat(shell.block("quorum-loss.md", "Start the stopped members", 2), " leader ")
 	shell.follow(shell.rejoinBlock(1), "is already a member")
 	m.Run(2, "kvorumutl check /var/lib/kvorum/before-recovery-*")
 	m.Run(1, "ls -d /var/lib/kvorum/data/before-recovery*")

@@ -153,6 +153,8 @@ test("other common lines lead to their remedies", () => {
     ["Error: unhealthy cluster", "docs/health.md#a-member-is-down"],
     ["Error: etcdserver: no leader", "docs/quorum-loss.md#start-the-stopped-members"],
     ["RAFT NO LEADER", "docs/quorum-loss.md#start-the-stopped-members"],
+    ["Error: context deadline exceeded", "docs/quorum-loss.md#start-the-stopped-members"],
+    ["bash: kvorumctl: command not found", REQUESTS],
     ["grpc: received message larger than max (5000017 vs. 2097152)", REQUESTS],
     ["alarm:NOSPACE", QUOTA],
     ["memberID:10276657743932975437 alarm:NOSPACE", QUOTA],
