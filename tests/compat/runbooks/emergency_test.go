@@ -76,9 +76,6 @@ func TestRescueDamagedAndDeletedData(t *testing.T) {
 	m.Run(3, `cp -a /var/lib/kvorum/data /var/lib/kvorum/intact
 		sed -i s/DAMAGE-THIS/damage-this/ /var/lib/kvorum/data/member/wal/*.wal`)
 	shell.refused(check, "walpb: crc mismatch")
-	// A damaged member does not keep the loop from reaching the next host.
-	shell.follow(shell.block("quorum-loss.md", "Recover by hand", 1).with("hosts", "10.0.0.3 10.0.0.4"),
-		`(?s)crc mismatch.*Failed on 10\.0\.0\.3.*Failed on 10\.0\.0\.4`)
 	m.Run(3, "mkdir /srv/empty")
 	shell.refused(save.with("options", "--salvage"), "a snapshot could have weaker authentication")
 	for _, options := range []string{"", "--wal-dir /srv/empty", "--salvage --discard-auth"} {

@@ -142,6 +142,17 @@ func TestRecoverByHandAndAfterAllAddressesHaveChanged(t *testing.T) {
 	t.Parallel()
 	m, shell := deploy(t, 5)
 
+	// On a healthy cluster, these blocks change nothing.
+	compare := shell.block("quorum-loss.md", "Recover by hand", 1)
+	shell.refused(compare, "A quorum exists")
+	shell.refused(shell.block("quorum-loss.md", "Recover by hand", 2), "This member still runs")
+	shell.refused(shell.block("quorum-loss.md", "All addresses have changed", 1), "A quorum exists")
+	shell.refused(shell.block("members.md", "Move a member to another address", 1).with("host", "10.0.0.2"),
+		"This host is not m3")
+	shell.refused(shell.block("cluster.md", "Set up the workstation", 1), "kvorum-deploy manages")
+	shell.run("ETCDCTL_ENDPOINTS=https://10.0.0.1:2379 etcdctl snapshot save backup.db")
+	shell.refused(shell.block("restore.md", "On new hosts", 1), "The old cluster still has a quorum")
+
 	// m1 appends writes that it cannot commit. Only the others have the last acknowledged write.
 	shell.makeFirstHostLeader()
 	shell.run(`for n in 2 3; do ssh 10.0.0.$n 'kill -STOP $(cat /var/lib/kvorum.pid)'; done
@@ -154,6 +165,8 @@ func TestRecoverByHandAndAfterAllAddressesHaveChanged(t *testing.T) {
 	shell.crashHosts(2, 3)
 	m.Run(3, "rm -r /var/lib/kvorum/data")
 
+	// A failed check does not keep the loop from reaching the next host.
+	shell.follow(compare.with("hosts", "10.0.0.3 10.0.0.1"), `(?s)Failed on 10\.0\.0\.3.*Last entry`)
 	entries := shell.lastEntries(1, 2)
 	// On a loaded host, m1 may step down before its log is the longest.
 	t.Logf("the terms and indexes are %v", entries)
