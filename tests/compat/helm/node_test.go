@@ -363,6 +363,16 @@ func TestOnNodeRecovery(t *testing.T) {
 	r.waitForSize(3)
 	r.expectKeys(keys)
 
+	r.addVolumes(1)
+	r.awaitDeletion([]string{"pvc/data-kvorum-2", "pod/kvorum-2"}, func() {
+		// As the page says, the deletion can time out although it has succeeded.
+		if err := r.tryBlock(peers.CodeBlocks(t, "helm.md", "Replace a volume")[0]); err != nil {
+			expectError(t, err, "timed out")
+		}
+	})
+	r.waitForSize(3)
+	r.expectKeys(keys)
+
 	before, err := r.client.Get(peers.WithTimeout(t), "saved")
 	peers.Must(t, err)
 	r.addVolumes(2)

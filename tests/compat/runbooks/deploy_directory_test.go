@@ -175,7 +175,7 @@ func TestALostDirectoryIsRecoveredFromAHost(t *testing.T) {
 
 	const kept = "cat cluster.env settings.env credentials files/token && head -n 1 keys"
 	const heading = "Replace a lost or outdated directory"
-	retireCAs := shell.block("production.md", heading, 2)
+	retireCAs := shell.block("tls.md", "Rotate the CA", 2)
 	shell.follow(shell.block("production.md", heading, 1),
 		`(?s)Make a new copy now.*(Replaced in /etc/kvorum: ca.pem peer-ca.pem crl.der peer-crl.der\n.*){3}`)
 	shell.run("diff <(cd lost && " + kept + ") <(cd cluster && " + kept + ")")

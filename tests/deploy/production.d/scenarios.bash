@@ -177,7 +177,7 @@ lose_the_directory() {
   expect_writes
   run_block 'Renew the certificates' 1
   expect_healthy 3
-  run_block "$heading" 2
+  run_block 'Rotate the CA' 2
   expect_rejected 2379 "$work/lost/certs/clients/root/client"
   expect_healthy 3
   expect_json_user "$json_password"
