@@ -22,13 +22,6 @@ func workstationOf(t *testing.T, m *machines.Machines) *operatorShell {
 	return shell
 }
 
-// rollingRestart restarts the members of startThree with the manual's loop, and returns the loop's output.
-func rollingRestart(t *testing.T, m *machines.Machines) (string, bool) {
-	t.Helper()
-	shell := workstationOf(t, m)
-	return shell.try(shell.block("configuration.md", "Rolling restart", 1))
-}
-
 func TestClusterByHandWithTLS(t *testing.T) {
 	t.Parallel()
 	m := newProductionHosts(t, 5)
