@@ -203,7 +203,11 @@ def long_suites(root: Path) -> list[Step]:
             with_former_release(last_release(root), "./dev compat backup-accidents"),
             "features/backup cmd/kvorumutl", harness, "tests/compat/accidents",
         ),
-        suite("helm", "./dev compat helm", on_node, "deploy/helm docs/helm*.md features/join"),
+        suite(
+            "helm",
+            "./dev compat helm",
+            on_node, "deploy/helm docs/helm*.md docs/restore.md features/join",
+        ),
         suite(
             "kubeadm",
             "./dev compat kubeadm",
