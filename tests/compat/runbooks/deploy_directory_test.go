@@ -160,14 +160,13 @@ func TestALostDirectoryIsRecoveredFromAHost(t *testing.T) {
 	t.Parallel()
 	_, shell := setUpProduction(t)
 	const distribute = `kvorum-deploy bundle && for n in 1 2 3; do ssh 10.0.0.$n kvorum-deploy install - <cluster/bundles/m$n.tar; done`
-	const servers = "for n in 1 2 3; do ssh 10.0.0.$n cat /var/lib/kvorum.pid; done"
 	getAs := func(client string) string {
 		return "curl -sS --cacert $ETCDCTL_CACERT --cert " + client + "/client.pem --key " + client +
 			"/client-key.pem https://10.0.0.2:2379/version"
 	}
 	shell.run(`kvorum-certs --dir cluster/certs client app thief && kvorum-certs --dir cluster/certs revoke clients/thief/client &&
 		echo secret >cluster/files/token && echo ETCD_SNAPSHOT_COUNT=7000 >>cluster/settings.env && ` + distribute)
-	shell.run(servers + " >pids && mv cluster lost")
+	shell.run(allServerPIDs + " >pids && mv cluster lost")
 	shell.expectRefusals("ls", map[string]string{
 		"kvorum-deploy recover lost/bundles/m1.tar":   "is not the output of",
 		"kvorum-deploy recover --dir lost SHA256SUMS": "lost exists",
@@ -188,7 +187,7 @@ func TestALostDirectoryIsRecoveredFromAHost(t *testing.T) {
 	shell.follow(retireCAs, "")
 	shell.await("! "+getAs("lost/certs/clients/app"), `exited with 0\.`)
 	shell.awaitVoters(3)
-	shell.run(servers + " | cmp - pids")
+	shell.run(allServerPIDs + " | cmp - pids")
 	shell.expectRefusals(filesOfM1, map[string]string{
 		"kvorum-deploy bundle --dir lost && ssh 10.0.0.1 kvorum-deploy install - <lost/bundles/m1.tar": "a CA rotation",
 	})

@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,8 @@ import (
 )
 
 const workstation, monitoringHost = 0, 5
+
+const allServerPIDs = "for n in 1 2 3; do ssh 10.0.0.$n cat /var/lib/kvorum.pid; done"
 
 // provideTarball gives the workstation the release's files. $KVORUM_TARBALL names a real tarball.
 // Otherwise, the release's script packs the programs under test.
@@ -134,22 +135,9 @@ func wipe(m *machines.Machines, hosts ...int) {
 	}
 }
 
-// productionBlocks returns the commands in a section of the page, without the samples of output.
 func productionBlocks(t *testing.T, heading string) []string {
 	t.Helper()
-	page := productionPage(t)
-	return slices.DeleteFunc(peers.CodeBlocks(t, "production.md", heading), func(block string) bool {
-		return strings.Contains(page, "```text\n"+block)
-	})
-}
-
-func productionPage(t *testing.T) string {
-	t.Helper()
-	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "production.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(page)
+	return peers.CodeBlocks(t, "production.md", heading)
 }
 
 // writeBundles pastes the page's first step with further options, and changes only the address of S3.

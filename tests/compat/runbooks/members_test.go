@@ -29,7 +29,7 @@ func TestReplaceAndMoveMembers(t *testing.T) {
 	m.Run(3, "ls /var/lib/kvorum/old-data-*/member/wal/*.wal")
 
 	// m3's host is lost, and another takes over its name.
-	m.Run(3, `kill -9 "$(cat /var/lib/kvorum.pid)"`)
+	m.Run(3, kill)
 	m.Run(workstation, "rm enter-10.0.0.3")
 	shell.repeat(shell.block("members.md", "Retire a host", 1).with("name", "m3"), "backup-keys")
 	shell.follow(shell.block("members.md", "Add a host", 1).with("name", "m3"), "Started m3")
@@ -92,7 +92,7 @@ func TestMembershipChangesWithoutAutoJoin(t *testing.T) {
 	expectMembers(t, m, 1, "m1", "m2", "m3")
 
 	// No block starts a member without its data under its former ID.
-	m.Run(3, `kill -9 "$(cat /var/lib/kvorum.pid)"`)
+	m.Run(3, kill)
 	shell.refused(shell.block("members.md", "Replace a failed member", 1), "lacks --auto-join")
 	add = add.with("name", "m3").with("host", "10.0.0.3")
 	shell.refused(add, "Peer URLs already exists|unhealthy cluster")
@@ -105,7 +105,7 @@ func TestMembershipChangesWithoutAutoJoin(t *testing.T) {
 
 	// The replacement has all the data, so the cluster can be recovered from it.
 	for n := 1; n <= 2; n++ {
-		m.Run(n, `kill -9 "$(cat /var/lib/kvorum.pid)"`)
+		m.Run(n, kill)
 	}
 	m.Run(3, "kvorumutl recover-quorum --data-dir /var/lib/kvorum/data --yes")
 	expectMembers(t, m, 3, "m3")

@@ -49,8 +49,7 @@ func TestProductionPath(t *testing.T) {
 	shell.follow(shell.block("metrics.md", "Set up the alerts", 1), "")
 	shell.repeat(shell.block("metrics.md", "Set up the alerts", 2), `,"3"\]`)
 
-	const servers = "for n in 1 2 3; do ssh 10.0.0.$n cat /var/lib/kvorum.pid; done"
-	shell.run(servers + " >pids")
+	shell.run(allServerPIDs + " >pids")
 	shell.follow(shell.block("members.md", "Add a host", 1), "Started m4")
 	shell.awaitVoters(4)
 	shell.run(asM4)
@@ -64,7 +63,7 @@ func TestProductionPath(t *testing.T) {
 	shell.repeat(shell.block("members.md", "Retire a host", 1), `(?s)(peer-crl.der backup-keys.*){3}`)
 	shell.run("! " + asM4)
 	shell.awaitVoters(3)
-	shell.run(servers + " | cmp - pids")
+	shell.run(allServerPIDs + " | cmp - pids")
 	shell.await("kvorumctl status", `Last verified restore: .* ago`)
 
 	m.Run(3, "systemctl stop kvorum")

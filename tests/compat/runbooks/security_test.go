@@ -11,10 +11,7 @@ import (
 	"kvorum/tests/compat/peers"
 )
 
-const (
-	allServerPIDs   = "for n in 1 2 3; do ssh 10.0.0.$n cat /var/lib/kvorum.pid; done"
-	installAllHosts = "kvorum-deploy bundle && for n in 1 2 3; do ssh 10.0.0.$n kvorum-deploy install - <cluster/bundles/m$n.tar; done"
-)
+const installAllHosts = "kvorum-deploy bundle && for n in 1 2 3; do ssh 10.0.0.$n kvorum-deploy install - <cluster/bundles/m$n.tar; done"
 
 // withClientFiles returns the start of an etcdctl command that uses the certificate in a client's directory.
 func withClientFiles(dir string) string {
