@@ -563,8 +563,8 @@ constexpr Fault kFaults[] = {
    .meaning = "A member responds only through the relay, although another member's advertised URL "
               "works from this host. This is a notice if the only such URLs are loopback "
               "addresses in --endpoints, which may be tunnels.",
-   .remedy = "If clients on this host should reach it, correct its --advertise-client-urls or the "
-             "network."},
+   .remedy = "If it has just started, check again. Otherwise, correct its --advertise-client-urls "
+             "or the network, provided that clients on this host should reach it."},
 };
 // clang-format on
 

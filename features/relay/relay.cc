@@ -9,7 +9,7 @@
 namespace kvorum::relay {
 namespace {
 
-http::Reply NotServing() { return Refusal(503, "it is starting or stopping"); }
+http::Reply NotServing() { return Refusal(503, "it is starting, waiting to join or stopping"); }
 
 }  // namespace
 
