@@ -175,6 +175,7 @@ def long_suites(root: Path) -> list[Step]:
     startup = "server/bootstrap server/datadir server/state server/takeover"
     storage = f"wal mvcc {startup}"
     on_node = f"deploy/image deploy/lib {startup} tests/compat/node tests/compat/helm"
+    on_node += " .ci/released-commits"  # Both suites upgrade from the last release.
 
     cluster_packages = ["cluster", "healing"]
     storage_packages = ["damage", "utl"]

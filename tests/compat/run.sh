@@ -168,18 +168,27 @@ kubernetes_tests() {
   go_tests -run TestKubeAPIServer ./kubernetes
 }
 
+# ./dev has built the last release's files, from which the tests on nodes upgrade.
+find_previous_release() {
+  KVORUM_PREVIOUS_RELEASE=$(cd "$root" && . tests/deploy/common.bash && realpath -e "$(previous_release)") ||
+    fail "the last release's files are missing; build them with tests/deploy/build-previous-release"
+  export KVORUM_PREVIOUS_RELEASE
+}
+
 # The tests that need a node run inside its namespaces, which have no network to download from.
 helm_tests() {
   local tools=$root/build/helm image=${KVORUM_IMAGE:-$root/build/release/packages/kvorum-image.tar}
+  find_previous_release
   helm/get-tools "$tools" node || fail "cannot get Helm and Kubernetes"
   go_tests -skip TestOnNode ./helm
-  go_tests -run TestOnNode -exec "$PWD/helm/with-node $tools $image" ./helm
+  go_tests -timeout 2h -run TestOnNode -exec "$PWD/helm/with-node $tools $image" ./helm
 }
 
 kubeadm_tests() {
   ((EUID == 0)) || fail "the tests with kubeadm require root"
   local image=${KVORUM_KUBEADM_IMAGE:-build/release/packages/kvorum-kubeadm.tar}
   image=$(cd "$root" && realpath -e "$image") || fail "no image for kubeadm; build it with ./dev image"
+  find_previous_release
   helm/get-tools "$root/build/helm" kubeadm || fail "cannot get Kubernetes"
   KVORUM_KUBEADM_IMAGE=$image go_tests -timeout 2h "$@" ./kubeadm
 }

@@ -29,3 +29,6 @@ emulator_for() { # <architecture>
     command -v "qemu-$(machine_of "$1")-static" || die "qemu-user-static is not installed"
   fi
 }
+
+# Prints the directory to which build-previous-release writes the files of the last release.
+previous_release() { echo "build/previous/$(awk 'END { print $1 }' .ci/released-commits)"; }

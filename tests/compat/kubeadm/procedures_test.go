@@ -83,7 +83,7 @@ func (n *node) editConfig(script string, settings object) string {
 type status struct {
 	Members []struct {
 		Name, Role string
-		Status     struct{ Program, EtcdVersion string }
+		Status     struct{ Program, EtcdVersion, KvorumVersion string }
 	}
 	Backup struct{ Timeline string }
 }

@@ -71,7 +71,7 @@ func TestUpgradeLoops(t *testing.T) {
 	shell.restartingAll(shell.block("install.md", "Upgrade", 1))
 	shell.run(`for n in 1 2 3; do ssh 10.0.0.$n 'cat "/proc/$(</var/lib/kvorum.pid)/exe"' | cksum; done | uniq | cmp - <(cksum <kvorum/kvorum)`)
 
-	// tests/deploy/upgrade installs the real package.
+	// tests/deploy/production installs the real package.
 	aptGet := filepath.Join(t.TempDir(), "apt-get")
 	peers.Must(t, os.WriteFile(aptGet, []byte("#!/bin/sh\ngrep -qx package kvorum.deb && systemctl restart kvorum\n"), 0o755))
 	m.Install("apt-get", aptGet)

@@ -3,12 +3,32 @@
 
 readonly raised_quota=$((8 << 30)) json_password='correct horse battery staple'
 
-set_up_cluster() { # <tarball>
-  local lines n
+create_hosts_and_bundles() { # <tarball>
+  local n
   for n in 1 2 3; do create_host $n; done
   unpack_release "$1"
   (umask 077 && block '1. Write the bundles' 2 >credentials)
   run_block '1. Write the bundles' 3
+}
+
+await_first_write() {
+  eventually eval "$(block '3. Check the status' 1)"
+  expect_output OK etcdctl put greeting hello
+  eventually is_healthy 3
+  cat "$work/status"
+}
+
+set_up_cluster_with_packages() { # <tarball>
+  local n
+  create_hosts_and_bundles "$1"
+  for n in 1 2 3; do on $n 'dpkg -i previous.deb'; done
+  run_block '2. Install the bundles' 1 '/tar -c kvorum /d; s|kvorum/kvorum-deploy|kvorum-deploy|'
+  await_first_write
+}
+
+set_up_cluster() { # <tarball>
+  local lines n
+  create_hosts_and_bundles "$1"
 
   say "a reboot interrupts the bootstrap"
   tar -c kvorum | on 1 'tar -x --no-same-owner'
@@ -16,13 +36,10 @@ set_up_cluster() { # <tarball>
   expect_waiting 1 peer_unreachable
   reboot_host 1
   run_block '2. Install the bundles' 1
-  eventually eval "$(block '3. Check the status' 1)"
+  await_first_write
   lines=$(for n in 1 2 3; do block '1. Write the bundles' $n; done | wc -l)
   lines=$((lines + $({ block '2. Install the bundles' 1 && block '3. Check the status' 1; } | wc -l)))
   ((lines <= 25)) || die "the page needs $lines lines up to a healthy status"
-  expect_output OK etcdctl put greeting hello
-  eventually is_healthy 3
-  cat "$work/status"
   say "healthy after $lines lines"
   run_block '3. Check the status' 2
 }
@@ -65,21 +82,6 @@ enable_authentication() {
   expect_output 'permission denied' as_client cluster/certs/clients/app etcdctl get greeting
   expect_json_user "$json_password"
   expect_healthy 3
-}
-
-upgrade() { # <tarball>
-  local n ids program
-  ids=$(etcdctl member list)
-  unpack_release "$1"
-  run_block Upgrade 1
-  expect_healthy 3
-  for n in 1 2 3; do
-    # A process that was not restarted has a deleted program, even if the release is the same.
-    program=/proc/$(server_pids $n)/exe
-    [[ $(on $n "readlink $program") == /usr/local/bin/kvorum ]] || die "host $n runs its former program"
-    on $n "cat $program" | cmp - kvorum/kvorum
-  done
-  [[ $(etcdctl member list) == "$ids" ]] || die "the upgrade has changed the members"
 }
 
 add_a_host() {

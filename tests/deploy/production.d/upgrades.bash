@@ -1,0 +1,51 @@
+# shellcheck shell=bash disable=SC2154 # tests/deploy/production sets $work.
+# Rolling upgrades and rollbacks of three members, with the tarball and with the package.
+
+# Runs a command, which must leave the same members running another program.
+expect_replacement() { # <path of the server on the hosts> <file with the expected server> <command>...
+  local n ids program
+  ids=$(etcdctl member list)
+  "${@:3}"
+  expect_healthy 3
+  for n in 1 2 3; do
+    # A process that was not restarted has a deleted program, even if the release is the same.
+    program=/proc/$(server_pids $n)/exe
+    [[ $(on $n "readlink $program") == "$1" ]] || die "host $n runs its former program"
+    on $n "cat $program" | cmp - "$2"
+  done
+  [[ $(etcdctl member list) == "$ids" ]] || die "the members have changed"
+}
+
+# The manual describes a rollback without a block.
+roll_back_each_host() { # <command for a host>
+  local n
+  for n in 1 2 3; do
+    kvorumctl may-stop m$n
+    on $n "$1"
+  done
+}
+
+upgrade() { # <tarball>
+  unpack_release "$1"
+  expect_replacement /usr/local/bin/kvorum kvorum/kvorum run_block Upgrade 1
+}
+
+roll_back() { # <previous tarball>
+  local n
+  for n in 1 2 3; do on $n 'mkdir previous && tar -xz -C previous --strip-components=1' <"$1"; done
+  expect_replacement /usr/local/bin/kvorum "$work/m1/root/previous/kvorum" \
+    roll_back_each_host 'previous/kvorum-deploy install-programs && systemctl restart kvorum'
+}
+
+upgrade_the_package() { # <tarball>
+  unpack_release "$1"
+  cp "$work/root/root/kvorum.deb" kvorum_new_amd64.deb
+  kvorum/kvorum-deploy bundle
+  expect_replacement /usr/bin/kvorum kvorum/kvorum run_block Upgrade 2
+}
+
+roll_back_the_package() {
+  dpkg-deb -x "$work/root/root/previous.deb" "$work/previous"
+  expect_replacement /usr/bin/kvorum "$work/previous/usr/bin/kvorum" \
+    roll_back_each_host 'apt-get install -y --allow-downgrades -o Dpkg::Options::=--force-confold ./previous.deb'
+}
