@@ -175,7 +175,8 @@ def long_suites(root: Path) -> list[Step]:
     startup = "server/bootstrap server/datadir server/state server/takeover"
     storage = f"wal mvcc {startup}"
     on_node = f"deploy/image deploy/lib {startup} tests/compat/node tests/compat/helm"
-    on_node += " .ci/released-commits"  # Both suites upgrade from the last release.
+    # The suites on nodes also upgrade from the last release.
+    on_node += f" {harness} .ci/released-commits .ci/former-dev tests/deploy/build-previous-release"
 
     cluster_packages = ["cluster", "healing"]
     storage_packages = ["damage", "utl"]
@@ -186,7 +187,11 @@ def long_suites(root: Path) -> list[Step]:
     return [
         compat_suite("compat-cluster-full", cluster_packages, "raft server features"),
         compat_suite("compat-storage-full", storage_packages, storage, "cmd/kvorumutl"),
-        compat_suite("compat-other-full", other_packages, requests, "api net cmd server features"),
+        compat_suite(
+            "compat-other-full",
+            other_packages,
+            requests, "api net cmd server features deploy/migrate docs/migrate.md",
+        ),
         suite("console-scale", "./dev console test scale", "features/console tests/console"),
         suite(
             "robustness-full",
@@ -207,7 +212,8 @@ def long_suites(root: Path) -> list[Step]:
         suite(
             "helm",
             "./dev compat helm",
-            on_node, "deploy/helm docs/helm*.md docs/restore.md features/join",
+            on_node, "deploy/helm deploy/monitoring/alerts.yaml features/join",
+            "docs/helm*.md docs/restore.md",
         ),
         suite(
             "kubeadm",

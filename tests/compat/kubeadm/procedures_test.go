@@ -189,12 +189,18 @@ func (n *node) rollBack(program string) {
 	n.replaceManifest(name)
 }
 
-// createSnapshot waits until the backup has all writes so far, and restores it to backup.db.
+// awaitBackup waits until the backup has all writes so far.
+func (n *node) awaitBackup() {
+	n.t.Helper()
+	n.eventually(fmt.Sprintf(`(($(kvorumctl status | grep -oP '^Backup:.* revision \K\d+') >= %d))`,
+		n.revision()))
+}
+
+// createSnapshot restores all writes so far from the backup to backup.db.
 func (n *node) createSnapshot() {
 	n.t.Helper()
 	const url = "file:///mnt/backup/shared/kvorum"
-	n.eventually(fmt.Sprintf(`(($(kvorumctl status | grep -oP '^Backup:.* revision \K\d+') >= %d))`,
-		n.revision()))
+	n.awaitBackup()
 	timeline := n.healthyStatus().Backup.Timeline
 	list := set(n.t, n.manual.listBackup, "url", url)
 	expectText(n.t, n.run(list+set(n.t, n.manual.createSnapshot, "timeline", timeline)), timeline)

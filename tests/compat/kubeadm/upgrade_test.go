@@ -73,6 +73,9 @@ func TestOnNodeUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 			n.expectVersion(tag, version)
 		}
 		first.expectMembers(3, "kvorum")
+		first.eventually("kubectl create configmap after-" + tag)
+		first.eventually("grep -qF /configmaps/default/after-" + tag + " /var/log/kvorum/audit.log")
+		first.awaitBackup()
 		first.eventually(expectBackupAndAuditLog)
 	}
 	w.step("upgrade", func() {
