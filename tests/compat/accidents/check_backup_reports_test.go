@@ -14,7 +14,6 @@ import (
 // backupAlertConditions maps a metric to the condition of its shipped alert. The alert on the age
 // is left out, because no trial waits that long.
 var backupAlertConditions = map[string]func(value float64) bool{
-	"kvorum_backup_gaps_total":         func(v float64) bool { return v > 0 },
 	"kvorum_backup_key_mismatch":       func(v float64) bool { return v > 0 },
 	"kvorum_backup_recent_gap":         func(v float64) bool { return v > 0 },
 	"kvorum_backup_target_shared":      func(v float64) bool { return v > 0 },
