@@ -180,18 +180,19 @@ def long_suites(root: Path) -> list[Step]:
 
     cluster_packages = ["cluster", "healing"]
     storage_packages = ["damage", "utl"]
-    other_packages = sorted({*compat_packages(root)} - {*cluster_packages, *storage_packages})
+    named_packages = {*cluster_packages, *storage_packages, "failover", "runbooks"}
+    other_packages = sorted({*compat_packages(root)} - named_packages)
+    served = f"{requests} api net cmd server features"
+    migration = "deploy/migrate docs/migrate.md"
     fuzz_targets = [f.name.removesuffix("_fuzz.cc") for f in root.glob("tests/fuzz/*_fuzz.cc")]
     side_by_side = "build/release-check/side-by-side"
     run_side_by_side = f"./dev compat kubernetes side-by-side -dir {side_by_side}"
     return [
         compat_suite("compat-cluster-full", cluster_packages, "raft server features"),
         compat_suite("compat-storage-full", storage_packages, storage, "cmd/kvorumutl"),
-        compat_suite(
-            "compat-other-full",
-            other_packages,
-            requests, "api net cmd server features deploy/migrate docs/migrate.md",
-        ),
+        compat_suite("compat-failover-full", ["failover"], served, "raft"),
+        compat_suite("compat-runbooks-full", ["runbooks"], served, migration),
+        compat_suite("compat-other-full", other_packages, served),
         suite("console-scale", "./dev console test scale", "features/console tests/console"),
         suite(
             "robustness-full",
