@@ -125,14 +125,24 @@ func TestASecondAddressDoesNotSplitTheCluster(t *testing.T) {
 					m.addSecondAddresses(t, i)
 				}
 			}
+			expectNoRejection := func(s *peers.Server) {
+				for _, text := range []string{"certificate is valid for", "does not match any"} {
+					if s.LoggedPart(text) > 0 {
+						t.Errorf("%s: %s", s.Name, s.LastLine(text))
+					}
+				}
+			}
 			for _, s := range m.Members {
+				expectNoRejection(s)
 				s.Stop()
 				s.Start()
 			}
 			putAtAll(t, m.Cluster, "restarted", m.Members...)
 			for _, s := range m.Members {
-				if s.LoggedPart("certificate is valid for")+s.LoggedPart("does not match any") > 0 {
-					t.Errorf("%s: %s", s.Name, s.LastLine("rejected connection"))
+				// A stopping etcd also rejects valid addresses, because it cancels its lookups. Our
+				// member then tries its other address once.
+				if s.Program == ourProgram {
+					expectNoRejection(s)
 				}
 			}
 		})
