@@ -121,16 +121,6 @@ func (a *adoption) editValues(values string) {
 	peers.Must(a.t, os.WriteFile(path, []byte(all.text()), 0o600))
 }
 
-func (a *adoption) memberList() *clientv3.MemberListResponse {
-	var list *clientv3.MemberListResponse
-	a.waitUntil(func() string {
-		var err error
-		list, err = a.client.MemberList(peers.WithTimeout(a.t))
-		return problem(err)
-	})
-	return list
-}
-
 func (a *adoption) peerURL(pod string) string {
 	a.t.Helper()
 	for _, member := range a.memberList().Members {

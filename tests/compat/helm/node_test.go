@@ -84,6 +84,16 @@ func (r *nodeRelease) waitUntil(missing func() string) {
 	}
 }
 
+func (r *nodeRelease) memberList() *clientv3.MemberListResponse {
+	var list *clientv3.MemberListResponse
+	r.waitUntil(func() string {
+		var err error
+		list, err = r.client.MemberList(peers.WithTimeout(r.t))
+		return problem(err)
+	})
+	return list
+}
+
 // waitForSize waits until the cluster has exactly `count` voting members, each in a ready pod.
 func (r *nodeRelease) waitForSize(count int) {
 	r.t.Helper()

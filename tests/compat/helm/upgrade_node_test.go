@@ -23,15 +23,9 @@ func (r *nodeRelease) expectRelease(chart string) {
 func (r *nodeRelease) memberIDs() map[string]uint64 {
 	r.t.Helper()
 	ids := map[string]uint64{}
-	r.waitUntil(func() string {
-		list, err := r.client.MemberList(peers.WithTimeout(r.t))
-		if err == nil {
-			for _, member := range list.Members {
-				ids[member.Name] = member.ID
-			}
-		}
-		return problem(err)
-	})
+	for _, member := range r.memberList().Members {
+		ids[member.Name] = member.ID
+	}
 	return ids
 }
 

@@ -159,13 +159,12 @@ func TestEveryFormatOfTheDirectoryOpens(t *testing.T) {
 func TestALostDirectoryIsRecoveredFromAHost(t *testing.T) {
 	t.Parallel()
 	_, shell := setUpProduction(t)
-	const distribute = `kvorum-deploy bundle && for n in 1 2 3; do ssh 10.0.0.$n kvorum-deploy install - <cluster/bundles/m$n.tar; done`
 	getAs := func(client string) string {
 		return "curl -sS --cacert $ETCDCTL_CACERT --cert " + client + "/client.pem --key " + client +
 			"/client-key.pem https://10.0.0.2:2379/version"
 	}
 	shell.run(`kvorum-certs --dir cluster/certs client app thief && kvorum-certs --dir cluster/certs revoke clients/thief/client &&
-		echo secret >cluster/files/token && echo ETCD_SNAPSHOT_COUNT=7000 >>cluster/settings.env && ` + distribute)
+		echo secret >cluster/files/token && echo ETCD_SNAPSHOT_COUNT=7000 >>cluster/settings.env && ` + installAllHosts)
 	shell.run(allServerPIDs + " >pids && mv cluster lost")
 	shell.expectRefusals("ls", map[string]string{
 		"kvorum-deploy recover lost/bundles/m1.tar":   "is not the output of",
