@@ -28,8 +28,9 @@ type recoveryRun struct {
 // startRecovery starts a command, without a terminal if `terminal` is nil.
 func (m *member) startRecovery(args string, terminal *os.File) *recoveryRun {
 	m.t.Helper()
-	all := append([]string{"--timeout=1m", "--data-dir", m.DataDir}, strings.Fields(args)...)
-	cmd := exec.CommandContext(m.t.Context(), peers.Kvorumutl(m.t), all...)
+	// The tool leaves an ignored signal ignored, and the tests may run under nohup.
+	all := []string{"--default-signal", peers.Kvorumutl(m.t), "--timeout=1m", "--data-dir", m.DataDir}
+	cmd := exec.CommandContext(m.t.Context(), "env", append(all, strings.Fields(args)...)...)
 	pipe, err := cmd.StdoutPipe()
 	peers.Must(m.t, err)
 	cmd.Stderr = cmd.Stdout
