@@ -277,7 +277,14 @@ func installOnNode(t *testing.T, name string, count int) *nodeRelease {
 
 func (r *nodeRelease) install(count int) {
 	r.t.Helper()
-	peers.Must(r.t, r.upgrade(replicas(count), "--set=auth.rbac.create=true,resources.requests.cpu=50m"))
+	r.installChart(chart, count)
+}
+
+func (r *nodeRelease) installChart(chart string, count int, args ...string) {
+	r.t.Helper()
+	args = append(args, replicas(count), "--set=auth.rbac.create=true,resources.requests.cpu=50m")
+	_, err := r.upgradeTo(chart, args...)
+	peers.Must(r.t, err)
 	r.client = r.connect("kvorum-root-tls")
 	r.waitForSize(count)
 }

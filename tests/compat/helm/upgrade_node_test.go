@@ -5,8 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"kvorum/tests/compat/peers"
 )
 
 // expectRelease waits for three members, and checks that all run the server of a chart's release.
@@ -38,10 +36,7 @@ func TestOnNodeUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 	r.runBlock("skopeo --insecure-policy copy --quiet docker-archive:" + previous + "/image.tar " +
 		"docker-archive:previous.tar:kvorum:previous && ctr -n k8s.io images import previous.tar")
 	r.addVolumes(4)
-	_, err := r.upgradeTo(previousChart, replicas(3),
-		"--set=image.tag=previous,auth.rbac.create=true,resources.requests.cpu=50m")
-	peers.Must(t, err)
-	r.client = r.connect("kvorum-root-tls")
+	r.installChart(previousChart, 3, "--set=image.tag=previous")
 	r.expectRelease(previousChart)
 
 	var keys []string

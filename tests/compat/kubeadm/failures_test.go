@@ -1,7 +1,6 @@
 package kubeadm
 
 import (
-	"maps"
 	"testing"
 )
 
@@ -44,20 +43,10 @@ func TestOnNodeFailuresOfThreeMembers(t *testing.T) {
 	current := findKubernetes(t, "api")
 	first := startNode(t, 1, share)
 	m, tag := first.manual, first.prepare(archive)
-	first.install(current)
-	first.run(m.createKey)
-	first.run(m.installPatch)
-	settings := m.imageSettingsFor(t, tag)
-	maps.Copy(settings, localEtcd(parse(t, m.features)))
-	first.writeConfig(current, settings, true)
-	first.run(orWarning(m.initialize))
+	first.initializeWithFeatures(current, tag)
 	join := func(number int) *node {
 		n := startNode(t, number, share)
-		n.connect(first)
-		n.prepare(archive)
-		n.install(current)
-		n.write("keys", first.run("cat keys"))
-		n.run(m.installPatch)
+		n.prepareToJoin(first, archive, current)
 		// The data directory is a volume of its own.
 		n.run("mkdir -p volume/lost+found /var/lib/etcd && mount --bind volume /var/lib/etcd")
 		n.run(first.joinCommand() + withPatches)

@@ -51,6 +51,28 @@ func (n *node) writeConfig(k kubernetes, settings object, patches bool) {
 	n.write("kubeadm.yaml", format(n.t, cluster)+"---\n"+format(n.t, start)+"---"+kubeletConfiguration)
 }
 
+// initializeWithFeatures creates a cluster with the backup and the audit log, on the image with `tag`.
+func (n *node) initializeWithFeatures(k kubernetes, tag string) {
+	n.t.Helper()
+	n.install(k)
+	n.run(n.manual.createKey)
+	n.run(n.manual.installPatch)
+	settings := n.manual.imageSettingsFor(n.t, tag)
+	maps.Copy(settings, localEtcd(parse(n.t, n.manual.features)))
+	n.writeConfig(k, settings, true)
+	n.run(orWarning(n.manual.initialize))
+}
+
+// prepareToJoin gives the node what it needs to join the cluster that `first` has created that way.
+func (n *node) prepareToJoin(first *node, archive string, k kubernetes) {
+	n.t.Helper()
+	n.connect(first)
+	n.prepare(archive)
+	n.install(k)
+	n.write("keys", first.run("cat keys"))
+	n.run(n.manual.installPatch)
+}
+
 // configuredImage returns the image of etcd that kubeadm.yaml selects.
 func (n *node) configuredImage() string {
 	n.t.Helper()

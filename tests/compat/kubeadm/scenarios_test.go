@@ -2,7 +2,6 @@ package kubeadm
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"strings"
 	"testing"
@@ -141,23 +140,13 @@ func TestOnNodeNewClusterGrowsAndShrinks(t *testing.T) {
 	current := findKubernetes(t, "api")
 	first := startNode(t, 1, share)
 	m, tag := first.manual, first.prepare(archive)
-	first.install(current)
-	first.run(m.createKey)
-	first.run(m.installPatch)
-	settings := m.imageSettingsFor(t, tag)
-	maps.Copy(settings, localEtcd(parse(t, m.features)))
-	first.writeConfig(current, settings, true)
-	first.run(orWarning(m.initialize))
+	first.initializeWithFeatures(current, tag)
 	first.expectMembers(1, "kvorum")
 	w := deployWorkload(first)
 
 	second, third := startNode(t, 2, share), startNode(t, 3, share)
 	for _, n := range []*node{second, third} {
-		n.connect(first)
-		n.prepare(archive)
-		n.install(current)
-		n.write("keys", first.run("cat keys"))
-		n.run(m.installPatch)
+		n.prepareToJoin(first, archive, current)
 	}
 	w.step("join a second node", func() {
 		second.run(first.joinCommand() + withPatches)

@@ -1,7 +1,6 @@
 package kubeadm
 
 import (
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,28 +38,19 @@ func TestOnNodeUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 	first, m := nodes[0], nodes[0].manual
 	oldVersion, newVersion := versionOf(first, previous), versionOf(first, archive)
 	// Until the next version is set, the two images have the same tag.
-	oldTag, newTag := tagOf(t, "0.0.1"), ""
+	oldTag, newTag := tagOf(t, "0.0.1"), first.prepare(archive)
 	renamed := filepath.Join(t.TempDir(), "previous.tar")
 	first.run("skopeo --insecure-policy copy --quiet docker-archive:" + previous +
 		" docker-archive:" + renamed + ":localhost/kvorum/etcd:" + oldTag)
-	first.run(m.createKey)
-	keys := first.run("cat keys")
-	for _, n := range nodes {
-		newTag = n.prepare(archive)
-		n.run("ctr -n k8s.io images import " + renamed)
-		n.install(current)
-		n.write("keys", keys)
-		n.run(m.installPatch)
-	}
-	peers.Must(t, os.Remove(renamed))
-	settings := m.imageSettingsFor(t, oldTag)
-	maps.Copy(settings, localEtcd(parse(t, m.features)))
-	first.writeConfig(current, settings, true)
-	first.run(orWarning(m.initialize))
+	importPrevious := "ctr -n k8s.io images import " + renamed
+	first.run(importPrevious)
+	first.initializeWithFeatures(current, oldTag)
 	for _, n := range nodes[1:] {
-		n.connect(first)
+		n.prepareToJoin(first, archive, current)
+		n.run(importPrevious)
 		n.run(first.joinCommand() + withPatches)
 	}
+	peers.Must(t, os.Remove(renamed))
 	first.expectMembers(3, "kvorum")
 	w := deployWorkload(first)
 
