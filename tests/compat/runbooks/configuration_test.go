@@ -65,11 +65,29 @@ func TestUpgradeLoops(t *testing.T) {
 	t.Parallel()
 	m, shell := deploy(t, 5)
 	// Earlier releases wrote neither the members nor PATH. The trailing byte marks the new program.
-	shell.run("sed -i '/PATH\\|KVORUM_MEMBERS/d' cluster/admin.env && mv kvorum former")
+	shell.run("sed -i '/PATH\\|KVORUM_MEMBERS/d' cluster/admin.env && mv kvorum previous")
 	shell.follow(shell.block("production.md", "1. Write the bundles", 1), "OK")
 	shell.run("echo >>kvorum/kvorum")
+	check := shell.block("install.md", "Prepare an upgrade", 1)
+	shell.follow(check, "The configuration is valid")
+	m.Run(2, "cp /etc/default/kvorum settings && echo ETCD_FORCE_NEW_CLUSTER=true >>/etc/default/kvorum")
+	shell.refused(check.with("host", "10.0.0.2"), "--force-new-cluster")
+	m.Run(2, "cp settings /etc/default/kvorum")
+	expectServers := func(folder string) {
+		t.Helper()
+		shell.run(`for n in 1 2 3; do ssh 10.0.0.$n 'cat "/proc/$(</var/lib/kvorum.pid)/exe"' | cksum; done | ` +
+			"uniq | cmp - <(cksum <" + folder + "/kvorum)")
+	}
 	shell.restartingAll(shell.block("install.md", "Upgrade", 1))
-	shell.run(`for n in 1 2 3; do ssh 10.0.0.$n 'cat "/proc/$(</var/lib/kvorum.pid)/exe"' | cksum; done | uniq | cmp - <(cksum <kvorum/kvorum)`)
+	expectServers("kvorum")
+
+	// The new release has failed on m2.
+	m.Run(2, "systemctl stop kvorum")
+	for _, host := range []string{"10.0.0.2", "10.0.0.1", "10.0.0.3"} {
+		shell.follow(shell.block("install.md", "Roll back", 1).with("host", host), "may stop")
+	}
+	shell.awaitVoters(3)
+	expectServers("previous")
 
 	// tests/deploy/production installs the real package.
 	aptGet := filepath.Join(t.TempDir(), "apt-get")

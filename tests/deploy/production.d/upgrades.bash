@@ -16,36 +16,48 @@ expect_replacement() { # <path of the server on the hosts> <file with the expect
   [[ $(etcdctl member list) == "$ids" ]] || die "the members have changed"
 }
 
-# The manual describes a rollback without a block.
-roll_back_each_host() { # <command for a host>
-  local n
-  for n in 1 2 3; do
-    kvorumctl may-stop m$n
-    on $n "$1"
-  done
-}
-
 upgrade() { # <tarball>
   unpack_release "$1"
+  run_block 'Prepare an upgrade' 1
   expect_replacement /usr/local/bin/kvorum kvorum/kvorum run_block Upgrade 1
 }
 
+roll_back_each_tarball() {
+  run_block Upgrade 3
+  run_block Upgrade 3 1s/10.0.0.1/10.0.0.2/
+  run_block Upgrade 3 1s/10.0.0.1/10.0.0.3/
+}
+
 roll_back() { # <previous tarball>
-  local n
-  for n in 1 2 3; do on $n 'mkdir previous && tar -xz -C previous --strip-components=1' <"$1"; done
-  expect_replacement /usr/local/bin/kvorum "$work/m1/root/previous/kvorum" \
-    roll_back_each_host 'previous/kvorum-deploy install-programs && systemctl restart kvorum'
+  mkdir previous
+  tar -xzf "$1" -C previous --strip-components=1
+  expect_replacement /usr/local/bin/kvorum previous/kvorum roll_back_each_tarball
 }
 
 upgrade_the_package() { # <tarball>
+  local n
   unpack_release "$1"
   cp "$work/root/root/kvorum.deb" kvorum_new_amd64.deb
-  kvorum/kvorum-deploy bundle
+  run_block 'Prepare an upgrade' 1
+  kvorum/kvorum-deploy bundle --new-backup-key
   expect_replacement /usr/bin/kvorum kvorum/kvorum run_block Upgrade 2
+  run_block 'Change a setting' 1 "1s/=.*/=''/"
+  expect_healthy 3
+  for n in 1 2 3; do
+    on $n 'cat /etc/kvorum/backup-keys' | cmp - <(tar -xOf cluster/bundles/m$n.tar backup-keys)
+  done
+}
+
+# The manual has no block for this.
+roll_back_each_package() {
+  local n
+  for n in 1 2 3; do
+    kvorumctl may-stop m$n
+    on $n 'apt-get install -y --allow-downgrades -o Dpkg::Options::=--force-confold ./previous.deb'
+  done
 }
 
 roll_back_the_package() {
   dpkg-deb -x "$work/root/root/previous.deb" "$work/previous"
-  expect_replacement /usr/bin/kvorum "$work/previous/usr/bin/kvorum" \
-    roll_back_each_host 'apt-get install -y --allow-downgrades -o Dpkg::Options::=--force-confold ./previous.deb'
+  expect_replacement /usr/bin/kvorum "$work/previous/usr/bin/kvorum" roll_back_each_package
 }
