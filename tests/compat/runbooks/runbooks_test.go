@@ -18,6 +18,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	// The namespace has no network to download from. A test that needs the program reports an error.
+	_, _ = peers.KubernetesToolPath("kube-apiserver")
 	peers.RunTestsOffline(func() int {
 		if status := netns.Run(m); status != 0 {
 			return status
